@@ -61,7 +61,6 @@ export interface NodeContext {
   readonly handlerOf: LinkContext<PeerLink>['handlerOf'];
   readonly offeredReach: LinkContext<PeerLink>['offeredReach'];
   readonly onLinkUp: (link: PeerLink) => void;
-  readonly onStorageState: (state: 'open' | 'failed') => void;
   readonly onConfigChange: () => void;
 }
 
@@ -70,9 +69,12 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const { options, ports } = node;
   const { clock, random, engine, log, hasher, flusher } = ports;
   const roundTrips = new RoundTrips();
-  const storage = await openStorage(options, ports, clock, roundTrips, node.onStorageState);
+  const stored = await openStorage(options, ports, clock, roundTrips, () => {
+    state.storeAgain().catch((error) => log.warn('background task failed', { error: String(error) }));
+  });
+  const { storage } = stored;
   const { committer, hybridClock, store, gcWatermarks, accepted, history, promises, trees, dueIndex } =
-    storage;
+    stored;
   const recovery = new CorruptRecovery(clock, log);
   const votes = new Votes(committer, promises);
   const { unsynced, incoming } = votes;
@@ -81,9 +83,10 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const diskWatch = new DiskWatch({ disk: ports.disk, engine, committer, space });
   if (ports.disk !== undefined) await diskWatch.measure();
   const held = {
+    storage,
     committer,
     store,
-    pages: storage.pages,
+    pages: stored.pages,
     space,
     votes,
     unsynced,
@@ -94,17 +97,17 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     promises,
     trees,
     dueIndex,
-    orderedKeys: storage.orderedKeys,
+    orderedKeys: stored.orderedKeys,
   };
-  const legacy = new LegacyRetries(clock, !storage.isNew, (key, time, node) =>
+  const legacy = new LegacyRetries(clock, !stored.isNew, (key, time, node) =>
     replica.acceptor.acceptanceStatusOf(key, time, node),
   );
   const replica: Replica = new Replica({
     ...held,
     legacyTable: legacy.table,
-    flushFences: storage.flushFences,
+    flushFences: stored.flushFences,
     clock,
-    recentRepairs: new RecentRepairs(clock, !storage.isNew, options.rememberedMax),
+    recentRepairs: new RecentRepairs(clock, !stored.isNew, options.rememberedMax),
     hasMajorityWithRoom: (key, growth) =>
       noMajorityRoomError(coordinator.placement, key, growth) === undefined,
     hasQuorumWithRoom: (slot) => hasQuorumWithRoom(coordinator.placement, slot),
@@ -117,7 +120,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const heldVersions = new HeldVersions(held);
   const self = new SelfPeer(options.name, options.listen, replica, clock);
   const { hintsMax, memoryLimitBytes } = options;
-  const hints = new Hints(new HintStore({ engine, committer, hasher, space, hintsMax, memoryLimitBytes }));
+  const hints = new Hints(new HintStore({ storage, hasher, space, hintsMax, memoryLimitBytes }));
   const limitBytes = options.memoryLimitBytes ?? 0;
   const placement = (): Placement => coordinator.placement;
   const fetcher = new PageFetcher({ ...held, clock, roundTrips, placement });
@@ -128,7 +131,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     hybridClock,
     replica,
     heldVersions,
-    flushFences: storage.flushFences,
+    flushFences: stored.flushFences,
     flusher,
     hints,
     memory: budget,
@@ -136,7 +139,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     pages: new PageLoader({
       ...ports,
       memory: budget,
-      store: storage.pages,
+      store: stored.pages,
       fetcher,
       placement,
       pageBytes: options.pageBytes,
@@ -151,7 +154,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     twoPhaseAfterConflictsMs: options.twoPhaseAfterConflictsMs,
   });
   recovery.attach(coordinator, replica);
-  const state: ClusterState = new ClusterState(storage.identity, storage.notes, log, node.onConfigChange);
+  const state: ClusterState = new ClusterState(stored.identity, stored.notes, log, node.onConfigChange);
   const peers = new Peers();
   space.onChange = () => {
     coordinator.admission.cache.refresh();
@@ -178,7 +181,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const isSound = recordCheck(hasher, replica);
   const memory = new MemoryMonitor({
     ...ports,
-    ...storage,
+    ...stored,
     space,
     memoryLimit: ports.memoryLimit ?? (() => limitBytes),
     cacheBytes: options.cacheBytes,
@@ -190,16 +193,16 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const parts = {
     ...held,
     memory,
-    cache: storage.cache,
-    versions: storage.versions,
+    cache: stored.cache,
+    versions: stored.versions,
     clock,
     hybridClock,
     isSound,
     diskWatch,
     legacy,
-    isNew: storage.isNew,
+    isNew: stored.isNew,
     history,
-    witnessed: new WitnessedPositions({ engine, committer, state }),
+    witnessed: new WitnessedPositions({ engine, storage, state }),
     replica,
     heldVersions,
     scheduler: new Scheduler(clock, () => replica.requests + heldVersions.requests, latencies),
@@ -242,7 +245,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       log,
       hasher,
       roundTrips,
-      lastBackup: new LastBackup(engine, committer),
+      lastBackup: new LastBackup(storage),
       epoch: () => state.epoch,
     }),
     handshake,

@@ -2,10 +2,10 @@
 import { readU64, viewOf } from '../base/bytes.js';
 import type { StateStorage } from '../membership/identity.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
-import type { GroupCommitter } from '../storage/commit/group-committer.js';
+import type { CommitWriter } from '../storage/commit/group-committer.js';
 import { CLUSTER_KEY, IDENTITY_KEY } from '../storage/keyspace.js';
 
-export function metaStorage(engine: StorageEngine, committer: GroupCommitter): StateStorage {
+export function metaStorage(engine: StorageEngine, committer: CommitWriter): StateStorage {
   const keyOf = { identity: IDENTITY_KEY, cluster: CLUSTER_KEY };
   return {
     read: (name) => engine.getSync(keyOf[name]),

@@ -17,11 +17,12 @@ import { horizonStep } from '../replication/tombstones/horizon.js';
 import { DueIndex } from '../storage/due/due-index.js';
 import { SlotWatermarks } from '../storage/due/slot-watermarks.js';
 import { ACCEPTED_KEY, CLOCK_KEY } from '../storage/keyspace.js';
-import { indexedCommitter } from '../storage/ordered/indexed-committer.js';
+import { OrderedKeys } from '../storage/ordered/ordered-keys.js';
 import { PageStore } from '../storage/pages/page-store.js';
 import { LoggedVersions } from '../storage/records/logged-versions.js';
 import { RecordCache } from '../storage/records/record-cache.js';
 import { RecordStore } from '../storage/records/record-store.js';
+import { Storage } from '../storage/storage.js';
 import { openTrees } from '../storage/trees/tree-checkpoint.js';
 import { YoungHashes } from '../storage/trees/young-hashes.js';
 import { HybridClock } from '../version/hybrid-clock.js';
@@ -30,10 +31,11 @@ import type { NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
 import { configToFork, storeFork } from './startup/fork-storage.js';
 import { beginRun } from './startup/last-run.js';
-import { storedLoss, storeLosses } from './startup/loss-marker.js';
+import { lossOfCommits, storedLoss, storeLosses } from './startup/loss-marker.js';
 
 export interface NodeStorage
   extends Parts<
+    | 'storage'
     | 'committer'
     | 'hybridClock'
     | 'store'
@@ -56,39 +58,39 @@ export interface NodeStorage
   readonly flushFences: FlushFences;
 }
 
-/** @param ports its engine must be open. */
+/**
+ * @param ports its engine must be open.
+ * @param storeStateAgain rewrites the cluster state, which is built on {@link NodeStorage.notes}.
+ */
 export async function openStorage(
   options: NodeOptions,
   ports: NodePorts,
   checkedClock: CheckedClock,
   roundTrips: RoundTrips,
-  onStateChange: (state: 'open' | 'failed') => void,
+  storeStateAgain: () => void,
 ): Promise<NodeStorage> {
   const { clock, random, engine, log, hasher } = ports;
   const { fsync } = options;
   const plan = planMemory(options.memoryLimitBytes);
-  const { committer, orderedKeys } = indexedCommitter({
+  const storage = new Storage({
     engine,
     clock,
-    random,
     fsync,
     log,
-    onStateChange,
-    reload: async () => {
-      await storeLosses(engine);
-      await promises.reload(engine, hasher);
-      await gcWatermarks.reload(engine);
-    },
-    limits: options.orderedLimits,
-    memoryLimitBytes: options.memoryLimitBytes,
+    storeLosses: (lost) => storeLosses(engine, lossOfCommits(lost)),
     batchOpsMax: options.batchOpsMax,
     reopenDelayMsMax: options.reopenDelayMsMax,
   });
-  const promises: KeyPromises = new KeyPromises(clock, committer, roundTrips, {
-    bytesMax: plan.promiseBytes,
-  });
-  const gcWatermarks: SlotWatermarks = new SlotWatermarks(committer);
-  const notes = metaStorage(engine, committer);
+  const promises = new KeyPromises({ clock, storage, hasher }, roundTrips, { bytesMax: plan.promiseBytes });
+  const gcWatermarks = new SlotWatermarks(storage);
+  const { orderedLimits: limits, memoryLimitBytes } = options;
+  const orderedKeys = new OrderedKeys({ clock, random, engine, log, storage, limits, memoryLimitBytes });
+  const notes = metaStorage(
+    engine,
+    storage.keep('cluster state', ({ hasLoss }) => {
+      if (hasLoss) storeStateAgain();
+    }),
+  );
   const { forkCluster } = options;
   const original = forkCluster === '' ? undefined : configToFork(notes, forkCluster);
   const { identity, isNew } = await loadIdentity(
@@ -97,25 +99,28 @@ export async function openStorage(
     () => randomId(random),
     options.featureLevelMax,
   );
-  if (original !== undefined) await storeFork(ports, { committer, notes }, original, forkCluster);
-  const damaged = await gcWatermarks.load(engine);
-  const lostPromises = await promises.load(engine, hasher);
-  const history = await beginRun({
-    ...ports,
-    committer,
-    fsync,
-    identity: identity.id,
-    runId: randomId(random),
-    damaged: [...damaged, ...lostPromises.slots],
+  if (original !== undefined) await storeFork(ports, { storage, notes }, original, forkCluster);
+  const history = await storage.start(() =>
+    beginRun({
+      ...ports,
+      storage,
+      fsync,
+      identity: identity.id,
+      runId: randomId(random),
+      damaged: [...gcWatermarks.unreadable, ...promises.unreadable.slots],
+    }),
+  );
+  gcWatermarks.dropUnreadable();
+  promises.unreadable.drop(storage.generation);
+  const clockWriter = storage.keep('clock bound', ({ hasLoss }) => {
+    if (hasLoss) hybridClock.onBoundLost();
   });
-  gcWatermarks.drop(damaged);
-  await lostPromises.drop(committer);
   const storedBound = readBound(engine.getSync(CLOCK_KEY));
-  const hybridClock = new HybridClock({
+  const hybridClock: HybridClock = new HybridClock({
     clock: { wallMs: () => checkedClock.plausibleMs(), monotonicMs: () => clock.monotonicMs() },
     agreedMs: () => checkedClock.majorityMs(),
     storedBound,
-    persist: (bound, done) => committer.putDurable(CLOCK_KEY, encodeU64(bound), done),
+    persist: (bound, done) => clockWriter.putDurable(CLOCK_KEY, encodeU64(bound), done),
   });
   const versions = engine.use === undefined ? undefined : new LoggedVersions(random);
   const cache = new RecordCache({
@@ -128,31 +133,29 @@ export async function openStorage(
   });
   const store = new RecordStore({
     clock,
-    engine,
-    committer,
+    storage,
     cache,
     versions,
     log,
     uncachedSweepMin: options.uncachedSweepMin,
   });
-  const pages = new PageStore({ clock, engine, committer, cache, store });
-  const accepted = new AcceptedBound(
+  const pages = new PageStore({ clock, engine, storage, cache, store });
+  const acceptedWriter = storage.keep('accepted bound', () => accepted.storeAgain());
+  const accepted: AcceptedBound = new AcceptedBound(
     readBound(engine.getSync(ACCEPTED_KEY) ?? engine.getSync(CLOCK_KEY)),
-    (bound) => committer.put(ACCEPTED_KEY, encodeU64(bound)),
+    (bound) => acceptedWriter.put(ACCEPTED_KEY, encodeU64(bound)),
   );
   const young = new YoungHashes(horizonStep(options.tombstoneGraceMs), accepted.time);
   const hasLoss = storedLoss(engine) !== undefined;
-  const trees = await openTrees(engine, committer, store, hasLoss, young);
+  const trees = await openTrees(storage, store, hasLoss, young);
   // Whichever reader meets such an entry, the next build of the slot's tree then puts the slot in doubt.
   engine.watchNameless?.((slot) => {
     trees.forget(slot);
     store.forgetLogged(slot);
   });
-  if (hasLoss) orderedKeys.onLoss();
-  await orderedKeys.load();
-  orderedKeys.onStorageOpen();
   const parts = {
-    committer,
+    storage,
+    committer: storage.committer,
     notes,
     identity,
     isNew,
@@ -170,5 +173,6 @@ export async function openStorage(
     hasher,
     tableBytesMax: plan.dueTableBytes,
   });
+  storage.mirror(dueIndex);
   return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex };
 }

@@ -233,13 +233,13 @@ export class OwnMembership {
 
   /** Leaves the identity to the process at `address`, in this run and in later ones. */
   async giveWayTo(address: string): Promise<void> {
-    const { coordinator, peers, committer, state } = this.#parts;
+    const { coordinator, peers, storage, state } = this.#parts;
     this.isDuplicate = true;
     this.removal = duplicateProblem(state.identity.name, address);
     this.#node.ports.log.error(this.removal);
     coordinator.setPlacement(EMPTY_PLACEMENT);
     peers.close();
-    await markDuplicate(committer, state.config!.clusterId, address).finally(this.#onRemoved);
+    await markDuplicate(storage, state.config!.clusterId, address).finally(this.#onRemoved);
   }
 
   /** Stops coordinating requests, because the configuration no longer lists this node. */

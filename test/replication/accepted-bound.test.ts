@@ -18,7 +18,7 @@ t.test('the bound is stored again after a storage failure', async (t) => {
   const stored: number[] = [];
   const bound = new AcceptedBound(0, (time) => stored.push(time));
   bound.raise(7);
-  bound.onStorageFailed();
+  bound.storeAgain();
   bound.raise(3);
   t.strictSame(stored, [7 + TEN_SECONDS, 7 + TEN_SECONDS], 'for the highest of all, not for the last');
 });

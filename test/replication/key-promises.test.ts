@@ -14,6 +14,7 @@ import { slotOf } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { legacyReplica } from '../legacy-retries/legacy-replica.js';
+import { testStorage } from '../storage/fixtures/test-storage.js';
 import { SAME_HASH } from '../support/colliding-keys.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from './replica-rig.js';
 
@@ -279,7 +280,7 @@ t.test('a non-voting replica copies records below its own promise', async (t) =>
 
 t.test('promises in a slot that has moved away are dropped, on disk too', async (t) => {
   const rig = await replicaRig();
-  const promises = new KeyPromises(rig.clock, rig.committer);
+  const promises = new KeyPromises(rig);
   promises.make(rig.key('k'), 20, 2);
   promises.onPlacement(since(1));
   t.equal(promises.blockerOf(keyRef('k'), 19, 2)?.time, 20);
@@ -329,7 +330,7 @@ t.test(
       return rig.client.take();
     };
     await write(10);
-    rig.promises.inherit(rig.engine, hasher, { slot, key: key.key(), ballot: { time: 20, node: 2 } });
+    rig.promises.inherit({ slot, key: key.key(), ballot: { time: 20, node: 2 } });
     rig.promises.onVotingStarted(new Set([slot]), 20);
     t.strictSame([...rig.promises.slotsWithNonVotingKeys], [slot]);
     t.equal(await read(), '1 refused SYNCING', 'what it holds may be wrong');
@@ -350,7 +351,7 @@ t.test('an inherited promise has no effect if its record is already held', async
   rig.replica.apply(key, record(20, 'v20', key.hashLo), false, rig.client, 1);
   await rig.settle();
   const slot = slotOf(key.hashHi);
-  rig.promises.inherit(rig.engine, hasher, { slot, key: key.key(), ballot: { time: 20, node: 2 } });
+  rig.promises.inherit({ slot, key: key.key(), ballot: { time: 20, node: 2 } });
   rig.promises.onVotingStarted(new Set([slot]), 20);
   t.strictSame([...rig.promises.slotsWithNonVotingKeys], []);
 });
@@ -376,7 +377,6 @@ async function reloadRig() {
     if (!rig.committer.isFailed) throw new Error('no batch was queued');
     putBack();
     await rig.recover();
-    await Promise.all([rig.promises.reload(rig.engine, hasher), rig.settle()]);
     rig.client.take();
   };
   await write(10);
@@ -414,10 +414,10 @@ t.test(
 t.test(
   'a key with an inherited promise loses its vote again after the batch of its record has failed',
   async (t) => {
-    const { promises, engine, hasher, key, settle, queue, write, loseBatch } = await reloadRig();
+    const { promises, key, settle, queue, write, loseBatch } = await reloadRig();
     const slot = slotOf(key.hashHi);
     const isNonVoting = () => promises.isNonVotingKey(key.hashHi, key.hashLo);
-    promises.inherit(engine, hasher, { slot, key: key.key(), ballot: { time: 20, node: 2 } });
+    promises.inherit({ slot, key: key.key(), ballot: { time: 20, node: 2 } });
     promises.onVotingStarted(new Set([slot]), 20);
     await settle();
     t.ok(isNonVoting());
@@ -432,7 +432,7 @@ t.test(
 
 t.test('a new owner receives the outstanding promises of earlier epochs', async (t) => {
   const rig = await replicaRig();
-  const promises = new KeyPromises(rig.clock, rig.committer);
+  const promises = new KeyPromises(rig);
   const [key, slot] = [rig.key('k'), slotOf(HASH_HI)];
   promises.onPlacement(since(1));
   promises.make(key, 20, 2);
@@ -454,9 +454,9 @@ t.test('a new owner receives the outstanding promises of earlier epochs', async 
 });
 
 /** The promises that a restart would load. */
-async function restarted({ clock, committer, engine }: ReplicaRig): Promise<KeyPromises> {
-  const promises = new KeyPromises(clock, committer);
-  await promises.load(engine, await loadKeyHasher());
+async function restarted(rig: ReplicaRig): Promise<KeyPromises> {
+  const promises = new KeyPromises({ ...rig, ...testStorage(rig) });
+  await promises.load();
   return promises;
 }
 
@@ -475,7 +475,7 @@ function since(epoch: number): Placement {
 
 t.test('an ended promise is evicted after the request lifetime, on disk too', async (t) => {
   const rig = await replicaRig();
-  const promises = new KeyPromises(rig.clock, rig.committer);
+  const promises = new KeyPromises(rig);
   promises.make(rig.key('k'), 20, 2);
   promises.onAccepted(keyRef('k'), 20, 2);
   promises.evictEnded();
@@ -489,7 +489,7 @@ t.test('an ended promise is evicted after the request lifetime, on disk too', as
 
 t.test('a promise outstanding for longer than the request lifetime is reported as overdue', async (t) => {
   const rig = await replicaRig();
-  const promises = new KeyPromises(rig.clock, rig.committer);
+  const promises = new KeyPromises(rig);
   promises.make(rig.key('k'), 20, 2);
   t.strictSame(promises.overdueKeys(), []);
   rig.clock.advance(REQUEST_TIMEOUT_MS_MAX + 1);
@@ -502,7 +502,7 @@ t.test('a promise outstanding for longer than the request lifetime is reported a
 
 t.test('abandoned promises are reported for the given slots', async (t) => {
   const rig = await replicaRig();
-  const promises = new KeyPromises(rig.clock, rig.committer);
+  const promises = new KeyPromises(rig);
   promises.make(rig.key('k'), 20, 2);
   const slots = new Set([slotOf(HASH_HI)]);
   t.strictSame(promises.abandonedIn(slots), []);
@@ -517,7 +517,7 @@ t.test('promises survive a restart, ended ones for the request lifetime', async 
   const rig = await replicaRig();
   const hasher = await loadKeyHasher();
   const key = hashedKey(hasher);
-  new KeyPromises(rig.clock, rig.committer).make(key, 20, 2);
+  new KeyPromises(rig).make(key, 20, 2);
   await rig.settle();
   const later = await restarted(rig);
   t.equal(later.blockerOf(key, 19, 2)?.time, 20);
@@ -534,7 +534,7 @@ t.test('promises survive a restart, ended ones for the request lifetime', async 
 
 t.test('over the limit, ended promises are evicted early and reported as possible', async (t) => {
   const rig = await replicaRig();
-  const promises = new KeyPromises(rig.clock, rig.committer, undefined, { entriesMax: 2 });
+  const promises = new KeyPromises(rig, undefined, { entriesMax: 2 });
   const keyOf = (lo: number) => {
     const key = rig.key(`k${lo}`);
     key.set(key.bytes, 0, 2, HASH_HI, lo);
@@ -554,7 +554,7 @@ t.test('ended promises stay within their bytes, however long their keys are', as
     [1600, 10],
   ] as const) {
     const rig = await replicaRig();
-    const promises = new KeyPromises(rig.clock, rig.committer, undefined, { bytesMax: 20_000 });
+    const promises = new KeyPromises(rig, undefined, { bytesMax: 20_000 });
     for (let i = 0; i < 200; i++) {
       const key = rig.key(`${i}`.padEnd(keyBytes, 'k'));
       promises.make(key, 20, 2);
@@ -566,7 +566,7 @@ t.test('ended promises stay within their bytes, however long their keys are', as
 
 t.test('a promise in the entry of an evicted one has nothing of the other key', async (t) => {
   const rig = await replicaRig();
-  const promises = new KeyPromises(rig.clock, rig.committer);
+  const promises = new KeyPromises(rig);
   const [evicted, key] = [keyRef('a longer key'), keyRef('k')];
   evicted.hashLo = HASH_LO + 1;
   for (const time of [10, 12]) promises.make(evicted, time, 2);
@@ -594,7 +594,7 @@ for (const [when, entriesMax] of [
   t.test(`outstanding promises are not scanned for each new one, when ${when}`, async (t) => {
     const [left, made] = [100, 1000];
     const rig = await replicaRig();
-    const promises = new KeyPromises(rig.clock, rig.committer, undefined, { entriesMax });
+    const promises = new KeyPromises(rig, undefined, { entriesMax });
     const key = keyRef('k');
     let looks = 0;
     const get = (): boolean => {

@@ -1,9 +1,11 @@
 /** The daily reading of all records, over a stub store. */
 import t from 'tap';
+import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { RecordScrub, type RecordScrubOptions } from '../../src/replication/recovery/record-scrub.js';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { BUSY_RATE, SCRUB_SHARE, Scheduler } from '../../src/scheduling/scheduler.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
+import { testStorage } from '../storage/fixtures/test-storage.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const HOUR_MS = 3_600_000;
@@ -35,8 +37,7 @@ async function startScrub(recordsPerSlot: number, recordBytes: number, requestsP
     clock: nodeClock,
     log: new RecordedLog(),
     scheduler,
-    store: { iterate },
-    committer: { isFailed: false },
+    storage: testStorage({ clock, engine: { iterate } as unknown as StorageEngine }).storage,
     isSound: () => true,
     audit: { compare: async () => 0 },
   } as unknown as RecordScrubOptions);

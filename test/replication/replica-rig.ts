@@ -13,9 +13,10 @@ import { Replica } from '../../src/replication/replica/replica.js';
 import { ReplicaClient } from '../../src/replication/replica/replica-client.js';
 import { Votes } from '../../src/replication/replica/votes.js';
 import type { Reply } from '../../src/replication/reply.js';
+import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
 import { KeyRef } from '../../src/ring/key-ref.js';
 import type { Slot } from '../../src/ring/slot.js';
-import { GroupCommitter } from '../../src/storage/commit/group-committer.js';
+import type { GroupCommitter } from '../../src/storage/commit/group-committer.js';
 import { DueIndex } from '../../src/storage/due/due-index.js';
 import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.js';
 import { engineKey } from '../../src/storage/keyspace.js';
@@ -24,9 +25,11 @@ import { PageStore } from '../../src/storage/pages/page-store.js';
 import { RecordCache } from '../../src/storage/records/record-cache.js';
 import { RecordStore } from '../../src/storage/records/record-store.js';
 import { Space } from '../../src/storage/space/space.js';
+import type { Storage } from '../../src/storage/storage.js';
 import { SlotTrees } from '../../src/storage/trees/slot-trees.js';
 import { YoungHashes } from '../../src/storage/trees/young-hashes.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
+import { testStorage } from '../storage/fixtures/test-storage.js';
 import { decodeRecord } from '../support/decoded-record.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
@@ -69,6 +72,8 @@ export interface ReplicaRig {
   readonly pages: PageStore;
   readonly incomplete: IncompleteKeys;
   readonly store: RecordStore;
+  readonly hasher: KeyHasher;
+  readonly storage: Storage;
   readonly committer: GroupCommitter;
   readonly replica: Replica;
   readonly trees: SlotTrees;
@@ -102,29 +107,20 @@ export async function replicaRig(
   const engine = disk.engine(clock);
   await Promise.all([engine.open(), clock.settle()]);
   const writtenBack = new RecentRepairs(clock, options.hasPast ?? false);
-  const committer = new GroupCommitter({
-    engine,
-    clock,
-    fsync: 'never',
-    log,
-    onStateChange: (state) => {
-      if (state !== 'failed') return;
-      store.forgetMemory();
-      pages.forgetMemory();
-      replica.onStorageFailed();
-    },
-  });
+  const { storage, committer } = testStorage({ engine, clock, log });
+  const hasher = await loadKeyHasher();
   const cache = new RecordCache({ bytes: options.cacheBytes ?? 65536 });
-  const store: RecordStore = new RecordStore({ clock, engine, committer, cache, log });
-  const pages: PageStore = new PageStore({ clock, engine, committer, cache, store });
+  const store: RecordStore = new RecordStore({ clock, storage, cache, log });
+  const pages: PageStore = new PageStore({ clock, engine, storage, cache, store });
   const corruptKeys: string[] = [];
   const onCorrupt = (key: KeyRef): void => void corruptKeys.push(new TextDecoder().decode(key.key()));
   const abandonedKeys: string[] = [];
   const incomplete = new IncompleteKeys();
-  const gcWatermarks = new SlotWatermarks(committer);
+  const gcWatermarks = new SlotWatermarks(storage);
   const trees = new SlotTrees(new YoungHashes(HORIZON_STEP, 0));
   const dueIndex = new DueIndex(trees);
-  const promises = new KeyPromises(clock, committer);
+  for (const mirror of [trees, dueIndex]) storage.mirror(mirror);
+  const promises = new KeyPromises({ clock, storage, hasher });
   const votes = new Votes(committer, promises);
   votes.confirm();
   const { unsynced, incoming } = votes;
@@ -137,6 +133,7 @@ export async function replicaRig(
     clock,
     store,
     pages,
+    storage,
     committer,
     recentRepairs: writtenBack,
     votes,
@@ -147,7 +144,7 @@ export async function replicaRig(
     trees,
     dueIndex,
     promises,
-    orderedKeys: new OrderedKeys({ random: new SeededRandom(1), clock, engine, committer, log }),
+    orderedKeys: new OrderedKeys({ random: new SeededRandom(1), clock, engine, storage, log }),
     legacyTable: new TransferableAttemptTable(clock, false),
     onCorrupt,
     onAbandoned: (key) => void abandonedKeys.push(new TextDecoder().decode(key.key())),
@@ -155,12 +152,14 @@ export async function replicaRig(
   const settle = (): Promise<void> => clock.advanceAsync(5);
   return {
     clock,
+    hasher,
     disk,
     engine,
     cache,
     pages,
     incomplete,
     store,
+    storage,
     committer,
     replica,
     unsynced,

@@ -144,8 +144,8 @@ t.test('GC watermarks survive a restart, and only rise', async (t) => {
   const rig = await replicaRig();
   rig.gcWatermarks.collect(7 as Slot, 1234);
   await rig.settle();
-  const gcWatermarks = new SlotWatermarks(rig.committer);
-  await gcWatermarks.load(rig.engine);
+  const gcWatermarks = new SlotWatermarks(rig.storage);
+  await gcWatermarks.load();
   t.strictSame(
     [gcWatermarks.collected(7), gcWatermarks.proposed(7), gcWatermarks.collected(8)],
     [1234, 1234, 0],

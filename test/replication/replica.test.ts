@@ -68,7 +68,7 @@ t.test('a version counts as accepted if its expired form is held or was delivere
   const rig = await replicaRig();
   await applied(rig, expiredForm(record(10, 'a', 2, 1000), 0, 7), true);
   t.equal(await applied(rig, record(10, 'a', 2, 1000)), '1 applied', 'it is what expired');
-  rig.replica.onStorageFailed();
+  rig.replica.forgetHistory();
   t.equal(await applied(rig, record(10, 'a', 2, 1000)), '1 applied', 'and that is seen without memory');
   await applied(rig, expiredForm(record(15, 'a', 2, 1000), 0, 7), true);
   await applied(rig, record(20, 'b'));

@@ -153,7 +153,7 @@ t.test('current deletes pay for reading their slots, so that a busy node keeps u
   const slots = [...new Set(keys.map((key) => slotOf(key.hashHi)))];
   const indexed = await until(one, one.slots.promise(slots, HORIZON));
   const read = () => {
-    rig.dueIndex.forgetAll();
+    rig.dueIndex.forgetMemory();
     return until(one, one.slots.promise(slots, HORIZON));
   };
   t.strictSame(await read(), indexed);

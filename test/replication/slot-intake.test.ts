@@ -21,7 +21,10 @@ t.test(
     const options = {
       clock,
       engine: { getSync: () => undefined },
-      committer: { putDurable: (_key: Uint8Array, _value: Uint8Array, done: () => void) => noted.push(done) },
+      storage: {
+        mirror: nothing,
+        generation: { putDurable: () => new Promise<void>((done) => noted.push(done)) },
+      },
       space: { shortage: undefined },
       accepted: { time: 0 },
       promises: {

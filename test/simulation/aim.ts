@@ -84,13 +84,13 @@ function aimAtWrites({ stage, strike }: AimOptions, isChosen: IsChosen): () => v
     const fault = random.below(3) === 0 ? undefined : 'failed-write';
     cluster.clock.defer(() => strike([name, other], fault));
   };
-  const { put, delete: remove } = GroupCommitter.prototype;
+  const { put, deleteRecord: remove } = GroupCommitter.prototype;
   return patch(GroupCommitter.prototype, {
     put(key, value) {
       onWrite(this, 'put', key);
       return put.call(this, key, value);
     },
-    delete(key) {
+    deleteRecord(key) {
       onWrite(this, 'delete', key);
       return remove.call(this, key);
     },

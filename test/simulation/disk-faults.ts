@@ -42,13 +42,12 @@ function lostFsync(stage: Stage): Struck | undefined {
   const { name, disk } = someLogDisk(stage) ?? {};
   if (name === undefined || disk === undefined || !isWhole(stage, name) || !mayForget(stage, name))
     return undefined;
-  const { committer } = cluster.machine(name).parts!;
-  const { failures } = committer;
+  const { generation } = cluster.machine(name).parts!.storage;
   const giveUpMs = cluster.clock.monotonicMs() + FSYNC_WAIT_MS;
   let isOver = false;
   const awaitFailure = (): void => {
     disk.failSyncs(true);
-    const isWaiting = committer.failures === failures && cluster.clock.monotonicMs() < giveUpMs;
+    const isWaiting = !generation.hasEnded && cluster.clock.monotonicMs() < giveUpMs;
     cluster.clock.setTimer(isWaiting ? POLL_MS : random.below(200), isWaiting ? awaitFailure : end);
   };
   const end = (): void => {

@@ -207,7 +207,7 @@ t.test('the index does not answer for records that it has not seen, until it is 
     refill();
     t.equal(index.expiring.countDue(0, 100), 2);
     const fill = index.beginFilling(0);
-    index.forgetAll();
+    index.forgetMemory();
     index.finishFilling(0, fill);
     t.equal(index.expiring.countDue(0, 100), undefined, 'storage failed during the refill');
   }

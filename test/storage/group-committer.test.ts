@@ -1,12 +1,9 @@
 import t from 'tap';
-import {
-  type CommitListener,
-  type FsyncPolicy,
-  GroupCommitter,
-} from '../../src/storage/commit/group-committer.js';
+import type { CommitListener, FsyncPolicy } from '../../src/storage/commit/group-committer.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { RecordedLog } from './fixtures/recorded-log.js';
 import { ScriptedEngine } from './fixtures/scripted-engine.js';
+import { testStorage } from './fixtures/test-storage.js';
 
 function setUp(fsync: FsyncPolicy = 'never', batchOpsMax = 1000) {
   const clock = new VirtualClock();
@@ -14,11 +11,14 @@ function setUp(fsync: FsyncPolicy = 'never', batchOpsMax = 1000) {
   const log = new RecordedLog();
   /** What happened, in order: `a b ok` of each waiter, and the changes of state. */
   const events: string[] = [];
-  const onStateChange = (state: string) => void events.push(state);
-  const committer = new GroupCommitter({ engine, clock, fsync, log, batchOpsMax, onStateChange });
+  const { storage, committer } = testStorage({ engine, clock, fsync, log, batchOpsMax });
+  storage.mirror({
+    forgetMemory: () => storage.state !== 'reopening' && void events.push('failed'),
+    resume: () => void events.push('open'),
+  });
   const listener: CommitListener = { onCommit: (a, b, ok) => void events.push(`${a} ${b} ${ok}`) };
   const put = (key: string) => committer.put(bytes(key), bytes('v'));
-  return { clock, engine, log, events, committer, listener, put };
+  return { clock, engine, log, events, storage, committer, listener, put };
 }
 
 t.test('a hold commits what is queued, and nothing later until it ends', async (t) => {
@@ -388,11 +388,11 @@ t.test('failing', async (t) => {
 
 t.test('closing', async (t) => {
   t.test('commits what is queued, syncs it, and takes nothing more', async (t) => {
-    const { clock, engine, put, committer, listener, events } = setUp('everysec');
+    const { clock, engine, put, committer, listener, events, storage } = setUp('everysec');
     put('a');
     clock.runDeferred();
     committer.wait(put('b'), listener, 1, 0);
-    const closed = committer.close().then(() => events.push('closed'));
+    const closed = storage.close().then(() => events.push('closed'));
     t.equal(put('c'), 0);
     committer.putDurable(bytes('bound'), bytes('9'), (error) => events.push(`${error?.name}`));
     await clock.settle();
@@ -405,16 +405,16 @@ t.test('closing', async (t) => {
     await closed;
     t.strictSame(events, ['KvError', '1 0 true', 'closed']);
     t.equal(clock.pendingTimers, 0);
-    await committer.close();
+    await storage.close();
   });
 
   t.test('syncs what had committed without a sync', async (t) => {
-    const { clock, engine, put, committer } = setUp('everysec');
+    const { clock, engine, put, storage } = setUp('everysec');
     put('a');
     clock.runDeferred();
     engine.last.complete();
     engine.completeAlone = true;
-    const closed = committer.close();
+    const closed = storage.close();
     await clock.settle();
     await closed;
     t.strictSame([engine.last.sync, engine.last.operations], [true, ['!sync=']]);
@@ -422,17 +422,17 @@ t.test('closing', async (t) => {
 
   t.test('is immediate when there is nothing to do', async (t) => {
     for (const fsync of ['always', 'everysec', 'never'] as const) {
-      const { engine, committer } = setUp(fsync);
-      await committer.close();
+      const { engine, storage } = setUp(fsync);
+      await storage.close();
       t.equal(engine.written.length, 0);
     }
   });
 
   t.test('under never it commits without a sync', async (t) => {
-    const { clock, engine, put, committer } = setUp('never');
+    const { clock, engine, put, storage } = setUp('never');
     engine.completeAlone = true;
     put('a');
-    const closed = committer.close();
+    const closed = storage.close();
     await clock.settle();
     await closed;
     t.strictSame(
@@ -442,9 +442,9 @@ t.test('closing', async (t) => {
   });
 
   t.test('ends when the last batch fails, and reopens no more', async (t) => {
-    const { clock, engine, put, committer, listener, events } = setUp();
+    const { clock, engine, put, committer, listener, events, storage } = setUp();
     committer.wait(put('a'), listener, 1, 0);
-    const closed = committer.close();
+    const closed = storage.close();
     await clock.settle();
     engine.last.complete(new Error('no space'));
     await closed;
@@ -453,12 +453,12 @@ t.test('closing', async (t) => {
   });
 
   t.test('while failed, it waits for a reopen in flight and then stops', async (t) => {
-    const { clock, engine, put, committer, events } = setUp();
+    const { clock, engine, put, storage, events } = setUp();
     put('a');
     clock.runDeferred();
     engine.last.complete(new Error('no space'));
     await clock.advanceAsync(250);
-    const closed = committer.close().then(() => events.push('closed'));
+    const closed = storage.close().then(() => events.push('closed'));
     await clock.settle();
     t.strictSame(events, ['failed'], 'the probe is on its way');
     engine.last.complete();

@@ -4,15 +4,16 @@ import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
 import { type Slot, slotOf } from '../../src/ring/slot.js';
-import { GroupCommitter } from '../../src/storage/commit/group-committer.js';
+import type { GroupCommitter } from '../../src/storage/commit/group-committer.js';
 import { HintHashes } from '../../src/storage/hints/hint-hashes.js';
 import { HINT_MEMORY_BYTES, type HintedKey, HintStore } from '../../src/storage/hints/hint-store.js';
 import { hintKey, hintPrefix, parseHintKey } from '../../src/storage/keyspace.js';
+import type { Storage } from '../../src/storage/storage.js';
 import { fc } from '../support/fast-check.js';
 import { inLong } from '../support/long.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
-import { RecordedLog } from './fixtures/recorded-log.js';
+import { testStorage } from './fixtures/test-storage.js';
 
 const hasher: KeyHasher = await loadKeyHasher();
 const never = (): boolean => false;
@@ -26,6 +27,7 @@ function keyOf(text: string): HintedKey {
 class Rig {
   readonly clock = new VirtualClock();
   readonly disk = new VirtualDisk(new SeededRandom(1));
+  storage!: Storage;
   committer!: GroupCommitter;
   store!: HintStore;
   readonly #hintsMax: number;
@@ -45,16 +47,10 @@ class Rig {
     const { clock } = this;
     const engine = this.disk.engine(clock);
     await engine.open();
-    this.committer = new GroupCommitter({
-      engine,
-      clock,
-      fsync: 'never',
-      log: new RecordedLog(),
-      onStateChange: (state) => {
-        if (state === 'failed') this.store.forgetMemory();
-      },
-    });
-    this.store = new HintStore({ engine, committer: this.committer, hasher, hintsMax: this.#hintsMax });
+    const { storage, committer } = testStorage({ engine, clock });
+    this.storage = storage;
+    this.committer = committer;
+    this.store = new HintStore({ storage, hasher, hintsMax: this.#hintsMax });
     await this.store.load(never);
   }
 
@@ -192,9 +188,7 @@ t.test('hints that are added while those of an earlier run are loaded', async (t
   const rig = await Rig.made(10_000);
   for (let i = 0; i < 2500; i++) rig.add('b', `k${i}`);
   await rig.settle();
-  const engine = rig.disk.engine(rig.clock);
-  await engine.open();
-  const store = new HintStore({ engine, committer: rig.committer, hasher });
+  const store = new HintStore({ storage: rig.storage, hasher });
   const loading = store.load(never);
   store.add('b', keyOf('k7'));
   store.add('b', keyOf('new'));
@@ -251,9 +245,9 @@ t.test('a key that expires and is written again during its replay keeps its hint
 });
 
 t.test('hints take a sixteenth of the memory limit', async (t) => {
-  const { disk, clock, committer } = await Rig.made();
+  const { storage } = await Rig.made();
   const memoryLimitBytes = 16 * 2 * HINT_MEMORY_BYTES;
-  const store = new HintStore({ engine: disk.engine(clock), committer, hasher, memoryLimitBytes });
+  const store = new HintStore({ storage, hasher, memoryLimitBytes });
   t.strictSame(
     ['k1', 'k2', 'k3'].map((key) => store.add('b', keyOf(key))),
     [true, true, false],

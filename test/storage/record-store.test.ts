@@ -1,4 +1,5 @@
 /** What the store answers from: the cache, the queue beside it, the engine, and nothing when the record is corrupt. */
+
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { flushVersion } from '../../src/replication/coordinator/flush-fences.js';
@@ -16,6 +17,7 @@ import { RecordRef } from '../../src/version/record-ref.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from '../replication/replica-rig.js';
 import { decodeRecord } from '../support/decoded-record.js';
 import { LogDisk } from '../support/log-disk.js';
+import { testStorage } from './fixtures/test-storage.js';
 
 function put(store: RecordStore, key: string, value: string, time = 10): number {
   const bytes = new TextEncoder().encode(value);
@@ -343,7 +345,8 @@ t.test('reads from the page cache are limited per turn, by count and by size', a
 async function withLoggedVersions(): Promise<{ store: RecordStore; versions: LoggedVersions }> {
   const versions = new LoggedVersions(new SeededRandom(1));
   versions.limitBytes = Infinity;
-  return { store: new RecordStore({ ...(await replicaRig()), versions }), versions };
+  const rig = await replicaRig();
+  return { store: new RecordStore({ ...rig, ...testStorage(rig), versions }), versions };
 }
 
 function tombstoneOf(time: number, node: number): Uint8Array {

@@ -5,11 +5,12 @@ import { loadKeyHasher } from '../../src/ring/hash.js';
 import { hashedKey } from '../../src/ring/key-ref.js';
 import { SLOT_COUNT, slotOf } from '../../src/ring/slot.js';
 import { Scheduler } from '../../src/scheduling/scheduler.js';
-import { GroupCommitter } from '../../src/storage/commit/group-committer.js';
-import { ProvisionalIndex } from '../../src/storage/due/provisional-index.js';
+import type { GroupCommitter } from '../../src/storage/commit/group-committer.js';
 import { engineKey, TREES_KEY, treePageKey } from '../../src/storage/keyspace.js';
 import { RecordCache } from '../../src/storage/records/record-cache.js';
 import { MISSING, RecordStore } from '../../src/storage/records/record-store.js';
+import type { Storage } from '../../src/storage/storage.js';
+import { ProvisionalIndex } from '../../src/storage/trees/provisional-index.js';
 import { SlotTrees } from '../../src/storage/trees/slot-trees.js';
 import { RETRY_MS, TreeBuilder } from '../../src/storage/trees/tree-builder.js';
 import { loadCheckpoint, writeCheckpoint } from '../../src/storage/trees/tree-checkpoint.js';
@@ -21,6 +22,7 @@ import { inLong } from '../support/long.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
 import { RecordedLog } from './fixtures/recorded-log.js';
+import { testStorage } from './fixtures/test-storage.js';
 
 const hasher = await loadKeyHasher();
 const NONE = new Uint8Array(0);
@@ -30,6 +32,7 @@ class Rig {
   readonly clock: VirtualClock;
   readonly disk: VirtualDisk;
   readonly engine: StorageEngine;
+  readonly storage: Storage;
   readonly committer: GroupCommitter;
   readonly store: RecordStore;
   readonly trees = new SlotTrees();
@@ -47,19 +50,12 @@ class Rig {
     this.engine = disk.engine(clock);
     const log = new RecordedLog();
     const { engine } = this;
-    this.committer = new GroupCommitter({
-      engine,
-      clock,
-      fsync: 'everysec',
-      log,
-      onStateChange: (state) => {
-        if (state !== 'failed') return;
-        this.store.forgetMemory();
-        this.trees.forgetAll();
-      },
-    });
-    const { committer, trees } = this;
-    this.store = new RecordStore({ clock, engine, committer, cache: new RecordCache({ bytes: 65536 }), log });
+    const { storage, committer } = testStorage({ engine, clock, fsync: 'everysec', log });
+    this.storage = storage;
+    this.committer = committer;
+    const { trees } = this;
+    storage.mirror(trees);
+    this.store = new RecordStore({ clock, storage, cache: new RecordCache({ bytes: 65536 }), log });
     const onCorrupt = (key: Uint8Array): void =>
       void this.corrupt.push(Buffer.from(key.subarray(2)).toString());
     const scheduler = new Scheduler(clock, () => this.requests());
@@ -68,7 +64,7 @@ class Rig {
       clock,
       scheduler,
       store: this.store,
-      committer,
+      storage,
       trees,
       provisional: this.provisional,
       hasher,
@@ -115,19 +111,19 @@ class Rig {
   }
 
   async stop(): Promise<void> {
-    const { committer, trees, clock } = this;
+    const { storage, trees, clock } = this;
     this.scheduler.stop();
     const stopped = this.builder.stop();
     while (this.builder.isBusy) await clock.advanceAsync(1);
     await stopped;
-    const closed = committer.close(() => writeCheckpoint(trees, this.provisional, committer));
+    const closed = storage.close((generation) => writeCheckpoint(trees, this.provisional, generation));
     await clock.advanceAsync(2000);
     await closed;
     await this.engine.close();
   }
 
   async load(): Promise<boolean> {
-    const loading = loadCheckpoint(this.trees, this.engine, this.committer);
+    const loading = loadCheckpoint(this.trees, this.storage);
     await this.clock.advanceAsync(20);
     return loading;
   }

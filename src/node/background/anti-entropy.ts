@@ -23,7 +23,7 @@ export function antiEntropyOf(
   pageKeysMax: number | undefined,
 ): AntiEntropyParts {
   const { store, committer, trees, replica, hybridClock, coordinator, isSound, state, peers, hints } = parts;
-  const { scheduler, unsynced, space, pages, pagedRecords } = parts;
+  const { storage, scheduler, unsynced, space, pages, pagedRecords } = parts;
   const applier = new RecordApplier({
     committer,
     scheduler,
@@ -34,7 +34,19 @@ export function antiEntropyOf(
     pagedRecords,
   });
   const epoch = (): number => state.epoch;
-  const ports = { store, committer, trees, hasher, isSound, applier, scheduler, space, epoch, pageKeysMax };
+  const ports = {
+    storage,
+    store,
+    committer,
+    trees,
+    hasher,
+    isSound,
+    applier,
+    scheduler,
+    space,
+    epoch,
+    pageKeysMax,
+  };
   const { provisional } = parts.dueIndex;
   const onRoot = (slot: Slot): void => pages.slots.add(slot);
   const builder = new TreeBuilder({ ...parts, provisional, clock, hasher, onCorrupt: isSound, onRoot, log });

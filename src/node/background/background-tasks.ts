@@ -219,7 +219,7 @@ export function createBackgroundTasks(
       parts.memory,
       indexTask,
       ...(versions === undefined ? [] : [new VersionLoader({ ...parts, versions, engine, hasher, log })]),
-      new PageListing({ ...parts, log, engine, hasher }),
+      new PageListing({ ...parts, log, hasher }),
       new PageSweeper(parts),
       antiEntropy,
       handlers,

@@ -35,7 +35,8 @@ export class FailureDetection implements BackgroundTask {
 
   constructor(parts: NodeParts, ports: NodePorts, name: string) {
     const { clock, random, engine, log } = ports;
-    const { committer, state, peers } = parts;
+    const { storage, state, peers } = parts;
+    const committer = storage.keep('incarnation');
     this.#clock = clock;
     this.#log = log;
     this.#peers = peers;

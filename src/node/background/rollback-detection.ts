@@ -15,7 +15,7 @@ import {
   UNSYNCED_STEPS,
 } from '../../replication/recovery/log-history.js';
 import type { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
-import type { CommitListener } from '../../storage/commit/group-committer.js';
+import type { CommitListener, CommitWriter } from '../../storage/commit/group-committer.js';
 import { HISTORY_KEY } from '../../storage/keyspace.js';
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
@@ -27,7 +27,7 @@ const STEP_MS = 1000;
 const TIMEOUT_MS = 5000;
 
 export interface RollbackDetectionOptions
-  extends Pick<NodeParts, 'history' | 'accepted' | 'committer' | 'peers' | 'state'>,
+  extends Pick<NodeParts, 'history' | 'accepted' | 'storage' | 'peers' | 'state'>,
     Pick<NodePorts, 'positionNote'> {
   readonly recovery: ReplicaRecovery;
   readonly log: Log;
@@ -35,6 +35,7 @@ export interface RollbackDetectionOptions
 
 export class RollbackDetection implements BackgroundTask, CommitListener {
   readonly #options: RollbackDetectionOptions;
+  readonly #committer: CommitWriter;
   /** The count of accepted records at the last tick. */
   #records = 0;
   /** Steps go on briefly after the last record, so that the loss of an fsynced record never passes for that of the tail. */
@@ -48,6 +49,10 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
   constructor(options: RollbackDetectionOptions) {
     this.#options = options;
     this.#stored = options.history.step;
+    this.#committer = options.storage.keep('log history', ({ hasLoss }) => {
+      // On a full disk, a needless write could fail the storage again.
+      if (hasLoss || !this.mayReport()) this.takeStep();
+    });
   }
 
   onTick(nowMs: number): void {
@@ -92,9 +97,9 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
     this.takeStep();
   }
 
-  /** Also call it at a shutdown, and when the storage has been reopened, which may have dropped the last steps. */
+  /** Also call it at a shutdown. */
   takeStep(): void {
-    const { committer, history } = this.#options;
+    const [committer, { history }] = [this.#committer, this.#options];
     if (committer.isFailed) return;
     history.advance();
     const seq = committer.put(HISTORY_KEY, history.encode());

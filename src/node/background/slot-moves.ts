@@ -35,7 +35,6 @@ export class SlotMoves implements BackgroundTask {
       ...parts,
       clock,
       engine,
-      hasher,
       peers: () => peers.links(),
       pull: (peer, slots, vouched) =>
         verifier.exchange(peer, slots, { ...COPY, task: this.#task(), vouched }),

@@ -4,8 +4,8 @@
  */
 import { definite } from '../../base/errors.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { GroupCommitter } from '../../storage/commit/group-committer.js';
 import { DUPLICATE_KEY } from '../../storage/keyspace.js';
+import type { Storage } from '../../storage/storage.js';
 import { decodeBody, encodeBody, stringField } from '../../wire/body.js';
 
 const ADVICE =
@@ -18,16 +18,12 @@ export function duplicateProblem(name: string, address: string): string {
 }
 
 /** Resolves when the mark is durable. @param address where the winner runs. */
-export function markDuplicate(committer: GroupCommitter, clusterId: string, address: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    committer.putDurable(DUPLICATE_KEY, encodeBody({ clusterId, address }), (error) =>
-      error === undefined ? resolve() : reject(error),
-    );
-  });
+export function markDuplicate({ generation }: Storage, clusterId: string, address: string): Promise<void> {
+  return generation.putDurable(DUPLICATE_KEY, encodeBody({ clusterId, address }));
 }
 
-export function clearDuplicateMark(engine: StorageEngine, committer: GroupCommitter): void {
-  if (engine.getSync(DUPLICATE_KEY) !== undefined) committer.delete(DUPLICATE_KEY);
+export function clearDuplicateMark({ engine, generation }: Storage): void {
+  if (engine.getSync(DUPLICATE_KEY) !== undefined) generation.delete(DUPLICATE_KEY);
 }
 
 /** @throws KvError `NOT_A_MEMBER` if the data directory has the mark. It does not apply in a fork, which has another id. */

@@ -7,7 +7,7 @@ import {
 } from '../../membership/config/cluster-config.js';
 import { forkName, forkOf } from '../../membership/config/fork.js';
 import { readState, type StateStorage, writeState } from '../../membership/identity.js';
-import type { GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { Storage } from '../../storage/storage.js';
 import { mapField } from '../../wire/body.js';
 import type { NodePorts } from '../node-parts.js';
 import { disownLastRun } from './last-run.js';
@@ -26,14 +26,14 @@ export function configToFork(notes: StateStorage, name: string): ClusterConfig |
 
 /** Resolves when the fork is durable. The configuration is written last, so a crash before that repeats all of it. */
 export async function storeFork(
-  { crypto, log, engine }: NodePorts,
-  { committer, notes }: { readonly committer: GroupCommitter; readonly notes: StateStorage },
+  { crypto, log }: NodePorts,
+  { storage, notes }: { readonly storage: Storage; readonly notes: StateStorage },
   original: ClusterConfig,
   name: string,
 ): Promise<void> {
   const config = forkOf(original, name, crypto);
   // Another copy may be newer, and no peer remembers this one's log position. So it recovers before it votes.
-  disownLastRun(engine, committer, effectiveReplicas(config) > 1);
+  disownLastRun(storage, effectiveReplicas(config) > 1);
   // Without the vote, which has the original's id and addresses.
   await writeState(notes, 'cluster', { config });
   log.info('forked the cluster', { from: original.clusterId, clusterId: config.clusterId });

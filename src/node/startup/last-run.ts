@@ -30,9 +30,11 @@ import {
 import type { LostSlots } from '../../replication/recovery/recovery-quorum.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { lastStamp } from '../../storage/commit/commit-stamp.js';
-import type { FsyncPolicy, GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { FsyncPolicy } from '../../storage/commit/group-committer.js';
+import type { Generation } from '../../storage/generation.js';
 import { HISTORY_KEY, IDENTITY_KEY, LOSS_KEY, RUN_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
+import type { Storage } from '../../storage/storage.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 import {
@@ -56,7 +58,7 @@ export interface RunPorts {
 }
 
 export interface RunOptions extends RunPorts {
-  readonly committer: GroupCommitter;
+  readonly storage: Storage;
   readonly log: Log;
   readonly fsync: FsyncPolicy;
   readonly identity: string;
@@ -81,27 +83,26 @@ export function recordLosses(ports: RunPorts, isRestored: boolean): Promise<void
  * @returns the log history, for rollback detection.
  */
 export async function beginRun(options: RunOptions): Promise<LogHistory> {
-  const { engine, committer, bootId, fsync, runId, commitCounters: counters } = options;
+  const { engine, storage, bootId, fsync, runId, commitCounters: counters } = options;
   const history = resumeHistory(options);
   const lastRunId = lastRun(engine)?.runId;
   if (counters !== undefined) {
     // Before the marker, so that a crash never leaves a marker without its counter.
     counters.write(runId, 0);
-    committer.stampBatches((seq) => counters.write(runId, seq));
+    storage.stampBatches((seq) => counters.write(runId, seq));
   }
   const marker = encodeBody({ bootId, fsync, runId, isCounted: counters !== undefined });
-  await new Promise<void>((resolve, reject) => {
-    committer.putDurable(RUN_KEY, marker, (error) => (error === undefined ? resolve() : reject(error)));
-  });
+  await storage.generation.putDurable(RUN_KEY, marker);
   if (lastRunId !== undefined) counters?.remove(lastRunId);
   notePosition(options, options.identity, history);
-  committer.identifyBy(RUN_KEY, marker);
+  storage.identifyBy(RUN_KEY, marker);
   return history;
 }
 
 /** Checks the stored history against the machine's note, and queues any further loss before the history that hides it. */
 function resumeHistory(options: RunOptions): LogHistory {
-  const { engine, committer, log, identity, runId, damaged } = options;
+  const { engine, log, identity, runId, damaged } = options;
+  const { generation } = options.storage;
   // To any witness, an unreadable history looks like a rollback, so the node recovers.
   const history = new LogHistory(readMetadata(engine, HISTORY_KEY), runId, unsyncedSteps(options));
   const known = storedLoss(engine);
@@ -116,8 +117,8 @@ function resumeHistory(options: RunOptions): LogHistory {
     history.skipTo(noted);
   }
   const found = isRolledBack ? LOST_EVERYTHING : combineLosses({ loss: 'everything', slots: damaged });
-  if (found !== undefined) committer.put(LOSS_KEY, encodeLoss(combineLosses(known, found)!));
-  committer.put(HISTORY_KEY, history.encode());
+  if (found !== undefined) generation.put(LOSS_KEY, encodeLoss(combineLosses(known, found)!));
+  generation.put(HISTORY_KEY, history.encode());
   return history;
 }
 
@@ -137,21 +138,17 @@ export function endOfLastRun({ engine, bootId }: RunPorts): 'shutdown' | 'kill' 
 }
 
 /** The last write of a graceful shutdown. */
-export function endRun(committer: GroupCommitter): void {
-  committer.delete(RUN_KEY);
+export function endRun(generation: Generation): void {
+  generation.delete(RUN_KEY);
 }
 
 /**
  * For a copy of a data directory: drops the run marker, whose commit counter the original may still be using.
  * @param mayLackWrites records a loss in all slots.
  */
-export function disownLastRun(
-  engine: StorageEngine,
-  committer: GroupCommitter,
-  mayLackWrites: boolean,
-): void {
-  if (mayLackWrites) committer.put(LOSS_KEY, encodeLoss(combineLosses(storedLoss(engine), LOST_TAIL)!));
-  endRun(committer);
+export function disownLastRun({ engine, generation }: Storage, mayLackWrites: boolean): void {
+  if (mayLackWrites) generation.put(LOSS_KEY, encodeLoss(combineLosses(storedLoss(engine), LOST_TAIL)!));
+  endRun(generation);
 }
 
 /** How many steps of the previous run may be missing with the tail of its log. */

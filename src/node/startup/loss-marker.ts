@@ -1,6 +1,6 @@
 /**
  * The loss marker: the durable record that writes may be missing. The evidence of a loss is short-lived, so the node stores the marker
- * before anything else, even if its start then fails. It stays until `replication/recovery/recovering-slots.ts` has stored the
+ * before anything else, even if its start or reopen then fails. It stays until `replication/recovery/recovering-slots.ts` has stored the
  * non-voting slots in its place.
  *
  * It holds one bit per slot, or nothing for all slots. For a full loss, one more byte follows the bits. An older release takes
@@ -11,6 +11,7 @@ import { lossInRecovery } from '../../replication/recovery/recovering-slots.js';
 import type { Loss, LostSlots } from '../../replication/recovery/recovery-quorum.js';
 import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
 import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
+import type { LostCommits } from '../../storage/commit/group-committer.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 
 const BITMAP_BYTES = SLOT_COUNT / 8;
@@ -22,6 +23,11 @@ export const LOST_EVERYTHING: LostSlots = { loss: 'everything', slots: ALL_SLOTS
 function reportedLoss({ hasDroppedWrites, droppedSlots, hasLostTail }: StorageEngine): LostSlots | undefined {
   const damaged = hasDroppedWrites === true ? [...(droppedSlots ?? ALL_SLOTS)] : [];
   return combineLosses({ loss: 'everything', slots: damaged }, hasLostTail === true ? LOST_TAIL : undefined);
+}
+
+/** The loss that a reopen has found by the numbers of the batches. */
+export function lossOfCommits(lost: LostCommits | undefined): LostSlots | undefined {
+  return lost && (lost === 'synced' ? LOST_EVERYTHING : LOST_TAIL);
 }
 
 /** All the slots, with the worst of the losses; undefined if no slot is lost. */

@@ -7,7 +7,7 @@ import { type OneShotPorts, requestOnce } from '../../links/request-once.js';
 import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/config/cluster-config.js';
 import { type Address, isWildcard } from '../../ports/network.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { Storage } from '../../storage/storage.js';
 import { type Body, stringField } from '../../wire/body.js';
 import { RING } from '../../wire/message-type.js';
 import type { NodeOptions } from '../options.js';
@@ -20,7 +20,7 @@ export interface StoredMembership {
   /** The advertised address. */
   readonly address: Address;
   readonly engine: StorageEngine;
-  readonly committer: GroupCommitter;
+  readonly storage: Storage;
 }
 
 const TIMEOUT_MS = 1000;
@@ -30,7 +30,7 @@ const TIMEOUT_MS = 1000;
  * @throws KvError `NOT_A_MEMBER`, `JOIN_REFUSED`
  */
 export async function checkStoredMembership(
-  { options, config, address, engine, committer }: StoredMembership,
+  { options, config, address, engine, storage }: StoredMembership,
   ports: OneShotPorts,
 ): Promise<ClusterConfig | undefined> {
   const { name, join, reclaimIdentity } = options;
@@ -50,10 +50,10 @@ export async function checkStoredMembership(
     holder.self === name && holder.clusterId === clusterId ? parseConfig(holder) : undefined;
   // A replacement has the same name, but another identity.
   if (holderConfig !== undefined && memberNamed(holderConfig, name)?.identity === me?.identity) {
-    await markDuplicate(committer, clusterId, before);
+    await markDuplicate(storage, clusterId, before);
     throw definite('NOT_A_MEMBER', duplicateProblem(name, before));
   }
-  clearDuplicateMark(engine, committer);
+  clearDuplicateMark(storage);
   // A node with peers is in an established cluster. A seed in another cluster has more likely lost its own data.
   if (config.members.length > 1) return undefined;
   const seeds = join.filter((seed) => seed !== address);

@@ -24,7 +24,7 @@ import { Resync, type ResyncOptions } from './resync.js';
 
 export interface MemberReturnOptions
   extends ResyncOptions,
-    Parts<'promises' | 'accepted' | 'trees' | 'space'> {
+    Parts<'committer' | 'promises' | 'accepted' | 'trees' | 'space'> {
   readonly state: ClusterState;
   readonly agreement: Pick<Agreement, 'change'>;
   readonly coordinator: Pick<Coordinator, 'placement' | 'rewrite'>;
@@ -182,11 +182,11 @@ export class MemberReturn {
 
   /** The mark stays while a restart must know of non-voting keys, and while a suspended move could pick up this node's old copies. */
   async #finish(absence: Absence): Promise<void> {
-    const { agreement, state, promises, coordinator, trees, committer } = this.#options;
+    const { agreement, state, promises, coordinator, trees, storage } = this.#options;
     const hasOldCopy = (slot: Slot): boolean =>
       !keepsSlot(coordinator.placement, slot) && (!trees.isBuilt(slot) || trees.recordsIn(slot) > 0);
     if (promises.slotsWithNonVotingKeys.size > 0 || ALL_SLOTS.some(hasOldCopy)) return;
-    await committer.synced();
+    await storage.generation.synced();
     await agreement.change((config) => clearAbsence(config, state.identity.name, absence));
     this.#partsPerStep = 1;
   }

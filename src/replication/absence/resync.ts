@@ -3,11 +3,12 @@
  * were collected meanwhile (`src/docs/outages.md`). `member-return.ts` chooses the slots.
  */
 import { nearestFirst } from '../../base/distance.js';
-import { assert, definite, messageOf } from '../../base/errors.js';
+import { assert, messageOf } from '../../base/errors.js';
 import { type Absence, behindSinceOf, isBehindIn } from '../../membership/config/absence.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Exclusion } from '../../storage/due/slot-watermarks.js';
+import type { Generation } from '../../storage/generation.js';
 import { COPY, causeOfFailure } from '../anti-entropy/exchange.js';
 import type { ResyncOptions as ExchangeRules } from '../anti-entropy/key-comparison.js';
 import type { AntiEntropy } from '../anti-entropy/schedule.js';
@@ -17,7 +18,7 @@ import { type RecoveryReports, requestReports } from '../recovery/recovery-repor
 import type { Parts } from '../replica/local-parts.js';
 
 export interface ResyncOptions
-  extends Parts<'clock' | 'log' | 'committer' | 'gcWatermarks' | 'unsynced' | 'votes'> {
+  extends Parts<'clock' | 'log' | 'storage' | 'gcWatermarks' | 'unsynced' | 'votes'> {
   readonly coordinator: Pick<Coordinator, 'placement'>;
   readonly antiEntropy: Pick<AntiEntropy, 'exchange'>;
   readonly peers: () => Iterable<RemotePeer>;
@@ -33,7 +34,7 @@ export class Resync {
   readonly #left: Set<Slot>;
   /** The peers that have reported a slot as lost. */
   readonly #lost = new Map<Slot, readonly ReplicaPeer[]>();
-  readonly #failures: number;
+  readonly #generation: Generation;
 
   constructor(options: ResyncOptions, absence: Absence, slots: readonly Slot[]) {
     this.#options = options;
@@ -43,7 +44,7 @@ export class Resync {
       'a member resyncs only slots in which it is behind',
     );
     this.#left = new Set(slots);
-    this.#failures = options.committer.failures;
+    this.#generation = options.storage.generation;
   }
 
   /**
@@ -66,11 +67,8 @@ export class Resync {
   }
 
   /** @throws KvError `STORAGE_FAILED` if a write of this resync may be lost. */
-  async makeDurable(): Promise<void> {
-    const { committer } = this.#options;
-    await committer.synced();
-    if (committer.failures !== this.#failures)
-      throw definite('STORAGE_FAILED', 'storage failed during the resync');
+  makeDurable(): Promise<void> {
+    return this.#generation.synced();
   }
 
   /** The time up to which a record that the source lacks is dead. An exclusion from before this absence proves nothing. */

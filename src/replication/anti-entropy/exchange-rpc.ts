@@ -5,7 +5,9 @@
 import type { KvError } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
 import type { StopSignal } from '../../scheduling/stop-signal.js';
+import type { Generation } from '../../storage/generation.js';
 import type { Resource } from '../../storage/space/space.js';
+import type { Storage } from '../../storage/storage.js';
 import type { Body } from '../../wire/body.js';
 import { malformedResult, type PeerRpc, type ReplyOf, type RpcPeer } from '../../wire/peer-rpc.js';
 import type { Schema } from '../../wire/schema.js';
@@ -23,6 +25,7 @@ export interface ExchangePeer extends RpcPeer {
 }
 
 export interface ExchangeRpcPorts {
+  readonly storage: Pick<Storage, 'generation'>;
   readonly epoch: () => number;
   readonly stopSignal: StopSignal;
 }
@@ -35,6 +38,7 @@ export class ExchangeRpc {
   readonly task: ExchangeTask;
   readonly #ports: ExchangeRpcPorts;
   readonly #vouching: Vouching;
+  readonly #generation: Generation;
   /** Approximate bytes sent and received. */
   bytesMoved = 0;
 
@@ -43,6 +47,7 @@ export class ExchangeRpc {
     this.peer = peer;
     this.task = task;
     this.#ports = ports;
+    this.#generation = ports.storage.generation;
   }
 
   /** Asks for the peer's hashes, keys or records of these slots. */
@@ -65,7 +70,8 @@ export class ExchangeRpc {
     const { epoch, stopSignal } = this.#ports;
     if (stopSignal.isStopped) throw new Error('this node is shutting down');
     const counted = { ...rpc, request: this.#counted(rpc.request), reply: this.#counted(rpc.reply) };
-    return await this.peer.call(counted, { epoch: epoch(), task: this.task, ...fields } as Q, RPC_TIMEOUT_MS);
+    const request = { epoch: epoch(), task: this.task, ...fields } as Q;
+    return await this.#generation.guard(this.peer.call(counted, request, RPC_TIMEOUT_MS));
   }
 
   malformedResponse(rpc: PeerRpc): KvError {

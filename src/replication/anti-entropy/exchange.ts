@@ -15,7 +15,7 @@
 import { assert, definite, messageOf } from '../../base/errors.js';
 import { BLOCKED_BY_CORRUPTION } from '../../base/node-status.js';
 import type { Slot } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { Commits } from '../../storage/commit/group-committer.js';
 import { noSpaceMessage, type Space } from '../../storage/space/space.js';
 import { GROUP_COUNT, type SlotTrees } from '../../storage/trees/slot-trees.js';
 import { type ExchangePeer, ExchangeRpc, type ExchangeRpcPorts } from './exchange-rpc.js';
@@ -32,7 +32,7 @@ export type { ExchangeDirection } from './key-comparison.js';
 
 export interface ExchangePorts extends LeafKeysPorts, RecordMoverPorts, ExchangeRpcPorts {
   readonly trees: SlotTrees;
-  readonly committer: GroupCommitter;
+  readonly committer: Commits;
   readonly space: Pick<Space, 'refusesCopies' | 'message'>;
 }
 
@@ -119,13 +119,14 @@ const SLOTS_PER_BATCH = 64;
 /** Batches that a bulk copy transfers at once, so that the peer reads one page while this node stores another. */
 export const BULK_LANES = 4;
 
-/** Never rejects. An error is returned as `problem`, and slots completed before it remain valid. */
+/** Never rejects. An error is returned as `problem`, and slots completed before it remain valid, unless the storage has failed. */
 export async function exchange(
   ports: ExchangePorts,
   peer: ExchangePeer,
   slots: readonly Slot[],
   options: ExchangeOptions = {},
 ): Promise<ExchangeResult> {
+  const { generation } = ports.storage;
   const run = new ExchangeRun(ports, peer, options);
   let problem: string | undefined;
   const onError = (error: unknown): void => {
@@ -135,8 +136,8 @@ export async function exchange(
   if (ports.space.refusesCopies && options.vouched?.deadUpTo !== undefined && options.equalOnly !== true)
     await new ExchangeRun(ports, peer, { ...options, bulkCopy: false }, true).dropDead(slots).catch(onError);
   if (problem === undefined) await run.run(ascending(slots)).catch(onError);
-  await run.vouching.confirm().catch(onError);
-  return run.result(slots.length, problem);
+  await generation.guard(run.vouching.confirm()).catch(onError);
+  return run.result(slots.length, problem, !generation.hasEnded);
 }
 
 /** Why an exchange has left slots incomplete, for the log and the status. It names the node that has the damage. */
@@ -229,8 +230,10 @@ class ExchangeRun {
     if (unbuilt === 'list') await this.#compareKeys(ascending(this.#unbuilt).map(allLeaves), false);
   }
 
-  result(slotsCompared: number, problem: string | undefined): ExchangeResult {
-    const finished = new Set([...this.#completed].filter((slot) => this.vouching.isConfirmed(slot)));
+  result(slotsCompared: number, problem: string | undefined, isLogged: boolean): ExchangeResult {
+    const finished = new Set(
+      [...this.#completed].filter((slot) => isLogged && this.vouching.isConfirmed(slot)),
+    );
     return {
       slotsCompared,
       slotsDiffering: this.#differing,

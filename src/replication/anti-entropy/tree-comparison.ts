@@ -8,7 +8,7 @@
 import { viewOf } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { Commits } from '../../storage/commit/group-committer.js';
 import {
   GROUP_COUNT,
   LEAF_COUNT,
@@ -42,12 +42,12 @@ class ComparisonResult<Difference> implements Comparison<Difference> {
 
 export class TreeComparison {
   readonly #trees: SlotTrees;
-  readonly #committer: GroupCommitter;
+  readonly #committer: Commits;
   readonly #rpc: ExchangeRpc;
   /** The peer's number of records in differing slots, if {@link roots} asked for it. Older nodes do not report it. */
   readonly peerRecords = new Map<Slot, number>();
 
-  constructor(trees: SlotTrees, committer: GroupCommitter, rpc: ExchangeRpc) {
+  constructor(trees: SlotTrees, committer: Commits, rpc: ExchangeRpc) {
     this.#trees = trees;
     this.#committer = committer;
     this.#rpc = rpc;

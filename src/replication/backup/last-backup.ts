@@ -2,19 +2,26 @@
 
 import { u64At, viewOf, writeU64 } from '../../base/bytes.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { CommitWriter } from '../../storage/commit/group-committer.js';
 import { LAST_BACKUP_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
+import type { Storage } from '../../storage/storage.js';
 
 export class LastBackup {
   /** Milliseconds since 1970, by the clock of that backup's initiator. */
   takenAtMs: number | undefined;
-  readonly #committer: GroupCommitter;
+  readonly #engine: StorageEngine;
+  readonly #committer: CommitWriter;
 
-  constructor(engine: StorageEngine, committer: GroupCommitter) {
-    this.#committer = committer;
+  constructor(storage: Storage) {
+    this.#engine = storage.engine;
+    this.#committer = storage.mirror(this);
+    this.resume();
+  }
+
+  resume(): void {
     // A corrupt value is replaced by the next backup.
-    const stored = readMetadata(engine, LAST_BACKUP_KEY);
+    const stored = readMetadata(this.#engine, LAST_BACKUP_KEY);
     this.takenAtMs = stored?.length === 8 ? u64At(stored, 0) : undefined;
   }
 

@@ -9,6 +9,7 @@
 import { definite, messageOf, stoppingError } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Timer } from '../../ports/clock.js';
+import type { Generation } from '../../storage/generation.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import type { PageStore } from '../../storage/pages/page-store.js';
 import { SystemSnapshot } from '../../storage/records/system-snapshot.js';
@@ -44,8 +45,8 @@ interface Hold {
 interface Lease {
   readonly view: View;
   readonly trees: ReturnType<PageStore['pinSnapshot']>;
-  /** The committer's failure count at the hold. Reopening the engine invalidates its snapshots. */
-  readonly failures: number;
+  /** Reopening the engine invalidates its snapshots. */
+  readonly generation: Generation;
   /** What the node was already short of at the hold. */
   readonly shortages: readonly Resource[];
   /** The committer's total at the hold. */
@@ -75,7 +76,7 @@ export class BackupViews {
   /** BACKUP_HOLD. Replies once the view is pinned, with the slots in which it does not count. */
   async onHold(request: RequestOf<typeof BACKUP_HOLD>): Promise<ReplyOf<typeof BACKUP_HOLD>> {
     const { clock, committer, store, space } = this.#options;
-    const [id, epoch, { failures }] = [request.backup, this.#options.epoch(), committer];
+    const [id, epoch, { generation }] = [request.backup, this.#options.epoch(), this.#options.storage];
     requireEpoch(request, epoch);
     if (this.#options.scheduler.isStopped) throw stoppingError();
     if (this.#hold !== undefined) throw definite('BUSY', 'another backup is starting');
@@ -95,7 +96,7 @@ export class BackupViews {
       this.#leases.set(id, {
         view,
         trees,
-        failures,
+        generation,
         shortages: RESOURCES.filter((resource) => !hasRoom(space.levelOf(resource))),
         writtenBytes: committer.writtenBytes,
         endsAtMs: clock.monotonicMs() + VIEW_LEASE_MS,
@@ -177,9 +178,7 @@ export class BackupViews {
 
   #leaseOf(id: string): Lease | undefined {
     const lease = this.#leases.get(id);
-    return lease?.view.isValid === true && lease.failures === this.#options.committer.failures
-      ? lease
-      : undefined;
+    return lease?.view.isValid === true && !lease.generation.hasEnded ? lease : undefined;
   }
 
   #renew(id: string): Lease {

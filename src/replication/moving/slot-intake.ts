@@ -60,9 +60,7 @@ import { CopyPace } from './copy-pace.js';
 import { CopyRate } from './copy-rate.js';
 
 export interface SlotIntakeOptions
-  extends Parts<
-    'clock' | 'engine' | 'hasher' | 'committer' | 'gcWatermarks' | 'promises' | 'trees' | 'votes'
-  > {
+  extends Parts<'clock' | 'engine' | 'storage' | 'gcWatermarks' | 'promises' | 'trees' | 'votes'> {
   readonly accepted: Pick<AcceptedBound, 'time'>;
   readonly replica: Pick<Replica, 'legacyTable'>;
   readonly coordinator: Pick<Coordinator, 'rewrite'>;
@@ -119,7 +117,6 @@ export class SlotIntake {
   readonly #comparedSinceCutover = new Set<string>();
   #cutoverMs = 0;
   #askAgainAtMs = 0;
-  #reopens = 0;
   #isBusy = false;
   #running: Promise<void> = Promise.resolve();
   /** The last error that blocked progress, for the status. */
@@ -132,15 +129,12 @@ export class SlotIntake {
     this.pace = new CopyPace(options.clock);
     this.#copyRate = new CopyRate(options.clock, () => options.state.config?.copyRate);
     this.#votes = storedVotes(options.engine);
+    options.storage.mirror(this);
   }
 
-  /**
-   * Failed storage has been opened again. It may lack records or watermarks of a catch-up whose vote was not stored yet, so that
-   * catch-up starts over, as after a restart.
-   */
-  onReopened(): void {
+  /** The log may lack records or watermarks of a catch-up whose vote was not stored yet, so that catch-up starts over. */
+  resume(): void {
     const placement = this.#placement;
-    this.#reopens++;
     this.#votes = storedVotes(this.#options.engine);
     this.#placement = undefined;
     if (placement !== undefined) this.enter(placement);
@@ -323,7 +317,7 @@ export class SlotIntake {
   async #catchUpFrom(peer: RemotePeer, all: readonly Slot[]): Promise<boolean> {
     const { state, gcWatermarks, compare, replica } = this.#options;
     const placement = this.#placement!;
-    const reopens = this.#reopens;
+    const { generation } = this.#options.storage;
     const isFirst = !this.#comparedSinceCutover.has(peer.name);
     const slots = isFirst ? all : all.slice(0, CATCH_UP_SLOTS_MAX);
     const answer = await requestReports(peer, state.epoch, slots, { calls: true });
@@ -342,7 +336,7 @@ export class SlotIntake {
         gcWatermarks.reopen(slot);
     let newReports = 0;
     const addReports = ({ completed, reportOn }: Copied): void => {
-      if (reopens !== this.#reopens) return;
+      generation.require();
       for (const slot of completed) {
         // The slot may have had another cutover meanwhile.
         if (this.#placement!.since(slot) !== placement.since(slot) || !this.#gained.has(slot)) continue;
@@ -395,12 +389,11 @@ export class SlotIntake {
   }
 
   #vote(voted: ReadonlySet<Slot>): void {
-    const { accepted, clock, engine, hasher, incoming, promises, replica } = this.#options;
+    const { accepted, clock, incoming, promises, replica } = this.#options;
     const taken = new Set([...voted].filter((slot) => !this.#wasOwner(slot)));
     for (const slot of voted)
       assert(hasSelf(this.#placement!.owners(slot)), 'a node votes only on slots that it owns');
-    for (const slot of taken)
-      for (const promise of this.#promises.get(slot) ?? []) promises.inherit(engine, hasher, promise);
+    for (const slot of taken) for (const promise of this.#promises.get(slot) ?? []) promises.inherit(promise);
     promises.onVotingStarted(taken, accepted.time);
     for (const slot of voted) {
       const dedupSinceMs = this.#dedupSinceMs.get(slot) ?? clock.monotonicMs();
@@ -457,11 +450,7 @@ export class SlotIntake {
       open.has(part) ? known : placement.since(firstSlotOf(part)),
     );
     if (votes.every((since, part) => since === this.#votes[part])) return false;
-    await new Promise<void>((resolve, reject) => {
-      this.#options.committer.putDurable(VOTES_KEY, encodeBody({ since: votes }), (error) =>
-        error === undefined ? resolve() : reject(error),
-      );
-    });
+    await this.#options.storage.generation.putDurable(VOTES_KEY, encodeBody({ since: votes }));
     this.#votes = votes;
     return true;
   }

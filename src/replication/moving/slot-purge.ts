@@ -13,12 +13,9 @@ import { keepsSlot, type Placement } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 
 export interface SlotPurgeOptions
-  extends Parts<'scheduler' | 'log' | 'hasher' | 'store' | 'committer' | 'trees' | 'replica' | 'isSound'> {
+  extends Parts<'scheduler' | 'log' | 'hasher' | 'storage' | 'committer' | 'trees' | 'replica' | 'isSound'> {
   readonly coordinator: Coordinator;
 }
-
-/** Records per step. */
-const CHUNK = 128;
 
 export class SlotPurge {
   readonly #options: SlotPurgeOptions;
@@ -91,26 +88,19 @@ export class SlotPurge {
   }
 
   async #purgeSlot(slot: Slot): Promise<number> {
-    const { store, committer, scheduler, isSound } = this.#options;
-    const { from, to } = slotRange(slot);
-    const iterator = store.iterate(from, to);
+    const { storage, scheduler, isSound } = this.#options;
+    const { generation } = storage;
     let count = 0;
-    try {
-      for (;;) {
-        const chunk = await iterator.next(CHUNK);
-        if (chunk.length === 0) return count;
-        const bytes = chunk.reduce((sum, [, record]) => sum + record.length, 0);
-        await scheduler.turn('move', { read: chunk.length, written: chunk.length, bytes });
-        // The slot may have moved back to this node.
-        if (this.#isStopped || this.keeps(slot, this.#options.coordinator.placement)) return count;
-        // A corrupt record puts the slot in doubt, and `recovery/doubtful-slots.ts` then discards it.
-        for (const [engineKey, record] of chunk)
-          if (isSound(engineKey, record) && this.#drop(keyOfEngineKey(engineKey), record)) count++;
-        if (!(await committer.whenCommitted())) return count;
-      }
-    } finally {
-      await iterator.close();
-    }
+    await generation.scan(slotRange(slot), async (entries, work) => {
+      await generation.guard(scheduler.turn('move', { ...work, written: work.read }));
+      // The slot may have moved back to this node.
+      if (this.#isStopped || this.keeps(slot, this.#options.coordinator.placement)) return 'stop';
+      // A corrupt record puts the slot in doubt, and `recovery/doubtful-slots.ts` then discards it.
+      for (const [engineKey, record] of entries)
+        if (isSound(engineKey, record) && this.#drop(keyOfEngineKey(engineKey), record)) count++;
+      return generation.committed();
+    });
+    return count;
   }
 
   #drop(key: Uint8Array, record: Uint8Array): boolean {

@@ -35,7 +35,7 @@ const LAGGING_PAGES_MAX = 16;
 const OVERDRAFT_BYTES = FRAME_BYTES_MAX;
 
 export interface TreeCompletionOptions
-  extends Parts<'clock' | 'pages' | 'committer' | 'replica' | 'space' | 'unsynced' | 'incomplete'> {
+  extends Parts<'clock' | 'pages' | 'storage' | 'replica' | 'space' | 'unsynced' | 'incomplete'> {
   readonly fetcher: PageFetcher;
   readonly copier: TreeCopier;
   readonly placement: () => Placement;
@@ -79,9 +79,9 @@ export class TreeCompletion implements TreeCopies {
     const copies = this.#open(key, given);
     if (copies === undefined) return undefined;
     const { root, release } = copies.pin(copyBytes(given));
-    const { generation } = copies;
+    const { proof } = copies;
     const isCopied = copies.isComplete(root) || (await this.#enqueue(copies, { ...options, root, from }));
-    const tree = isCopied && generation === copies.generation ? copies.pin(root, true) : undefined;
+    const tree = isCopied && proof === copies.proof ? copies.pin(root, true) : undefined;
     release();
     return tree?.release;
   }
@@ -168,7 +168,7 @@ export class TreeCompletion implements TreeCopies {
   }
 
   async #catchUp(copies: KeyCopies, job: Job): Promise<void> {
-    const { generation } = copies;
+    const { proof } = copies;
     copies.successor = copies.pin(job.root);
     copies.isChainBroken = false;
     this.#refusedJobs++;
@@ -176,7 +176,7 @@ export class TreeCompletion implements TreeCopies {
     this.#refusedJobs--;
     const { successor } = copies;
     copies.successor = undefined;
-    if (release !== undefined && generation === copies.generation) copies.keep('copied', successor.root);
+    if (release !== undefined && proof === copies.proof) copies.keep('copied', successor.root);
     successor.release();
     release?.();
   }
@@ -199,14 +199,14 @@ export class TreeCompletion implements TreeCopies {
   }
 
   async #run(copies: KeyCopies, job: Job): Promise<boolean> {
-    const { key, generation } = copies;
+    const { key, proof } = copies;
     let storedBytes = 0;
     const result = await this.#walk(copies, job, (bytes) => {
       storedBytes += bytes;
       if (this.#options.space.isExhausted) copies.overdrawnBytes += bytes;
       job.onStored?.(bytes);
     });
-    const isComplete = result === 'complete' && generation === copies.generation;
+    const isComplete = result === 'complete' && proof === copies.proof;
     if (isComplete) copies.keep('copied', job.root);
     else copies.onFailed(job.root, storedBytes);
     if (result instanceof PageLost) void this.#reportLost(key, job.root, result.ref);

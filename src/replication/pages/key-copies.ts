@@ -1,10 +1,16 @@
 /** The trees of one key that this replica has copied or is copying, and that no stored record protects. All are pinned. */
 import { equalBytes } from '../../base/bytes.js';
 import type { KeyRef } from '../../ring/key-ref.js';
+import type { Generation } from '../../storage/generation.js';
 import type { Parts } from '../replica/local-parts.js';
 
 /** How long a tree stays pinned for a sender that will try again. */
 export const KEPT_MS = 15_000;
+
+/** Stands for a time in which no page of the key was lost. */
+interface Proof {
+  readonly generation: Generation;
+}
 
 export interface PinnedTree {
   readonly root: Uint8Array;
@@ -36,16 +42,16 @@ export class KeyCopies {
   overdrawnBytes = 0;
   /** When to renew the pins on the peers (monotonic). */
   renewAtMs = 0;
-  /** Counts the times that pages were found to be lost, which voids every proof of completeness. */
-  #doubts = 0;
-  readonly #parts: Parts<'clock' | 'pages' | 'committer'>;
-  /** With the {@link generation} in which each was complete. */
-  readonly #pins = new Map<PinnedTree, number | undefined>();
+  #proof: Proof;
+  readonly #parts: Parts<'clock' | 'pages' | 'storage'>;
+  /** With the {@link proof} under which each was complete. */
+  readonly #pins = new Map<PinnedTree, Proof | undefined>();
   readonly #kept = new Map<KeptKind, { readonly tree: PinnedTree; readonly untilMs: number }>();
 
-  constructor(parts: Parts<'clock' | 'pages' | 'committer'>, key: KeyRef) {
+  constructor(parts: Parts<'clock' | 'pages' | 'storage'>, key: KeyRef) {
     this.#parts = parts;
     this.key = key;
+    this.#proof = { generation: parts.storage.generation };
   }
 
   get isIdle(): boolean {
@@ -53,31 +59,33 @@ export class KeyCopies {
   }
 
   /** Changes whenever stored pages may have been lost. */
-  get generation(): number {
-    return this.#doubts + this.#parts.committer.failures;
+  get proof(): Proof {
+    if (this.#proof.generation.hasEnded) this.doubt();
+    return this.#proof;
   }
 
   /** The root of the `copied` tree, if it is still complete. */
   get copied(): Uint8Array | undefined {
     const tree = this.#kept.get('copied')?.tree;
-    return tree !== undefined && this.#pins.get(tree) === this.generation ? tree.root : undefined;
+    return tree !== undefined && this.#pins.get(tree) === this.proof ? tree.root : undefined;
   }
 
+  /** Pages were found to be lost, which voids every proof of completeness. */
   doubt(): void {
-    this.#doubts++;
+    this.#proof = { generation: this.#parts.storage.generation };
   }
 
   /** @param root must not change afterwards. */
   pin(root: Uint8Array, isComplete = false): PinnedTree {
     const unpin = this.#parts.pages.pin(this.key, root);
     const tree: PinnedTree = { root, release: () => void (this.#pins.delete(tree) && unpin()) };
-    this.#pins.set(tree, isComplete ? this.generation : undefined);
+    this.#pins.set(tree, isComplete ? this.proof : undefined);
     return tree;
   }
 
   isComplete(root: Uint8Array): boolean {
-    for (const [tree, generation] of this.#pins)
-      if (generation === this.generation && equalBytes(tree.root, root)) return true;
+    for (const [tree, proof] of this.#pins)
+      if (proof === this.proof && equalBytes(tree.root, root)) return true;
     return false;
   }
 

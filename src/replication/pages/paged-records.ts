@@ -15,7 +15,7 @@ const LANES = 16;
 /** Well within the timeout of the sender's RPC. */
 const SENDER_WAIT_MS = 4000;
 
-export interface PagedRecordsOptions extends Parts<'clock' | 'replica' | 'committer'> {
+export interface PagedRecordsOptions extends Parts<'clock' | 'replica' | 'storage'> {
   readonly completion: TreeCompletion;
   readonly placement: () => Placement;
   readonly peer: (name: string) => ReplicaPeer | undefined;
@@ -47,11 +47,11 @@ export class PagedRecords {
 
   /** Every record gets an outcome. */
   async apply(records: readonly PagedRecord[], outcomes: Outcomes, delivery: Delivery): Promise<void> {
-    const { clock, replica, committer, placement, completion } = this.#options;
-    const [before, { failures }] = [placement(), committer];
+    const { clock, replica, storage, placement, completion } = this.#options;
+    const [before, { generation }] = [placement(), storage];
     // A cutover or a loss lowers the GC watermark, so a record from before it could resurrect a deleted key.
     const isCurrent = (slot: number): boolean =>
-      placement().since(slot) === before.since(slot) && committer.failures === failures;
+      placement().since(slot) === before.since(slot) && !generation.hasEnded;
     const waiting = new Set(records);
     const all = inLanes(LANES, records, async (each) => {
       if (!waiting.has(each)) return;

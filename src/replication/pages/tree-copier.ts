@@ -24,7 +24,7 @@ const PARENTS_BYTES = 16 * 1024;
 const STEP_PAGES = 128;
 const STEP_BYTES = 256 * 1024;
 
-export interface TreeCopierOptions extends Parts<'pages' | 'committer' | 'scheduler'> {
+export interface TreeCopierOptions extends Parts<'pages' | 'storage' | 'committer' | 'scheduler'> {
   readonly fetcher: PageFetcher;
 }
 
@@ -66,8 +66,7 @@ export class TreeCopier {
   }
 
   async copy(walk: Walk): Promise<WalkResult> {
-    const { committer } = this.#options;
-    const { failures } = committer;
+    const { generation } = this.#options.storage;
     let result: WalkResult = 'complete';
     try {
       await this.#descend(walk);
@@ -75,7 +74,7 @@ export class TreeCopier {
       if (!(error instanceof PageLost)) requireKvError(error);
       result = error instanceof PageLost ? error : 'stopped';
     }
-    return committer.isFailed || committer.failures !== failures ? 'stopped' : result;
+    return generation.hasEnded ? 'stopped' : result;
   }
 
   /** Stores one page again. @returns whether the cache or a peer had it. */

@@ -188,12 +188,13 @@ export class DoubtfulSlots {
   }
 
   async #pass(slots: readonly Slot[]): Promise<void> {
-    const { coordinator, committer, peers } = this.#options;
-    const [{ placement }, { failures }] = [coordinator, committer];
+    const { coordinator, storage, peers } = this.#options;
+    const [{ placement }, { generation }] = [coordinator, storage];
     const comparisons = await this.#inspect(slots);
     for (const peer of nearestFirst(peers())) await this.#compareWith(peer, comparisons);
+    generation.require();
     // Under another configuration, a record may have moved to a node that was not compared.
-    if (coordinator.placement !== placement || committer.failures !== failures || !this.#isReady()) return;
+    if (coordinator.placement !== placement || !this.#isReady()) return;
     const removed = new Map<Slot, UnreadableEntries>();
     for (const [slot, comparison] of comparisons)
       if (this.#decideRemoval(slot, comparison))

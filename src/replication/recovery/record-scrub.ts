@@ -9,14 +9,13 @@
 import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { ChunkSize } from '../../storage/chunk-size.js';
+import { ChunkSize } from '../../storage/chunks.js';
 import { slotRange } from '../../storage/keyspace.js';
 import { holdsRoot } from '../../version/record.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { VersionAudit } from './version-audit.js';
 
-export interface RecordScrubOptions
-  extends Parts<'clock' | 'log' | 'scheduler' | 'store' | 'committer' | 'isSound'> {
+export interface RecordScrubOptions extends Parts<'clock' | 'log' | 'scheduler' | 'storage' | 'isSound'> {
   /** Receives the valid records. */
   readonly audit: VersionAudit;
   /** Reads and repairs the pages of a record. */
@@ -47,7 +46,7 @@ export class RecordScrub {
   }
 
   onTick(nowMs: number): void {
-    if (this.#pass !== undefined || nowMs < this.#nextMs || this.#options.committer.isFailed) return;
+    if (this.#pass !== undefined || nowMs < this.#nextMs || this.#options.storage.generation.hasEnded) return;
     this.#nextMs = nowMs + PASS_MS;
     this.#pass = this.#readAll()
       .catch((error) => this.#options.log.debug('scrub ended early', { error: messageOf(error) }))
@@ -77,27 +76,19 @@ export class RecordScrub {
   }
 
   async #read(slot: Slot): Promise<void> {
-    const { scheduler, store, isSound, audit, verifyTree } = this.#options;
-    const { from, to } = slotRange(slot);
-    const iterator = store.iterate(from, to);
-    try {
-      for (let hasMore = true; hasMore && !this.#isStopped; ) {
-        const chunk = await iterator.next(this.#chunk.records);
-        hasMore = chunk.length === this.#chunk.records;
-        let bytes = 0;
-        const valid = chunk.filter(([engineKey, record]) => {
-          bytes += engineKey.length + record.length;
-          return isSound(engineKey, record);
-        });
-        this.#corrupt += chunk.length - valid.length;
-        this.#records += chunk.length;
-        this.#chunk.onRead(chunk.length, bytes);
-        await scheduler.turn('scrub', { read: chunk.length + (await audit.compare(valid)), bytes });
+    const { scheduler, storage, isSound, audit, verifyTree } = this.#options;
+    const { nameless } = await storage.generation.scan(
+      slotRange(slot),
+      async (entries, { read, bytes }) => {
+        const valid = entries.filter(([engineKey, record]) => isSound(engineKey, record));
+        this.#corrupt += read - valid.length;
+        this.#records += read;
+        await scheduler.turn('scrub', { read: read + (await audit.compare(valid)), bytes });
         for (const [engineKey, record] of valid) if (holdsRoot(record)) await verifyTree(engineKey);
-      }
-      this.#corrupt += iterator.nameless?.length ?? 0;
-    } finally {
-      await iterator.close();
-    }
+        return this.#isStopped && 'stop';
+      },
+      this.#chunk,
+    );
+    this.#corrupt += nameless.length;
   }
 }

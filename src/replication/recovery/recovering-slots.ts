@@ -15,6 +15,7 @@ import { memberNamed } from '../../membership/config/cluster-config.js';
 import { LOST_CONFIGS_LEVEL, WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import { hasPart, partOf } from '../../membership/config/move.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import type { CommitWriter } from '../../storage/commit/group-committer.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { epochMismatch } from '../../wire/epoch.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
@@ -43,7 +44,8 @@ type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
 type OwnReport = Omit<ReplyOf<typeof BARRIER>, 'promising'> & { readonly promising: readonly Slot[] };
 
 export interface RecoveringSlotsOptions
-  extends Parts<'accepted' | 'committer' | 'gcWatermarks' | 'promises' | 'unsynced' | 'votes'> {
+  extends Parts<'accepted' | 'gcWatermarks' | 'promises' | 'unsynced' | 'votes'> {
+  readonly committer: CommitWriter;
   readonly state: ClusterState;
   readonly coordinator: Coordinator;
 }

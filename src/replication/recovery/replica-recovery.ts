@@ -49,16 +49,16 @@ const LOSSES: Readonly<Record<Loss, string>> = {
 };
 
 export interface ReplicaRecoveryOptions
-  extends RecoveringSlotsOptions,
+  extends Omit<RecoveringSlotsOptions, 'committer'>,
     Pick<SkippableMembersOptions, 'agreement'>,
-    Parts<'clock' | 'engine' | 'hasher' | 'log'> {
+    Parts<'clock' | 'storage' | 'engine' | 'hasher' | 'log'> {
   /** This node's name. */
   readonly name: string;
   readonly replica: Pick<Replica, 'legacyTable'>;
   readonly space: Pick<Space, 'refusesCopies'>;
   readonly peers: () => Iterable<RemotePeer & { readonly handshakeEpoch: number }>;
   readonly pull: PullSlots;
-  /** The writes that an earlier run may have lost (`node/startup/loss-marker.ts`). */
+  /** The writes that an earlier run or a storage failure may have lost (`node/startup/loss-marker.ts`). */
   readonly storedLoss: () => LostSlots | undefined;
   /** This run has created the node's identity. */
   readonly isNew: boolean;
@@ -76,7 +76,7 @@ export class ReplicaRecovery {
   #askAgainAtMs = 0;
   /** The id of the cluster whose recovery state is loaded. */
   #loadedFor: string | undefined;
-  /** Counts losses and storage failures during this run, so that a round can detect one that happened while it ran. */
+  /** Counts losses during this run, so that a round can detect one that happened while it ran. */
   #losses = 0;
   #isVoteLossUnstored = false;
   #isBusy = false;
@@ -88,8 +88,11 @@ export class ReplicaRecovery {
 
   constructor(options: ReplicaRecoveryOptions) {
     this.#options = options;
-    this.#slots = new RecoveringSlots(options);
-    this.#skippable = new SkippableMembers(options);
+    const committer = options.storage.keep('non-voting slots', () => this.#storeAgain());
+    this.#slots = new RecoveringSlots({ ...options, committer });
+    this.#skippable = new SkippableMembers({ ...options, committer });
+    // The failed writes may include the records and watermarks that came with a report.
+    options.storage.mirror({ forgetMemory: () => this.#slots.forgetReports() });
     this.#backoff = new ShortageBackoff(options.clock, () => options.space.refusesCopies);
   }
 
@@ -181,15 +184,12 @@ export class ReplicaRecovery {
     );
   }
 
-  /** Storage was reopened at run time. @param lost the writes that it may have dropped. */
-  onReopened(lost: LostSlots | undefined): void {
+  #storeAgain(): void {
+    const lost = this.#options.storedLoss();
     // A loss at run time takes no votes, because the node stores them again from memory.
     if (this.#isVoteLossUnstored) this.#onVotesLost();
-    if (lost !== undefined) return this.#onLoss(lost.loss, lost.slots);
-    // The failed writes may include the watermarks that came with a report.
-    this.#losses++;
-    this.#slots.forgetReports();
-    this.#slots.storeAgain();
+    if (lost === undefined) this.#slots.storeAgain();
+    else this.#onLoss(lost.loss, lost.slots);
   }
 
   /** A peer remembers a later log position than this node has: the data directory was restored from an old copy. */
@@ -216,7 +216,8 @@ export class ReplicaRecovery {
     this.#confirmConfig();
     this.#skippable.onTick(nowMs);
     if (this.#slots.left === 0 || this.#isBusy || this.#isStopped || nowMs < this.#notBeforeMs) return;
-    if (this.#backoff.mustWait || !this.#options.votes.isConfirmed) return;
+    const { votes, storage } = this.#options;
+    if (this.#backoff.mustWait || !votes.isConfirmed || storage.generation.hasEnded) return;
     this.#isBusy = true;
     this.#round = this.#recoveryRound()
       .catch((error) => this.#onError(error))
@@ -274,9 +275,10 @@ export class ReplicaRecovery {
 
   async #recoveryRound(): Promise<void> {
     const losses = this.#losses;
+    const { generation } = this.#options.storage;
     if (this.#slots.lacksSkips) await this.#skipExcused();
     for (let hasProgressed = true; hasProgressed && !this.#isStopped && losses === this.#losses; ) {
-      hasProgressed = await this.#recoverFromEachPeer();
+      hasProgressed = await generation.guard(this.#recoverFromEachPeer());
       this.#backoff.onAttempt(hasProgressed);
       const nowMs = this.#options.clock.monotonicMs();
       if (!hasProgressed && nowMs < this.#askAgainAtMs) continue;

@@ -17,6 +17,7 @@ import type { ClusterState } from '../../membership/cluster-state.js';
 import { type ClusterConfig, majority } from '../../membership/config/cluster-config.js';
 import { acceptorsOf } from '../../membership/config/config-acceptors.js';
 import { SKIPPED_MEMBERS_LEVEL } from '../../membership/config/feature-level.js';
+import type { CommitWriter } from '../../storage/commit/group-committer.js';
 import { INTACT_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
@@ -28,7 +29,8 @@ import type { Parts } from '../replica/local-parts.js';
 /** By member name, the mask of the parts in which it can be skipped. */
 export type Skips = ReadonlyMap<string, number>;
 
-export interface SkippableMembersOptions extends Parts<'clock' | 'committer' | 'engine' | 'votes'> {
+export interface SkippableMembersOptions extends Parts<'clock' | 'engine' | 'votes'> {
+  readonly committer: CommitWriter;
   readonly state: ClusterState;
   readonly agreement: Pick<Agreement, 'change'>;
   readonly coordinator: Pick<Coordinator, 'placement'>;

@@ -6,7 +6,7 @@
 import { hashedKey } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import type { TaskName } from '../../scheduling/scheduler.js';
-import { ChunkSize } from '../../storage/chunk-size.js';
+import { ChunkSize } from '../../storage/chunks.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import { holdsRoot } from '../../version/record.js';
 import type { ExchangeOptions, ExchangePeer, ExchangeResult } from '../anti-entropy/exchange.js';
@@ -15,19 +15,20 @@ import type { TreeRepair } from '../pages/tree-repair.js';
 import type { Parts } from '../replica/local-parts.js';
 
 export interface SlotVerifierOptions
-  extends Parts<'store' | 'pages' | 'committer' | 'scheduler' | 'hasher' | 'trees' | 'incomplete'> {
+  extends Parts<'storage' | 'pages' | 'scheduler' | 'hasher' | 'trees' | 'incomplete'> {
   readonly antiEntropy: AntiEntropy;
   readonly treeRepair: TreeRepair;
 }
 
 export class SlotVerifier {
   readonly #options: SlotVerifierOptions;
-  /** The slots that were verified or empty, with the number of storage failures until then. */
-  readonly #verified = new Map<Slot, number>();
   readonly #chunk = new ChunkSize();
+  /** The slots that were verified or empty. */
+  readonly #verified: { readonly value: Set<Slot> };
 
   constructor(options: SlotVerifierOptions) {
     this.#options = options;
+    this.#verified = options.storage.derive(() => new Set());
   }
 
   /**
@@ -41,18 +42,18 @@ export class SlotVerifier {
     options: ExchangeOptions & { readonly task: TaskName },
     isRecovery = false,
   ): Promise<ExchangeResult> {
-    const { trees, committer, incomplete, antiEntropy } = this.#options;
-    const { failures } = committer;
-    for (const slot of slots)
-      if (trees.isBuilt(slot) && trees.recordsIn(slot) === 0) this.#verified.set(slot, failures);
+    const { trees, storage, incomplete, antiEntropy } = this.#options;
+    const [{ generation }, verified] = [storage, this.#verified.value];
+    generation.require();
+    for (const slot of slots) if (trees.isBuilt(slot) && trees.recordsIn(slot) === 0) verified.add(slot);
     const result = await antiEntropy.exchange(peer, slots, options);
     const failed = new Set(isRecovery ? [] : incomplete.all().map(({ key }) => slotOf(key.hashHi)));
     for (const slot of result.completed) {
-      if (failed.has(slot) || this.#verified.get(slot) === committer.failures || !this.#mayHoldRoots(slot))
-        continue;
-      if (await this.#verify(slot, options.task, isRecovery)) this.#verified.set(slot, failures);
+      if (failed.has(slot) || verified.has(slot) || !this.#mayHoldRoots(slot)) continue;
+      if (await this.#verify(slot, options.task, isRecovery)) verified.add(slot);
       else failed.add(slot);
     }
+    generation.require();
     return { ...result, completed: result.completed.filter((slot) => !failed.has(slot)) };
   }
 
@@ -62,25 +63,20 @@ export class SlotVerifier {
   }
 
   async #verify(slot: Slot, task: TaskName, isRecovery: boolean): Promise<boolean> {
-    const { store, scheduler, hasher, treeRepair, incomplete } = this.#options;
-    const { from, to } = slotRange(slot);
-    const iterator = store.iterate(from, to);
+    const { storage, scheduler, hasher, treeRepair, incomplete } = this.#options;
     let isComplete = true;
-    try {
-      for (;;) {
-        const chunk = await iterator.next(this.#chunk.records);
-        if (chunk.length === 0) return isComplete;
-        const bytes = chunk.reduce((sum, [, record]) => sum + record.length, 0);
-        this.#chunk.onRead(chunk.length, bytes);
-        await scheduler.turn(task, { read: chunk.length, bytes });
-        for (const [engineKey] of chunk.filter(([, record]) => holdsRoot(record))) {
+    await storage.generation.scan(
+      slotRange(slot),
+      async (entries, work) => {
+        await scheduler.turn(task, work);
+        for (const [engineKey] of entries.filter(([, record]) => holdsRoot(record))) {
           const key = hashedKey(hasher, keyOfEngineKey(engineKey));
           if (isRecovery && incomplete.has(key)) continue;
           if (!(await treeRepair.verify(key, task))) isComplete = false;
         }
-      }
-    } finally {
-      await iterator.close();
-    }
+      },
+      this.#chunk,
+    );
+    return isComplete;
   }
 }

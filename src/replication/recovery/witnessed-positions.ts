@@ -6,6 +6,7 @@
 import type { ClusterState } from '../../membership/cluster-state.js';
 import type { Member } from '../../membership/config/cluster-config.js';
 import { featureLevelOf, WITNESS_LEVEL } from '../../membership/config/feature-level.js';
+import type { CommitWriter } from '../../storage/commit/group-committer.js';
 import { WITNESSED_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
@@ -16,7 +17,7 @@ import { type LogPosition, REMEMBER, type WitnessedPosition, witnessedPosition }
 
 const storedSchema = s.map({ clusterId: s.string, positions: s.array(witnessedPosition) });
 
-export interface WitnessedPositionsOptions extends Parts<'engine' | 'committer'> {
+export interface WitnessedPositionsOptions extends Parts<'engine' | 'storage'> {
   readonly state: ClusterState;
 }
 
@@ -28,11 +29,15 @@ export class WitnessedPositions {
     }),
   ];
   readonly #options: WitnessedPositionsOptions;
+  readonly #committer: CommitWriter;
   /** By the member's identity. */
   readonly #positions = new Map<string, WitnessedPosition>();
 
   constructor(options: WitnessedPositionsOptions) {
     this.#options = options;
+    this.#committer = options.storage.keep('witnessed positions', ({ hasLoss }) => {
+      if (hasLoss) this.#store();
+    });
     const stored = this.#read();
     // The copies that form a fork were taken at different times, which is no rollback.
     if (stored === undefined || stored.clusterId !== options.state.config?.clusterId) return;
@@ -48,20 +53,19 @@ export class WitnessedPositions {
     const known = this.#positions.get(identity);
     if (known?.run === position.run && known.step === position.step) return;
     this.#positions.set(identity, { ...position, identity });
-    this.store();
+    this.#store();
   }
 
-  /** The write follows the fsync policy. Call it again after a storage failure. */
-  store(): void {
-    const { state, committer } = this.#options;
-    const { config } = state;
+  /** The write follows the fsync policy. */
+  #store(): void {
+    const { config } = this.#options.state;
     if (config === undefined || featureLevelOf(config) < WITNESS_LEVEL) return;
     const members = new Set(config.members.map(({ identity }) => identity));
     for (const identity of this.#positions.keys())
       if (!members.has(identity)) this.#positions.delete(identity);
     if (this.#positions.size === 0) return;
     const positions = [...this.#positions.values()];
-    committer.put(WITNESSED_KEY, encodeBody({ clusterId: config.clusterId, positions }));
+    this.#committer.put(WITNESSED_KEY, encodeBody({ clusterId: config.clusterId, positions }));
   }
 
   #read() {

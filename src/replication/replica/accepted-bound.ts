@@ -37,7 +37,7 @@ export class AcceptedBound {
   }
 
   /** The queued bound may not have reached the log, so the next record stores it again. */
-  onStorageFailed(): void {
+  storeAgain(): void {
     this.#stored = 0;
   }
 }

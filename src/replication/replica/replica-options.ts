@@ -2,13 +2,14 @@
 
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { Commits } from '../../storage/commit/group-committer.js';
 import type { DueIndex } from '../../storage/due/due-index.js';
 import type { SlotWatermarks } from '../../storage/due/slot-watermarks.js';
 import type { OrderedKeys } from '../../storage/ordered/ordered-keys.js';
 import type { PageStore } from '../../storage/pages/page-store.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import type { Space } from '../../storage/space/space.js';
+import type { Storage } from '../../storage/storage.js';
 import type { SlotTrees } from '../../storage/trees/slot-trees.js';
 import type { LegacyTable } from '../legacy-hooks.js';
 import type { AcceptedBound } from './accepted-bound.js';
@@ -22,7 +23,8 @@ export interface ReplicaParts {
   readonly clock: Clock;
   readonly store: RecordStore;
   readonly pages: PageStore;
-  readonly committer: GroupCommitter;
+  readonly storage: Storage;
+  readonly committer: Commits;
   readonly space: Space;
   readonly promises: KeyPromises;
   readonly votes: Votes;

@@ -103,6 +103,7 @@ export class Replica {
     });
     this.maintenance = new Maintenance(parts, this.#records, this.pageGate);
     this.legacyTable = parts.legacyTable;
+    parts.storage.mirror({ forgetMemory: () => this.forgetHistory() });
   }
 
   /** False while the storage has failed. */
@@ -388,14 +389,6 @@ export class Replica {
   forgetHistory(): void {
     this.legacyTable.forget();
     this.#parts.recentRepairs.forgetAll();
-  }
-
-  /** Queued records may be lost, so everything derived from them is dropped. */
-  onStorageFailed(): void {
-    this.forgetHistory();
-    this.#parts.accepted.onStorageFailed();
-    this.#parts.trees.forgetAll();
-    this.#parts.dueIndex.forgetAll();
   }
 }
 

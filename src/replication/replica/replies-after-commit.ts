@@ -3,7 +3,7 @@
  * do not come here: they wait in the committer.
  */
 import { recycleMemory } from '../../base/spare-memory.js';
-import type { CommitListener, GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { CommitListener, Commits } from '../../storage/commit/group-committer.js';
 import { Reply } from '../reply.js';
 import type { ReplicaClient } from './replica-client.js';
 
@@ -28,7 +28,7 @@ class Waiting implements CommitListener {
 }
 
 export class RepliesAfterCommit {
-  readonly #committer: GroupCommitter;
+  readonly #committer: Commits;
   readonly #pool: Waiting[] = [];
   readonly #lost = new Reply().plain('lost');
   #size = 0;
@@ -41,7 +41,7 @@ export class RepliesAfterCommit {
     else if (this.#pool.length < POOL_MAX) this.#pool.push(waiting);
   };
 
-  constructor(committer: GroupCommitter) {
+  constructor(committer: Commits) {
     this.#committer = committer;
   }
 

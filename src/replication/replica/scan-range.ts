@@ -5,7 +5,7 @@ import { hasUserPrefix } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { ChunkSize } from '../../storage/chunk-size.js';
+import { ChunkSize } from '../../storage/chunks.js';
 import { after, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { typedHeaderOf } from '../../version/record.js';

@@ -3,7 +3,7 @@
  * A replica starts without a vote. See `src/docs/repair.md`.
  */
 import { ALL_SLOTS, type Slot, slotOf } from '../../ring/slot.js';
-import type { GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { Commits } from '../../storage/commit/group-committer.js';
 import type { KeyPromises } from './acceptor/key-promises.js';
 import { NonVotingSlots } from './non-voting-slots.js';
 
@@ -29,10 +29,10 @@ export class Votes {
   /** The slots whose recovery or resync has met an unreadable record. */
   readonly #damaged = new Set<Slot>();
   #isConfirmed = false;
-  readonly #committer: Pick<GroupCommitter, 'isFailed'>;
+  readonly #committer: Pick<Commits, 'isFailed'>;
   readonly #promises: KeyPromises;
 
-  constructor(committer: Pick<GroupCommitter, 'isFailed'>, promises: KeyPromises) {
+  constructor(committer: Pick<Commits, 'isFailed'>, promises: KeyPromises) {
     this.#committer = committer;
     this.#promises = promises;
   }

@@ -5,7 +5,7 @@
  * current writes cause is done on top of that share, which slows such a client down instead.
  */
 
-import { ChunkSize } from '../../storage/chunk-size.js';
+import { ChunkSize } from '../../storage/chunks.js';
 import type { DueKey } from '../../storage/due/due-queue.js';
 import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import type { Parts } from '../replica/local-parts.js';

@@ -43,15 +43,16 @@ const PROMISED_MS = 30_000;
 
 export class SlotCollection {
   readonly #options: SlotCollectionOptions;
-  readonly #promised = new Map<Slot, Promised>();
+  readonly #promised: { readonly value: Map<Slot, Promised> };
 
   constructor(options: SlotCollectionOptions) {
     this.#options = options;
+    this.#promised = options.storage.derive(() => new Map());
   }
 
   onTick(nowMs: number): void {
-    for (const [slot, { atMs }] of this.#promised)
-      if (nowMs > atMs + PROMISED_MS) this.#promised.delete(slot);
+    for (const [slot, { atMs }] of this.#promised.value)
+      if (nowMs > atMs + PROMISED_MS) this.#promised.value.delete(slot);
   }
 
   /**
@@ -61,11 +62,11 @@ export class SlotCollection {
    * @throws KvError `STORAGE_FAILED`.
    */
   async promise(slots: readonly Slot[], horizon: number): Promise<(Uint8Array | undefined)[]> {
-    const { gcWatermarks, votes, committer, clock } = this.#options;
+    const { gcWatermarks, votes, storage, clock } = this.#options;
     for (const slot of slots) gcWatermarks.propose(slot, horizon);
-    const { failures } = committer;
+    const { generation } = storage;
     // The log engine lists only committed tombstones.
-    if (!(await committer.whenCommitted())) throw storageFailed();
+    await generation.committed();
     const recalled = await this.#recall(slots, horizon);
     const unknown = slots.filter((slot) => !recalled.has(slot) && !votes.isSyncing(slot));
     const read = unknown.length === 0 ? undefined : await this.#read(unknown, horizon);
@@ -73,11 +74,10 @@ export class SlotCollection {
       votes.isSyncing(slot) ? undefined : (recalled.get(slot) ?? read?.get(slot)),
     );
     // The summaries include queued writes, which a failure would have lost.
-    await committer.synced();
-    if (committer.failures !== failures) throw storageFailed();
+    await generation.synced();
     const atMs = clock.monotonicMs();
     return summaries.map((summary, i) => {
-      if (summary !== undefined) this.#promised.set(slots[i]!, { ...summary, horizon, atMs });
+      if (summary !== undefined) this.#promised.value.set(slots[i]!, { ...summary, horizon, atMs });
       return summary?.digest;
     });
   }
@@ -92,23 +92,22 @@ export class SlotCollection {
     exclusion: Exclusion,
     digests: readonly Uint8Array[],
   ): Promise<Slot[]> {
-    const { gcWatermarks, committer } = this.#options;
+    const { gcWatermarks, storage } = this.#options;
     const { horizon } = exclusion;
-    const { failures } = committer;
+    const { generation } = storage;
     const stored = slots.filter(
       (slot, i) =>
         this.#standingPromise(slot, horizon, digests[i]!) !== undefined &&
         horizon >= gcWatermarks.exclusion(slot).horizon,
     );
     for (const slot of stored) gcWatermarks.exclude(slot, exclusion);
-    await committer.synced();
-    if (committer.failures !== failures) throw storageFailed();
+    await generation.synced();
     return stored;
   }
 
   /**
    * Phase 2: removes the tombstones that phase 1 listed. Skips slots that have lost data since, and those whose promise
-   * was lost in a restart or replaced by another.
+   * was lost in a restart or a storage failure, or replaced by another.
    * @param digests per slot, the digest on which all replicas agreed.
    * @returns the number of tombstones removed.
    * @throws KvError `STORAGE_FAILED`.
@@ -119,7 +118,7 @@ export class SlotCollection {
     for (const [i, slot] of slots.entries()) {
       const promised = this.#standingPromise(slot, horizon, digests[i]!);
       if (promised === undefined) continue;
-      this.#promised.delete(slot);
+      this.#promised.value.delete(slot);
       if (!gcWatermarks.collect(slot, horizon)) throw storageFailed();
       assert(gcWatermarks.collected(slot) >= horizon, 'the GC watermark rises before tombstones are deleted');
       lists.push(promised.tombstones);
@@ -128,7 +127,7 @@ export class SlotCollection {
   }
 
   #standingPromise(slot: Slot, horizon: number, digest: Uint8Array): Promised | undefined {
-    const promised = this.#promised.get(slot);
+    const promised = this.#promised.value.get(slot);
     const isSame = promised?.horizon === horizon && equalBytes(promised.digest, digest);
     return isSame && !this.#options.votes.isSyncing(slot) ? promised : undefined;
   }

@@ -5,13 +5,12 @@
 
 import { copyBytes } from '../../base/bytes.js';
 import type { Slot } from '../../ring/slot.js';
-import { ChunkSize } from '../../storage/chunk-size.js';
 import { DueKey } from '../../storage/due/due-queue.js';
 import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { DueWork } from './due-work.js';
 
-export interface SurveyParts extends Parts<'store' | 'committer' | 'dueIndex' | 'isSound' | 'hasher'> {
+export interface SurveyParts extends Parts<'storage' | 'dueIndex' | 'isSound' | 'hasher'> {
   readonly work: DueWork;
 }
 
@@ -23,7 +22,7 @@ export const READS_PER_REQUEST = 50_000;
 /** Small slots are read together up to these sizes. A slot takes several event-loop turns, which are long on a busy node. */
 const TOGETHER_MAX = { slots: 32, records: 2048, bytes: 512 * 1024 };
 
-/** @returns the selected keys by slot. A slot is missing if it was skipped, a record is corrupt or storage has failed. */
+/** @returns the selected keys by slot. A slot is missing if it was skipped, or a record is corrupt. @throws KvError `STORAGE_FAILED`. */
 export async function surveySlots(
   parts: SurveyParts,
   slots: readonly Slot[],
@@ -50,35 +49,25 @@ export async function surveySlots(
 }
 
 async function surveySlot(parts: SurveyParts, slot: Slot, select: Select): Promise<DueKey[] | undefined> {
-  const { store, committer, dueIndex, work, isSound, hasher } = parts;
+  const { storage, dueIndex, work, isSound, hasher } = parts;
   const fill = dueIndex.beginFilling(slot);
-  if (!(await committer.whenCommitted())) return undefined;
-  const { from, to } = slotRange(slot);
-  const iterator = store.iterate(from, to);
   const selected: DueKey[] = [];
-  const chunk = new ChunkSize();
-  try {
-    for (let isLast = false; !isLast; ) {
-      const entries = await iterator.next(chunk.records);
-      let bytes = 0;
+  const { isComplete, corruptSlots } = await storage.generation.scan(
+    slotRange(slot),
+    (entries, { bytes }) => {
       for (const [engineKey, record] of entries) {
-        if (!isSound(engineKey, record)) return undefined;
+        if (!isSound(engineKey, record)) return 'stop';
         const key = DueKey.of(hasher, keyOfEngineKey(engineKey), record);
         dueIndex.fill(key, record);
-        bytes += record.length;
         if (!select(key, record)) continue;
         // The key is a view, which would keep the whole read buffer in memory.
         key.bytes = copyBytes(key.bytes);
         selected.push(key);
       }
-      isLast = entries.length < chunk.records;
-      chunk.onRead(entries.length, bytes);
-      if (entries.length > 0) await work.chargeReads(entries.length, bytes);
-    }
-    if (iterator.corruptSlots?.has(slot) === true) return undefined;
-  } finally {
-    await iterator.close();
-  }
+      return entries.length > 0 && work.chargeReads(entries.length, bytes);
+    },
+  );
+  if (!isComplete || corruptSlots.has(slot)) return undefined;
   dueIndex.finishFilling(slot, fill);
   return selected;
 }

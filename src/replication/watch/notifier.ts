@@ -9,7 +9,7 @@ import { definite } from '../../base/errors.js';
 import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { GroupCommitter } from '../../storage/commit/group-committer.js';
+import type { Commits } from '../../storage/commit/group-committer.js';
 import type { Version } from '../../version/version.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { StoreListener } from '../replica/local-records.js';
@@ -34,7 +34,7 @@ const LEASE_MS = 10_000;
 export interface NotifierOptions {
   readonly clock: Clock;
   readonly replica: Pick<Replica, 'listen'>;
-  readonly committer: Pick<GroupCommitter, 'whenCommitted'>;
+  readonly committer: Pick<Commits, 'whenCommitted'>;
   readonly epoch: () => number;
   readonly queueBytesMax?: number | undefined;
 }

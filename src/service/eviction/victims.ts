@@ -1,7 +1,7 @@
 /** Reads the versions of candidates from this node's replica. */
 import { isPaged } from '../../collections/collection.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
-import { ChunkSize } from '../../storage/chunk-size.js';
+import { ChunkSize } from '../../storage/chunks.js';
 import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import type { Version } from '../../version/version.js';
 import type { ClusterParts } from '../cluster/parts.js';

@@ -6,7 +6,7 @@ import { isCollection, typeOf, type Value, type ValueType } from '../../collecti
 import type { EntryHead } from '../../ports/entry-sizes.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
-import { ChunkSize } from '../../storage/chunk-size.js';
+import { ChunkSize } from '../../storage/chunks.js';
 import { keyOfEngineKey, SLOT_BYTES } from '../../storage/keyspace.js';
 import { decodeIntent } from '../../transactions/protocol/intent.js';
 import {

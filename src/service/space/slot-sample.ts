@@ -5,7 +5,7 @@
 import { latin1 } from '../../base/bytes.js';
 import { PAGE_NAME_BYTES } from '../../collections/tree/page-source.js';
 import type { Slot } from '../../ring/slot.js';
-import { ChunkSize } from '../../storage/chunk-size.js';
+import { ChunkSize } from '../../storage/chunks.js';
 import { after, engineKey, pageKey, pageRange, parsePageKey, slotRange } from '../../storage/keyspace.js';
 import { bytesRead, readHeads, wholeHead } from './key-sizes.js';
 import type { SampleOutcome, Sampling } from './sampler.js';

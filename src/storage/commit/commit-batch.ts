@@ -2,7 +2,8 @@
  * One batch of the group committer: the operations to write, and the waiters to notify. Objects and arrays are reused
  * between batches, so a waiting write costs three array stores and no allocation.
  */
-import type { EngineBatch, EngineCallback } from '../../ports/storage-engine.js';
+import { assert } from '../../base/errors.js';
+import type { EngineBatch, EngineCallback, NamelessEntry } from '../../ports/storage-engine.js';
 
 /** Notified once per `wait`. `a` and `b` are the values passed to `wait`, which avoids a closure per write. */
 export interface CommitListener {
@@ -17,6 +18,8 @@ export class CommitBatch {
   operationBytes = 0;
   /** Whether the batch must be fsynced before it commits. */
   sync = false;
+  /** The entries that this batch removes. It then takes no other operation. */
+  nameless: readonly NamelessEntry[] | undefined;
 
   // The arrays never shrink. Only the first `#waiterCount` elements are in use.
   readonly #listeners: CommitListener[] = [];
@@ -26,7 +29,12 @@ export class CommitBatch {
   readonly #callbacks: EngineCallback[] = [];
 
   begin(seq: number, operations: EngineBatch): void {
+    assert(
+      this.operations === undefined && this.#waiterCount === 0,
+      'a batch is reused only after it has ended',
+    );
     this.seq = seq;
+    this.nameless = undefined;
     this.operations = operations;
     this.operationCount = 0;
     this.operationBytes = 0;

@@ -11,6 +11,7 @@
  */
 import { messageOf } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { SYNC_KEY } from '../keyspace.js';
@@ -26,8 +27,10 @@ export interface EngineReopenerOptions {
   readonly log: Log;
   /** Checks the content of the reopened engine. Returns an error message, or undefined if it is the expected store. */
   readonly contentProblem: () => string | undefined;
-  /** Uses the expected store, before anything else is written to it. */
-  readonly reload?: (() => Promise<void>) | undefined;
+  /** Reads the expected store, before the probe. */
+  readonly load: () => Promise<void>;
+  readonly onAttempt: () => void;
+  readonly onAttemptFailed: () => void;
   /** The longest pause between two attempts. Default: {@link REOPEN_DELAY_MS_MAX}. */
   readonly delayMsMax?: number | undefined;
   /** Called when the engine works again. */
@@ -72,7 +75,8 @@ export class EngineReopener {
   }
 
   async #try(): Promise<void> {
-    const { engine, clock, log, contentProblem, reload, onReopen } = this.#options;
+    const { engine, clock, log, contentProblem, load, onAttempt, onAttemptFailed, onReopen } = this.#options;
+    onAttempt();
     try {
       await engine.close();
       await engine.open();
@@ -80,9 +84,11 @@ export class EngineReopener {
       if (problem !== undefined && problem !== this.#lastProblem) log.error(problem);
       this.#lastProblem = problem;
       if (problem !== undefined) throw new Error(problem);
-      if (reload !== undefined) await reload();
+      await load();
       await this.#probe();
     } catch (error) {
+      crashOnAssertion(clock, error);
+      onAttemptFailed();
       log.debug('the storage cannot be reopened yet', { error: messageOf(error) });
       if (!this.#isStopped) this.#schedule();
       return;

@@ -3,27 +3,24 @@
  * meantime form the next batch, which is submitted at the end of an event-loop turn. Batches therefore grow with load,
  * and a write costs a position in a batch instead of a promise. See `src/docs/storage.md`.
  *
- * States: open → failed → open …, and finally closed. After any error the committer acknowledges nothing until the
- * engine has been closed, reopened and probed (`engine-reopener.ts`), because on a full disk LevelDB accepts later
- * writes and loses them.
- *
- * A failed batch may or may not be in the log. Sequence numbers continue after a failure, so `committedSeq` passes
- * numbers that never committed. Any component that tracks queued writes must discard them on `onStateChange('failed')`,
- * which fires before the waiters are notified.
- *
- * The owner opens the engine before creating the committer, and closes the engine at shutdown.
+ * After any error the committer acknowledges nothing until its owner (`../storage.ts`) has reopened the engine, because on a full disk
+ * LevelDB accepts later writes and loses them. A failed batch may or may not be in the log. Sequence numbers continue after a failure, so
+ * `committedSeq` passes numbers that never committed.
  */
-import { type ByteSlice, equalBytes } from '../../base/bytes.js';
-import { assert, definite, type KvError, messageOf } from '../../base/errors.js';
+import type { ByteSlice } from '../../base/bytes.js';
+import { assert, definite, type KvError } from '../../base/errors.js';
 import { Histogram } from '../../base/histogram.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import type { EngineCallback, EngineEntry, StorageEngine } from '../../ports/storage-engine.js';
-import { SYNC_KEY } from '../keyspace.js';
+import type {
+  EngineCallback,
+  EngineEntry,
+  NamelessEntry,
+  StorageEngine,
+} from '../../ports/storage-engine.js';
+import { isRecordKey, SYNC_KEY } from '../keyspace.js';
 import { CommitBatch, type CommitListener } from './commit-batch.js';
 import { lastStamp, stampBatch } from './commit-stamp.js';
 import { DiskLatency } from './disk-latency.js';
-import { EngineReopener } from './engine-reopener.js';
 
 export type { CommitListener } from './commit-batch.js';
 
@@ -50,32 +47,46 @@ export interface BatchTrailer {
   takeEntry(): EngineEntry;
 }
 
+/** The worst kind of committed batches that a reopened engine lacks. */
+export type LostCommits = 'unsynced' | 'synced';
+
 export interface GroupCommitterOptions {
-  /** Must be open. From now on only the committer writes to it, and reopens it after a failure. */
+  /** Must be open. From now on only the committer writes to it. */
   readonly engine: StorageEngine;
   readonly clock: Clock;
   readonly fsync: FsyncPolicy;
-  readonly log: Log;
   /** Maximum operations per batch. Default: 1000. */
   readonly batchOpsMax?: number | undefined;
-  /** See {@link EngineReopener}. */
-  readonly reopenDelayMsMax?: number | undefined;
-  /** Uses the reopened engine after a failure, before writes are accepted again. */
-  readonly reload?: () => Promise<void>;
-  /**
-   * `failed` fires before the waiters of the failed batches are notified, and `open` when writes are accepted again.
-   */
-  readonly onStateChange?: (state: 'open' | 'failed') => void;
+  /** Called before the waiters of the failed batches are notified. */
+  readonly onFailed: (error: Error) => void;
 }
+
+type OwnerMethod = 'stampBatches' | 'lostCommits' | 'onReopened' | 'close';
+type RecordMethod = 'putRecord' | 'deleteRecord' | 'removeNameless';
+type WriteMethod =
+  | 'put'
+  | 'putWithin'
+  | 'delete'
+  | 'putDurable'
+  | 'deleteDurable'
+  | 'together'
+  | 'endBatchWith';
+
+/** What every part may do with the committer: follow and await its batches. */
+export type Commits = Omit<GroupCommitter, OwnerMethod | RecordMethod | WriteMethod>;
+/** What a part may do once it has registered with the storage: write anything but records. */
+export type CommitWriter = Omit<GroupCommitter, OwnerMethod | RecordMethod>;
+/** What the record store may do. */
+export type RecordWriter = Omit<GroupCommitter, OwnerMethod | WriteMethod>;
+
+const NO_RECORDS = 'only the record store changes records';
 
 export class GroupCommitter {
   readonly #engine: StorageEngine;
   readonly #clock: Clock;
   readonly #fsync: FsyncPolicy;
-  readonly #log: Log;
   readonly #batchOpsMax: number;
-  readonly #onStateChange: (state: 'open' | 'failed') => void;
-  readonly #reopener: EngineReopener;
+  readonly #reportFailure: (error: Error) => void;
   readonly #onWritten: EngineCallback = (error) =>
     error === undefined ? this.#onCommitted(this.#inFlight!) : this.#onFailed(this.#inFlight!, error);
   readonly #onDeferred = (): void => this.#flush();
@@ -85,8 +96,6 @@ export class GroupCommitter {
   /** The same latency, for fsynced batches only. */
   readonly syncTimes = new Histogram();
   readonly latency = new DiskLatency();
-  /** The worst kind of committed batches that the last reopen found missing, by the engine's report or by {@link stampBatches}. */
-  lostCommits: 'unsynced' | 'synced' | undefined;
   /** An estimate of the disk space that all operations so far take, and the part of it that is no longer queued. */
   queuedBytes = 0;
   writtenBytes = 0;
@@ -115,29 +124,15 @@ export class GroupCommitter {
   #isUnsynced = false;
   #syncTimer: Timer | undefined;
   #isFailed = false;
-  /** How often storage has failed since the start. */
-  failures = 0;
-  #identifier: { readonly key: Uint8Array; readonly value: Uint8Array } | undefined;
   #closing: Promise<void> | undefined;
   #onIdle: (() => void) | undefined;
 
   constructor(options: GroupCommitterOptions) {
-    const { engine, clock, log } = options;
-    this.#engine = engine;
-    this.#clock = clock;
+    this.#engine = options.engine;
+    this.#clock = options.clock;
     this.#fsync = options.fsync;
-    this.#log = log;
     this.#batchOpsMax = options.batchOpsMax ?? BATCH_OPS_MAX;
-    this.#onStateChange = options.onStateChange ?? (() => {});
-    this.#reopener = new EngineReopener({
-      engine,
-      clock,
-      log,
-      contentProblem: () => this.#contentProblem(),
-      reload: options.reload,
-      delayMsMax: options.reopenDelayMsMax,
-      onReopen: () => this.#onReopen(),
-    });
+    this.#reportFailure = options.onFailed;
   }
 
   /** Batches are numbered from 1. All batches up to this number are in the engine's log, except those that failed. */
@@ -173,6 +168,12 @@ export class GroupCommitter {
 
   /** Like {@link put}, for a value inside a larger buffer. */
   putWithin(key: Uint8Array, value: ByteSlice): number {
+    assert(!isRecordKey(key), NO_RECORDS);
+    return this.putRecord(key, value);
+  }
+
+  /** Like {@link putWithin}, for a record. */
+  putRecord(key: Uint8Array, value: ByteSlice): number {
     if (this.#isFailed || this.#closing !== undefined) return 0;
     const batch = this.#openBatch(key.length + value.length);
     const operations = batch.operations!;
@@ -183,10 +184,30 @@ export class GroupCommitter {
 
   /** Queues a delete. Returns the same as {@link put}. */
   delete(key: Uint8Array): number {
+    assert(!isRecordKey(key), NO_RECORDS);
+    return this.deleteRecord(key);
+  }
+
+  deleteRecord(key: Uint8Array): number {
     if (this.#isFailed || this.#closing !== undefined) return 0;
     const batch = this.#openBatch(key.length);
     batch.operations!.delete(key);
     return batch.seq;
+  }
+
+  /**
+   * Queues the removal of entries whose keys are unreadable, unless an earlier batch replaces them. It takes a batch of its own, because
+   * only the engine can tell that, and only once those batches have committed.
+   */
+  removeNameless(entries: readonly NamelessEntry[]): void {
+    if (this.#isFailed || this.#closing !== undefined || entries.length === 0) return;
+    assert(this.#stretched === undefined, 'a removal by hash shares its batch with no other operation');
+    if (this.#inFlight === undefined) this.#deferFlush();
+    const open = this.#queue.at(-1);
+    if (open !== undefined) this.#putTrailer(open);
+    const batch = this.#beginBatch();
+    batch.nameless = entries;
+    for (const _ of entries) this.#count(batch, 0);
   }
 
   /** Puts all operations that `queue` queues into one batch. There must be at least one. */
@@ -230,14 +251,6 @@ export class GroupCommitter {
   }
 
   /**
-   * Sets the durable key and value that identify this store. After a failure, the committer stays failed until the
-   * reopened engine contains them.
-   */
-  identifyBy(key: Uint8Array, value: Uint8Array): void {
-    this.#identifier = { key, value };
-  }
-
-  /**
    * Makes every later batch store its own number (`commit-stamp.ts`).
    * @param report receives the number of each committed batch before its waiters are notified.
    */
@@ -251,6 +264,7 @@ export class GroupCommitter {
       this.#clock.defer(() => done(writesRefused()));
       return;
     }
+    assert(!isRecordKey(key), NO_RECORDS);
     const batch = this.#openBatch(key.length);
     batch.operations!.delete(key);
     batch.sync = true;
@@ -279,26 +293,28 @@ export class GroupCommitter {
     if (this.#queue.length > 0) this.#deferFlush();
   }
 
-  /** Resolves when everything queued so far is fsynced, regardless of the policy. @throws KvError `STORAGE_FAILED`. */
-  synced(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.putDurable(SYNC_KEY, EMPTY, (error) =>
-        error === undefined ? resolve() : reject(definite('STORAGE_FAILED', messageOf(error), error)),
-      );
-    });
+  /** What the reopened engine lacks, by its own report or by {@link stampBatches}. */
+  lostCommits(): LostCommits | undefined {
+    const stored = this.#report === undefined ? Infinity : lastStamp(this.#engine);
+    const isBehind = stored < this.#committedSeq || this.#engine.hasLostTail === true;
+    return stored < this.#syncedSeq ? 'synced' : isBehind ? 'unsynced' : undefined;
   }
 
-  /**
-   * Commits the queued batches, fsyncs them unless the policy is `never`, and refuses further writes.
-   * @param putLast called synchronously to queue the final writes. Not called if storage has failed.
-   */
-  close(putLast?: () => void): Promise<void> {
-    if (this.#closing === undefined && !this.#isFailed) putLast?.();
+  /** The engine works again, so writes are accepted. */
+  onReopened(): void {
+    assert(this.#isFailed, 'only a failed engine is reopened');
+    assert(this.#inFlight === undefined && this.#queue.length === 0, 'no batch outlives a failure');
+    this.#isFailed = false;
+  }
+
+  /** Commits the queued batches, fsyncs them unless the policy is `never`, and refuses further writes. */
+  close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
   #put(key: Uint8Array, value: Uint8Array): CommitBatch {
+    assert(!isRecordKey(key), NO_RECORDS);
     const batch = this.#openBatch(key.length + value.length);
     batch.operations!.put(key, value);
     return batch;
@@ -336,6 +352,7 @@ export class GroupCommitter {
   }
 
   #isFull(batch: CommitBatch): boolean {
+    if (batch.nameless !== undefined) return true;
     return batch.operationCount >= this.#batchOpsMax || batch.operationBytes >= BATCH_BYTES_MAX;
   }
 
@@ -369,6 +386,7 @@ export class GroupCommitter {
     this.#queue.shift();
     if (this.#queue.length === 0) this.#putTrailer(batch);
     this.#inFlight = batch;
+    if (batch.nameless !== undefined) for (const entry of batch.nameless) entry.removeIn(batch.operations!);
     if (this.#fsync === 'always') batch.sync = true;
     if (this.#report !== undefined) stampBatch(batch.operations!, batch.seq);
     this.#sentMs = this.#clock.monotonicMs();
@@ -376,6 +394,7 @@ export class GroupCommitter {
   }
 
   #onCommitted(batch: CommitBatch): void {
+    assert(batch.seq > this.#committedSeq, 'batches commit in order');
     this.#inFlight = undefined;
     this.#committedSeq = batch.seq;
     this.writtenBytes += batch.operationBytes + batch.operationCount * OPERATION_BYTES;
@@ -423,39 +442,11 @@ export class GroupCommitter {
     this.#trailer = undefined;
     this.writtenBytes = this.queuedBytes;
     this.#isFailed = true;
-    this.failures++;
     this.#isUnsynced = false;
     this.#stopSyncTimer();
-    this.#log.error('storage failed: writes are refused until it has been reopened', {
-      event: 'storage',
-      error: messageOf(error),
-    });
-    this.#onStateChange('failed');
+    this.#reportFailure(error);
     for (const each of lost) this.#complete(each, error);
-    this.#reopener.start();
     this.#onIdle?.();
-  }
-
-  #contentProblem(): string | undefined {
-    const identifier = this.#identifier;
-    const found = identifier === undefined ? undefined : this.#engine.getSync(identifier.key);
-    if (identifier === undefined || (found !== undefined && equalBytes(found, identifier.value)))
-      return undefined;
-    // The identifying key may have been in the dropped part of the log. An empty replacement store reports no dropped
-    // writes.
-    if (this.#engine.hasDroppedWrites === true) return undefined;
-    return 'the data directory no longer holds the store that this node started with: restore that store, or stop the node, empty the directory and restart with --join';
-  }
-
-  #onReopen(): void {
-    this.#isFailed = false;
-    const stored = this.#report === undefined ? Infinity : lastStamp(this.#engine);
-    const isBehind = stored < this.#committedSeq || this.#engine.hasLostTail === true;
-    this.lostCommits = stored < this.#syncedSeq ? 'synced' : isBehind ? 'unsynced' : undefined;
-    this.#log.info('storage reopened', { event: 'storage' });
-    this.#onStateChange('open');
-    if (this.#identifier !== undefined && this.#engine.hasDroppedWrites === true)
-      this.putDurable(this.#identifier.key, this.#identifier.value, () => {});
   }
 
   async #close(): Promise<void> {
@@ -466,7 +457,6 @@ export class GroupCommitter {
     if (isSyncDue) this.#syncAll();
     if (isPending || isSyncDue) await new Promise<void>((resolve) => (this.#onIdle = resolve));
     this.#stopSyncTimer();
-    await this.#reopener.stop();
   }
 
   #stopSyncTimer(): void {

@@ -17,10 +17,10 @@ import {
   recordNode,
 } from '../../version/record.js';
 import { EXPIRED_BIT } from '../../version/version.js';
+import { ProvisionalIndex } from '../trees/provisional-index.js';
 import type { SlotTrees } from '../trees/slot-trees.js';
 import { type DueQueue, isDueByFields, type QueueKind } from './due-queue.js';
 import { type MarkedParts, MarkedQueue } from './marked-queue.js';
-import { ProvisionalIndex } from './provisional-index.js';
 import { TableQueue } from './table-queue.js';
 
 interface DueIndexOptions extends MarkedParts {
@@ -124,8 +124,7 @@ export class DueIndex {
     this.expiring.finishFilling(slot);
   }
 
-  /** Call it when queued writes may have been lost. */
-  forgetAll(): void {
+  forgetMemory(): void {
     this.#fills.fill(0);
     this.tombstones.forgetAll();
     this.expiring.forgetAll();

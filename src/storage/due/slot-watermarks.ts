@@ -19,7 +19,7 @@ import { encodeU64, readU64, viewOf } from '../../base/bytes.js';
 import { assert } from '../../base/errors.js';
 import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
 import { ALL_SLOTS, isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { CommitWriter } from '../commit/group-committer.js';
 import {
   EXCLUSION_RANGE,
   exclusionKey,
@@ -29,6 +29,7 @@ import {
   WATERMARK_RANGE,
   watermarkKey,
 } from '../keyspace.js';
+import type { Storage } from '../storage.js';
 
 /**
  * A round without an excused member (`src/docs/outages.md`). The replica holds every record up to the horizon that was committed
@@ -42,7 +43,10 @@ export interface Exclusion {
 export const NO_EXCLUSION: Exclusion = { epoch: 0, horizon: 0 };
 
 export class SlotWatermarks {
-  readonly #committer: GroupCommitter;
+  /** The slots with a stored time that the last load could not read. After a start, they must recover; see {@link dropUnreadable}. */
+  unreadable: readonly Slot[] = [];
+  readonly #engine: StorageEngine;
+  readonly #committer: CommitWriter;
   readonly #proposed = new Float64Array(SLOT_COUNT);
   #proposedMax = 0;
   readonly #collected = new Float64Array(SLOT_COUNT);
@@ -50,8 +54,9 @@ export class SlotWatermarks {
   readonly #retained = new Float64Array(SLOT_COUNT);
   readonly #exclusions = new Map<number, Exclusion>();
 
-  constructor(committer: GroupCommitter) {
-    this.#committer = committer;
+  constructor(storage: Storage) {
+    this.#engine = storage.engine;
+    this.#committer = storage.mirror(this);
   }
 
   /** Writes with a version time up to this one are refused. 0 means none. */
@@ -124,42 +129,30 @@ export class SlotWatermarks {
   }
 
   /**
-   * Loads the stored times.
-   * @returns the slots whose stored time is corrupt. They have lost their protection against old records and must be
-   *   recovered; see {@link drop}.
+   * Replaces the times in memory with the stored ones, where those can be read. A time that only memory has would never be written
+   * again, or would cover records that a failure has lost.
    */
-  async load(engine: StorageEngine): Promise<Slot[]> {
-    const corruptCollected = await loadTimes(engine, FLOOR_RANGE, 1, (slot, time) => this.#raise(slot, time));
-    const corruptWatermarks = await loadTimes(engine, WATERMARK_RANGE, 1, (slot, time) => {
+  async load(): Promise<void> {
+    const engine = this.#engine;
+    const collected = await loadTimes(engine, FLOOR_RANGE, 1, (slot, time = 0) => {
+      this.propose(slot, time);
+      this.#collected[slot] = time;
+    });
+    const retained = await loadTimes(engine, WATERMARK_RANGE, 1, (slot, time = 0) => {
       this.propose(slot, time);
       this.#retained[slot] = time;
     });
-    const corruptExclusions = await loadTimes(engine, EXCLUSION_RANGE, 2, (slot, horizon, epoch) => {
+    const excluded = await loadTimes(engine, EXCLUSION_RANGE, 2, (slot, horizon = 0, epoch = 0) => {
       this.propose(slot, horizon);
-      this.#exclusions.set(slot, { epoch, horizon });
+      if (epoch === 0) this.#exclusions.delete(slot);
+      else this.#exclusions.set(slot, { epoch, horizon });
     });
-    return [...new Set([...corruptCollected, ...corruptWatermarks, ...corruptExclusions])];
+    this.unreadable = [...new Set([...collected, ...retained, ...excluded])];
   }
 
-  /**
-   * Call it when failed storage has been opened again. A time that only memory has would never be written again, or would cover records
-   * that the failure has lost. A slot whose stored times cannot be read keeps those in memory.
-   */
-  async reload(engine: StorageEngine): Promise<void> {
-    const stored = new SlotWatermarks(this.#committer);
-    const unreadable = new Set(await stored.load(engine));
-    for (const slot of ALL_SLOTS) {
-      if (unreadable.has(slot)) continue;
-      this.#collected[slot] = stored.#collected[slot]!;
-      this.#retained[slot] = stored.#retained[slot]!;
-      if (stored.#exclusions.has(slot)) this.#exclusions.set(slot, stored.exclusion(slot));
-      else this.#exclusions.delete(slot);
-    }
-  }
-
-  /** Deletes corrupt times. Call it only after their slots have been recorded as needing recovery. */
-  drop(corrupt: readonly Slot[]): void {
-    for (const slot of corrupt) {
+  /** Deletes the unreadable times. Call it only after their slots have been recorded as needing recovery. */
+  dropUnreadable(): void {
+    for (const slot of this.unreadable) {
       if (this.#collected[slot] === 0) this.#committer.delete(floorKey(slot));
       if (this.#retained[slot] === 0) this.#committer.delete(watermarkKey(slot));
       if (!this.#exclusions.has(slot)) this.#committer.delete(exclusionKey(slot));
@@ -181,7 +174,7 @@ export class SlotWatermarks {
 
 const TIME_BYTES = 8;
 
-/** Reads the `count` numbers of each slot that has an entry in `range`. @returns the slots whose entry is corrupt. */
+/** Reads the `count` numbers of each slot in `range`, or none if it has no entry. @returns the slots for which that is unknown. */
 async function loadTimes(
   engine: StorageEngine,
   range: EngineRange,
@@ -189,11 +182,13 @@ async function loadTimes(
   take: (slot: Slot, ...numbers: number[]) => void,
 ): Promise<Slot[]> {
   const corrupt: Slot[] = [];
+  const absent = new Set(ALL_SLOTS);
   const iterator = engine.iterate(range);
   try {
     for (const [key, value] of await iterator.next(SLOT_COUNT)) {
       const slot = slotOfFloorKey(key);
       if (!isSlot(slot)) continue;
+      absent.delete(slot);
       const read = (_: unknown, i: number): number => readU64(viewOf(value), i * TIME_BYTES);
       if (value.length === count * TIME_BYTES) take(slot, ...Array.from({ length: count }, read));
       else corrupt.push(slot);
@@ -203,5 +198,6 @@ async function loadTimes(
   } finally {
     await iterator.close();
   }
+  for (const slot of absent) take(slot);
   return corrupt;
 }

@@ -12,22 +12,22 @@
  *
  * States: created → loaded (stored hints have been read) → unloaded (storage has failed) → loaded …
  */
+import { assert } from '../../base/errors.js';
 import { planMemory } from '../../base/memory-plan.js';
-import type { EngineEntry, EngineIterator, StorageEngine } from '../../ports/storage-engine.js';
+import type { EngineIterator } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import type { Work } from '../../scheduling/scheduler.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { CommitWriter } from '../commit/group-committer.js';
 import { hintKey, hintPrefix, hintRange, parseHintKey } from '../keyspace.js';
 import type { Space } from '../space/space.js';
+import type { Storage } from '../storage.js';
 import { HintHashes } from './hint-hashes.js';
 
 /** Limit across all targets. */
 export const HINTS_MAX_DEFAULT = 1_000_000;
 /** About what a hint takes in `hint-hashes.ts` and in the engine's key index. */
 export const HINT_MEMORY_BYTES = 45;
-/** Entries loaded or dropped per step. */
-const CHUNK = 256;
 const EMPTY = new Uint8Array(0);
 
 /** Waits between two steps, given the size of the first. */
@@ -68,8 +68,7 @@ export class HintTarget {
 }
 
 export interface HintStoreOptions {
-  readonly engine: StorageEngine;
-  readonly committer: GroupCommitter;
+  readonly storage: Storage;
   readonly hasher: KeyHasher;
   /** Limit across all targets. Default: {@link HINTS_MAX_DEFAULT}. */
   readonly hintsMax?: number | undefined;
@@ -79,20 +78,18 @@ export interface HintStoreOptions {
 }
 
 export class HintStore {
-  readonly #engine: StorageEngine;
-  readonly #committer: GroupCommitter;
+  readonly #storage: Storage;
+  readonly #committer: CommitWriter;
   readonly #hasher: KeyHasher;
   readonly #hintsMax: number;
   readonly #space: HintStoreOptions['space'];
   readonly #targets = new Map<string, HintTarget>();
   #count = 0;
   #isLoaded = false;
-  /** Incremented by {@link forgetMemory}, to cancel loads and drops in progress. */
-  #generation = 0;
 
   constructor(options: HintStoreOptions) {
-    this.#engine = options.engine;
-    this.#committer = options.committer;
+    this.#storage = options.storage;
+    this.#committer = options.storage.mirror({ forgetMemory: () => this.forgetMemory() });
     this.#hasher = options.hasher;
     this.#space = options.space;
     const fitting = Math.floor(planMemory(options.memoryLimitBytes).hintBytes / HINT_MEMORY_BYTES);
@@ -179,7 +176,7 @@ export class HintStore {
 
   /** Iterates over a target's stored hints in slot and key order. Decode them with {@link parse}. */
   iterate(target: HintTarget): EngineIterator {
-    return this.#engine.iterate(hintRange(target.prefix));
+    return this.#storage.engine.iterate(hintRange(target.prefix));
   }
 
   /** The key that a stored hint names, with its hash. Returns undefined for an unsynced-slot marker. */
@@ -206,48 +203,31 @@ export class HintStore {
    * @param isStopped polled between chunks.
    */
   async load(isStopped: () => boolean, pace?: Pace): Promise<void> {
-    const generation = this.#generation;
-    const iterator = this.#engine.iterate(hintRange());
-    try {
-      for (let isEnd = false; !isEnd; ) {
-        const entries = await iterator.next(CHUNK);
-        if (isStopped() || generation !== this.#generation) return;
-        for (const [engineKey] of entries) this.#onLoaded(engineKey);
-        isEnd = entries.length < CHUNK;
-        if (!isEnd) await pace?.({ read: CHUNK });
-      }
-    } finally {
-      await iterator.close();
-    }
-    this.#isLoaded = generation === this.#generation;
+    const { generation } = this.#storage;
+    if (generation.hasEnded) return;
+    const { isComplete } = await generation.scan(hintRange(), (entries, work) => {
+      if (isStopped()) return 'stop';
+      for (const [engineKey] of entries) this.#onLoaded(engineKey);
+      return entries.length > 0 && pace?.(work);
+    });
+    this.#isLoaded = isComplete;
   }
 
   /** Deletes all hints for a target. Its identity may become a new target meanwhile, whose hints stay. */
   async dropTarget(target: HintTarget, isStopped: () => boolean, pace?: Pace): Promise<void> {
-    const generation = this.#generation;
+    const { generation } = this.#storage;
     this.#count -= target.hints;
+    assert(this.#count >= 0, 'the count includes the hints of every target');
     this.#targets.delete(target.identity);
-    // An iterator does not see queued hints.
-    if (!(await this.#committer.whenCommitted())) return;
-    const iterator = this.iterate(target);
-    try {
-      for (let entries: EngineEntry[]; ; ) {
-        entries = await iterator.next(CHUNK);
-        if (isStopped() || generation !== this.#generation) return;
-        for (const [engineKey] of entries) if (!this.#isInUse(engineKey)) this.#committer.delete(engineKey);
-        if (entries.length < CHUNK) return;
-        await pace?.({ read: CHUNK });
-      }
-    } finally {
-      await iterator.close();
-    }
+    await generation.scan(hintRange(target.prefix), (entries, work) => {
+      if (isStopped()) return 'stop';
+      for (const [engineKey] of entries) if (!this.#isInUse(engineKey)) generation.delete(engineKey);
+      return entries.length > 0 && pace?.(work);
+    });
   }
 
-  /**
-   * Discards the in-memory state after a storage failure. Queued hints may be lost, so the store must be loaded again.
-   */
+  /** The hints are loaded again in the background. */
   forgetMemory(): void {
-    this.#generation++;
     this.#isLoaded = false;
     this.#count = 0;
     for (const { identity, dropped, replayed } of [...this.#targets.values()]) {

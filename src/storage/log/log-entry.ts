@@ -17,6 +17,11 @@ import { type ByteSlice, IS_LITTLE_ENDIAN } from '../../base/bytes.js';
 import type { KeyHash } from './key-hash.js';
 
 export const HEADER_WORDS = 4;
+/** The positions of those words. The header word holds the flags and the key length. */
+export const SUM_AT = 0;
+export const CHECK_AT = 1;
+export const HEADER_AT = 2;
+export const VALUE_LENGTH_AT = 3;
 /** Words of a key's hash. */
 export const HASH_WORDS = 2;
 /** Always set, so that zeros never parse as an entry. */
@@ -26,7 +31,7 @@ export const END = 1;
 export const DELETION = 2;
 /** A deletion that identifies its key by hash. */
 export const HASHED = 4;
-const FLAGS_SHIFT = 24;
+export const FLAGS_SHIFT = 24;
 const LENGTH_MASK = 0xffffff;
 /** A two-word end mark follows the newest entry of a log. The next write overwrites it. */
 export const MARK_WORDS = 2;
@@ -35,16 +40,16 @@ export const MARK = 0x444e4551;
 export const KEY_BYTES_MAX = 16_384;
 
 export function flagsAt(words: Int32Array, at: number): number {
-  return words[at + 2]! >>> FLAGS_SHIFT;
+  return words[at + HEADER_AT]! >>> FLAGS_SHIFT;
 }
 
 export function keyLengthAt(words: Int32Array, at: number): number {
-  return words[at + 2]! & LENGTH_MASK;
+  return words[at + HEADER_AT]! & LENGTH_MASK;
 }
 
 /** For a deletion, this is the next file number. */
 export function valueLengthAt(words: Int32Array, at: number): number {
-  return words[at + 3]! >>> 0;
+  return words[at + VALUE_LENGTH_AT]! >>> 0;
 }
 
 export function valueStartAt(words: Int32Array, at: number): number {
@@ -179,10 +184,13 @@ export function isLogEntry(
   const keyLength = keyLengthAt(words, at);
   if (keyLength > KEY_BYTES_MAX || valueStartAt(words, at) > words.length) return false;
   hash.of(words, at + HEADER_WORDS, keyLength);
-  return checkOf(hash.a, words[at + 2]!, words[at + 3]!, number, offset) === words[at + 1];
+  return (
+    checkOf(hash.a, words[at + HEADER_AT]!, words[at + VALUE_LENGTH_AT]!, number, offset) ===
+    words[at + CHECK_AT]
+  );
 }
 
 /** Whether the value of the entry at `at` matches its checksum. */
 export function isValueIntact(words: Int32Array, at: number): boolean {
-  return sumOf(words, valueStartAt(words, at), at + entryLength(words, at)) === words[at];
+  return sumOf(words, valueStartAt(words, at), at + entryLength(words, at)) === words[at + SUM_AT];
 }

@@ -1,12 +1,13 @@
 /** An entry whose key is unreadable. The index still has the key's hash, by which the entry can be recognized and deleted. */
 import type { NamelessEntry } from '../../ports/storage-engine.js';
 import type { IndexEntry } from './entry-reader.js';
-import type { KeyIndex } from './key-index.js';
+import { SLOT_GROUPS } from './key-index.js';
 import type { KeyReader } from './key-reader.js';
-import type { LogBatch } from './log-batch.js';
+import { EXTENT_AT, LOCATION_AT } from './key-table.js';
+import { type BatchOwner, LogBatch } from './log-batch.js';
 
 interface SessionParts {
-  readonly owner: { readonly index: KeyIndex; batch(): LogBatch };
+  readonly owner: BatchOwner;
   readonly keyReader: KeyReader;
 }
 
@@ -18,7 +19,7 @@ export function namelessEntry(
   const isCurrent = (): boolean => {
     const table = owner.index.table(group)!;
     const at = table.find(a, b);
-    return at >= 0 && table.words[at + 2] === location && table.words[at + 3] === extent;
+    return at >= 0 && table.words[at + LOCATION_AT] === location && table.words[at + EXTENT_AT] === extent;
   };
   return {
     id: [a, b, location, extent].join(),
@@ -26,14 +27,10 @@ export function namelessEntry(
       const found = keyReader.find(key) ? keyReader.indexEntry() : undefined;
       return found?.a === a && found.b === b;
     },
-    remove() {
-      const batch = owner.batch();
-      batch.deleteByHash(group, a, b);
-      // A batch that is still queued may write the key, and that write must stay.
-      batch.condition = isCurrent;
-      return new Promise((resolve, reject) => {
-        batch.write(false, (error) => (error === undefined ? resolve() : reject(error)));
-      });
+    isRecord: group < SLOT_GROUPS,
+    removeIn(batch) {
+      // After a reopen, the groups may have other numbers.
+      if (batch instanceof LogBatch && batch.owner === owner && isCurrent()) batch.deleteByHash(group, a, b);
     },
   };
 }

@@ -9,6 +9,9 @@ import { recycleWords, takeWords } from '../../base/spare-memory.js';
  * next file number.
  */
 export const OPERATION_WORDS = 5;
+export const HASH_AT = 1;
+export const WHERE_AT = 3;
+export const LENGTH_AT = 4;
 /** Flag in the offset word. */
 export const DELETED = 1 << 30;
 

@@ -5,13 +5,14 @@
 import { definite, messageOf } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { Log } from '../../ports/log.js';
-import type { EngineEntry, EngineIterator, EngineRange } from '../../ports/storage-engine.js';
+import type { EngineEntry, EngineRange } from '../../ports/storage-engine.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Scheduler, Work } from '../../scheduling/scheduler.js';
 import { isTombstone } from '../../version/record.js';
-import { ChunkSize } from '../chunk-size.js';
+import type { ChunksRead } from '../chunks.js';
 import { keyOfEngineKey, ORDERED_RANGE } from '../keyspace.js';
 import type { Space } from '../space/space.js';
+import type { Storage } from '../storage.js';
 import { LIVE, TOMBSTONE } from './changes.js';
 import type { IndexBuild } from './index-build.js';
 import type { OrderedKeys } from './ordered-keys.js';
@@ -23,7 +24,8 @@ const RETRY_MS = 5000;
 const PASS_STEPS_PER_TURN = 8;
 const PASS_BYTES_PER_TURN = 256 * 1024;
 
-export interface IndexTaskOptions extends Omit<IndexStorage, 'random'> {
+export interface IndexTaskOptions extends Omit<IndexStorage, 'random' | 'committer'> {
+  readonly storage: Storage;
   readonly orderedKeys: OrderedKeys;
   readonly scheduler: Scheduler;
   readonly space: Pick<Space, 'shortage'>;
@@ -54,8 +56,8 @@ export class IndexTask {
 
   onTick(): void {
     if (this.#running !== undefined) return;
-    const { orderedKeys, committer, scheduler } = this.#options;
-    if (committer.isFailed || scheduler.isStopped) return;
+    const { orderedKeys, storage, scheduler } = this.#options;
+    if (storage.generation.hasEnded || scheduler.isStopped) return;
     if (!this.#canBuild() && orderedKeys.index?.isPassDue() !== true) return;
     this.#index = orderedKeys.index;
     this.#build = orderedKeys.build;
@@ -85,13 +87,14 @@ export class IndexTask {
   }
 
   async #advanceBuild(build: IndexBuild): Promise<void> {
-    const { orderedKeys, committer, log } = this.#options;
+    const { orderedKeys, storage, log } = this.#options;
+    const { generation } = storage;
     if (this.#index === undefined) {
       log.info('building the ordered index');
-      const { nameless = [] } = await this.#forEach(ORDERED_RANGE, ([key]) => committer.delete(key));
+      const { nameless } = await this.#forEach(ORDERED_RANGE, ([key]) => generation.delete(key));
       // A journal entry that became readable again would be replayed into the new index.
-      await Promise.all(nameless.map((entry) => entry.remove()));
       this.#requireCurrent();
+      generation.removeNameless(nameless);
       this.#index = orderedKeys.beginIndex();
     } else if (!build.hasReadAll || build.incompleteSlots.size > 0) await this.#fillSlots(build, this.#index);
     else {
@@ -105,7 +108,7 @@ export class IndexTask {
   async #fillSlots(build: IndexBuild, index: StoredIndex): Promise<void> {
     let incomplete: Slot[] | undefined;
     try {
-      const { corruptSlots = [] } = await this.#forEach(build.beginSlots(), ([engineKey, record]) => {
+      const { corruptSlots } = await this.#forEach(build.beginSlots(), ([engineKey, record]) => {
         const key = keyOfEngineKey(engineKey);
         if (isSystemKey(key) || build.hasChanged(key)) return;
         // A corrupt record may have been live.
@@ -123,28 +126,13 @@ export class IndexTask {
   }
 
   /** Reads a snapshot that includes all that is queued now. @returns what it has skipped, because the keys are unreadable. */
-  async #forEach(
-    range: EngineRange,
-    onEntry: (entry: EngineEntry) => void,
-  ): Promise<Pick<EngineIterator, 'corruptSlots' | 'nameless'>> {
-    await this.#committed();
-    const size = new ChunkSize();
-    const iterator = this.#options.engine.iterate(range);
-    try {
-      for (let hasMore = true; hasMore; ) {
-        const chunk = await iterator.next(size.records);
-        hasMore = chunk.length === size.records;
-        this.#requireCurrent();
-        for (const entry of chunk) onEntry(entry);
-        const bytes = chunk.reduce((sum, [key, value]) => sum + key.length + value.length, 0);
-        size.onRead(chunk.length, bytes);
-        await this.#turn({ read: chunk.length, bytes });
-        if (this.#index?.isPassDue() === true) await this.#finishPass(this.#index.currentPass());
-      }
-      return iterator;
-    } finally {
-      await iterator.close();
-    }
+  #forEach(range: EngineRange, onEntry: (entry: EngineEntry) => void): Promise<ChunksRead> {
+    return this.#options.storage.generation.scan(range, async (entries, work) => {
+      this.#requireCurrent();
+      for (const entry of entries) onEntry(entry);
+      await this.#turn(work);
+      if (this.#index?.isPassDue() === true) await this.#finishPass(this.#index.currentPass());
+    });
   }
 
   async #finishPass(isRunning: () => boolean): Promise<void> {
@@ -168,7 +156,7 @@ export class IndexTask {
   }
 
   async #committed(): Promise<void> {
-    await this.#options.committer.whenCommitted();
+    await this.#options.storage.generation.committed();
     this.#requireCurrent();
   }
 

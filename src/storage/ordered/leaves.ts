@@ -5,7 +5,7 @@
  * Every method that reads a leaf can throw `UnreadableIndex`.
  */
 import { crc32 } from '../../base/crc32.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { CommitWriter } from '../commit/group-committer.js';
 import { Changes, changeBytesAt, positionLengthAt, REMOVED, stateAt } from './changes.js';
 import { indexOfChange, indexOfPosition } from './fences.js';
 import type { Journal } from './journal.js';
@@ -59,7 +59,7 @@ export class Leaves {
   /** The leaves whose pending changes exceed a leaf's size. */
   readonly #full = new Set<Leaf>();
   readonly #removals: Removals;
-  readonly #committer: GroupCommitter;
+  readonly #committer: CommitWriter;
   readonly #store: LeafStore;
   readonly #journal: Journal;
 

@@ -1,10 +1,10 @@
 /**
- * A node's keys in order (`src/docs/storage.md`). This class decides whether the stored index can be trusted, and reports
+ * A node's keys in order (`src/docs/ordered-keys.md`). This class decides whether the stored index can be trusted, and reports
  * the changes of records to it. `index-task.ts` does the background work.
  *
  * States: off (below the feature level) → building → complete, and back to building after a loss.
  */
-import { messageOf } from '../../base/errors.js';
+import { assert, messageOf } from '../../base/errors.js';
 import type { KeyRange } from '../../base/key-range.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { isSystemKey } from '../../base/system-keys.js';
@@ -12,6 +12,7 @@ import type { Log } from '../../ports/log.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ORDERED_HEAD_KEY, ORDERED_RANGE, slotRange } from '../keyspace.js';
+import type { Opening, Storage } from '../storage.js';
 import type { KeyState } from './changes.js';
 import { leafAt } from './fences.js';
 import { IndexBuild } from './index-build.js';
@@ -19,7 +20,8 @@ import { type IndexPage, RangeRead, type ReadOptions } from './range-read.js';
 import { StoredIndex } from './stored-index.js';
 import { type IndexStorage, isRangeEmpty, UnreadableIndex } from './stored-values.js';
 
-export interface OrderedKeysOptions extends IndexStorage {
+export interface OrderedKeysOptions extends Omit<IndexStorage, 'committer'> {
+  readonly storage: Storage;
   readonly log: Log;
 }
 
@@ -29,7 +31,7 @@ export class OrderedKeys {
   build: IndexBuild | undefined;
   /** Called when a build or a rewrite pass is due. */
   onWork: () => void = () => {};
-  readonly #options: OrderedKeysOptions;
+  readonly #options: OrderedKeysOptions & IndexStorage;
   #isEnabled = false;
   /** The store has neither keys nor the remains of an index, so it needs no build. */
   #isBlank = false;
@@ -40,7 +42,7 @@ export class OrderedKeys {
   #builds = 0;
 
   constructor(options: OrderedKeysOptions) {
-    this.#options = options;
+    this.#options = { ...options, committer: options.storage.mirror(this) };
   }
 
   /** False below the feature level, during a build, and while storage has failed. */
@@ -105,10 +107,11 @@ export class OrderedKeys {
     }
   }
 
-  /** Reads the index from an engine that has just been opened. No record may be written until {@link onStorageOpen}. */
-  async load(): Promise<void> {
+  /** A loss may include records or parts of the index. It is noted at once, because the next attempt to reopen may not report it again. */
+  async load({ hasLoss }: Opening): Promise<void> {
     const { engine, log } = this.#options;
-    this.forgetMemory();
+    assert(this.index === undefined, 'an index is loaded in place of none');
+    this.#isDiscarded ||= hasLoss;
     if (this.#isDiscarded) return;
     try {
       this.index = await StoredIndex.load(this.#options);
@@ -122,18 +125,11 @@ export class OrderedKeys {
     }
   }
 
-  /** The committer accepts writes. */
-  onStorageOpen(): void {
-    if (this.#isDiscarded) this.#discard();
+  resume({ hasLoss }: Opening): void {
+    if (this.#isDiscarded || hasLoss) this.#discard();
     else this.#ensureIndex();
   }
 
-  /** Storage may have lost committed writes, of records or of the index. Call it before {@link onStorageOpen}. */
-  onLoss(): void {
-    this.#isDiscarded = true;
-  }
-
-  /** Storage has failed, so memory may be ahead of the log. */
   forgetMemory(): void {
     this.index = undefined;
     this.build = undefined;
@@ -162,6 +158,7 @@ export class OrderedKeys {
 
   /** Starts an empty index. The engine must hold nothing of an earlier one. */
   beginIndex(): StoredIndex {
+    assert(this.index === undefined, 'a node has one ordered index');
     this.#isDiscarded = false;
     this.index = StoredIndex.create(this.#options);
     return this.index;

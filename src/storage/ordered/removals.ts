@@ -6,7 +6,7 @@
  */
 import { setU32At, u32At } from '../../base/bytes.js';
 import type { Random } from '../../ports/random.js';
-import { SecretHash } from '../tables/secret-hash.js';
+import { SecretHash } from '../secret-hash.js';
 import {
   CHANGE_HEADER_BYTES,
   type Changes,

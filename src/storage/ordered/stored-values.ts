@@ -4,8 +4,8 @@ import { crc32 } from '../../base/crc32.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
-import { ChunkSize } from '../chunk-size.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import { ChunkSize } from '../chunks.js';
+import type { CommitWriter } from '../commit/group-committer.js';
 
 export interface OrderedLimits {
   /** The size above which a leaf is split; 16 KiB by default. */
@@ -18,7 +18,7 @@ export interface IndexStorage {
   readonly clock: Clock;
   readonly random: Random;
   readonly engine: StorageEngine;
-  readonly committer: GroupCommitter;
+  readonly committer: CommitWriter;
   readonly limits?: OrderedLimits | undefined;
   /** The node's limit; 0 or undefined for none. */
   readonly memoryLimitBytes?: number | undefined;

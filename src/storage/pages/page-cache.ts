@@ -5,17 +5,17 @@
 
 import { type ByteSlice, u32At } from '../../base/bytes.js';
 import { PAGE_CACHE_SHARE } from '../../base/memory-plan.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { Commits } from '../commit/group-committer.js';
 import { CacheRing } from '../records/cache-ring.js';
 import type { RecordCache } from '../records/record-cache.js';
 
 export class PageCache {
   readonly #records: RecordCache;
-  readonly #committer: GroupCommitter;
+  readonly #committer: Commits;
   #arena: CacheRing | undefined;
   #limitBytes = 0;
 
-  constructor(records: RecordCache, committer: GroupCommitter) {
+  constructor(records: RecordCache, committer: Commits) {
     this.#records = records;
     this.#committer = committer;
   }

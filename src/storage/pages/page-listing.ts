@@ -5,29 +5,25 @@
 import { messageOf } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { hashedKey } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Scheduler } from '../../scheduling/scheduler.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
 import { pageRange, parsePageKey } from '../keyspace.js';
+import type { Storage } from '../storage.js';
 import { TYPICAL_PAGE_BYTES } from './ledger.js';
 import { TRACKED_KEYS_MAX } from './ledgers.js';
 import type { PageStore } from './page-store.js';
 
 const PASS_MS = 24 * 3_600_000;
-/** Names per step. */
-const CHUNK = 128;
 /** Once a tick's slots have added this many ledgers, the sweeper gets time to retire them. */
 const LEDGERS_PER_TICK = 256;
 
 export interface PageListingOptions {
   readonly clock: Clock;
   readonly log: Log;
-  readonly engine: StorageEngine;
   readonly hasher: KeyHasher;
-  readonly committer: GroupCommitter;
+  readonly storage: Storage;
   readonly scheduler: Scheduler;
   readonly pages: PageStore;
 }
@@ -63,7 +59,7 @@ export class PageListing {
   }
 
   get #canList(): boolean {
-    return !this.#isStopped && !this.#options.committer.isFailed;
+    return !this.#isStopped && !this.#options.storage.generation.hasEnded;
   }
 
   async #listSome(): Promise<void> {
@@ -75,21 +71,13 @@ export class PageListing {
   }
 
   async #list(slot: Slot): Promise<void> {
-    const { engine, committer, scheduler } = this.#options;
-    // The iterator does not see queued pages. A failure requests the listing again.
-    if (!(await committer.whenCommitted())) return;
-    const iterator = engine.iterate({ ...pageRange(slot), isKeysOnly: true });
-    try {
-      for (let count = CHUNK; count === CHUNK; ) {
-        const entries = await iterator.next(CHUNK);
-        count = entries.length;
-        await scheduler.turn('scrub', { read: count + 1, bytes: count * TYPICAL_PAGE_BYTES });
-        if (!this.#canList) return;
-        for (const [engineKey] of entries) this.#add(engineKey);
-      }
-    } finally {
-      await iterator.close();
-    }
+    const { storage, scheduler } = this.#options;
+    // A failure requests the listing again.
+    await storage.generation.scan({ ...pageRange(slot), isKeysOnly: true }, async (entries, { read }) => {
+      for (const [engineKey] of entries) this.#add(engineKey);
+      await scheduler.turn('scrub', { read: read + 1, bytes: read * TYPICAL_PAGE_BYTES });
+      return this.#isStopped && 'stop';
+    });
   }
 
   #add(engineKey: Uint8Array): void {

@@ -1,17 +1,17 @@
 /** Which slots have ever had pages, and which of them may have pages that no ledger knows. */
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { CommitWriter } from '../commit/group-committer.js';
 import { PAGE_SLOTS_KEY } from '../keyspace.js';
 
 export class PageSlots {
-  readonly #committer: GroupCommitter;
+  readonly #committer: CommitWriter;
   readonly #bits = new Uint8Array(SLOT_COUNT / 8);
   #isStored = true;
   readonly #unlisted = new Set<Slot>();
   #listing = 0;
 
-  constructor(engine: StorageEngine, committer: GroupCommitter) {
+  constructor(engine: StorageEngine, committer: CommitWriter) {
     this.#committer = committer;
     try {
       const stored = engine.getSync(PAGE_SLOTS_KEY);
@@ -61,7 +61,8 @@ export class PageSlots {
     }
   }
 
-  onStorageFailed(): void {
+  /** The bits stay, because a slot too many only costs a listing. */
+  forgetMemory(): void {
     this.#isStored = false;
     this.requestAllListings();
   }

@@ -1,13 +1,14 @@
 /**
- * A node's pages (`src/docs/storage.md`). Storing a page is always harmless: `page-sweeper.ts` frees those that no
+ * A node's pages (`src/docs/pages.md`). Storing a page is always harmless: `page-sweeper.ts` frees those that no
  * record, pin or hold needs. Every method copies the arguments that it keeps, and leaves the record store's last result valid.
  */
 import type { NodeStatus } from '../../base/node-status.js';
 import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { CommitWriter } from '../commit/group-committer.js';
 import type { RecordCache } from '../records/record-cache.js';
+import type { Storage } from '../storage.js';
 import { Ledgers, type LedgersOptions } from './ledgers.js';
 import { PageCache } from './page-cache.js';
 import { PageSlots } from './page-slots.js';
@@ -22,7 +23,7 @@ const READ_BYTES = 2048;
 const BLOCKING_READ_BYTES = TURN_BYTES / 8;
 
 export interface PageStoreOptions extends LedgersOptions {
-  readonly committer: GroupCommitter;
+  readonly storage: Storage;
   /** Determines the size of the page cache. */
   readonly cache: RecordCache;
 }
@@ -35,6 +36,7 @@ export class PageStore {
   /** Called when a stored page is unreadable or fails its checksum, or a sweep misses a page of a record. Copy the key to keep it. */
   onDamaged: (key: KeyRef, ref: PageRef) => void = () => {};
   readonly #options: PageStoreOptions;
+  readonly #committer: CommitWriter;
   readonly #cache: PageCache;
   readonly #snapshots = new Set<SnapshotPins>();
   #damaged = 0;
@@ -44,7 +46,9 @@ export class PageStore {
   };
 
   constructor(options: PageStoreOptions) {
-    const { engine, committer, cache } = options;
+    const { engine, storage, cache } = options;
+    const committer = storage.mirror({ forgetMemory: () => this.forgetMemory() });
+    this.#committer = committer;
     this.#options = options;
     this.#cache = new PageCache(cache, committer);
     this.stored = new StoredPages(engine, committer, this.#cache);
@@ -57,7 +61,7 @@ export class PageStore {
    * @returns the batch in which it will commit, or 0 if storage has failed.
    */
   put(key: KeyRef, page: NamedPage): number {
-    if (this.#options.committer.isFailed) return 0;
+    if (this.#committer.isFailed) return 0;
     this.slots.add(slotOf(key.hashHi));
     const ledger = this.ledgers.tryChanging(key);
     if (ledger !== undefined) {
@@ -118,10 +122,10 @@ export class PageStore {
 
   /**
    * Keeps the trees of all records as of the newest batch, until the result is released. Call it together with
-   * {@link GroupCommitter.hold}.
+   * the committer's `hold`.
    */
   pinSnapshot(): Pick<SnapshotPins, 'bytes' | 'release'> {
-    const snapshot = new SnapshotPins(this.ledgers, this.#options.committer);
+    const snapshot = new SnapshotPins(this.ledgers, this.#committer);
     this.#snapshots.add(snapshot);
     return {
       get bytes() {
@@ -136,7 +140,7 @@ export class PageStore {
   /** Call this in the step that queues a record or its removal, if the old or the new record may hold a root. */
   onRecord(key: KeyRef, root: Uint8Array | undefined): void {
     const slot = slotOf(key.hashHi);
-    if (this.#options.committer.isFailed) return;
+    if (this.#committer.isFailed) return;
     if (root !== undefined) this.slots.add(slot);
     if (this.slots.has(slot)) this.ledgers.tryChanging(key)?.onRoot(root);
     for (const snapshot of this.#snapshots) snapshot.onRecord(key);
@@ -150,16 +154,16 @@ export class PageStore {
 
   reportDamaged(key: KeyRef, ref: PageRef): void {
     // Every read fails while the engine is closed.
-    if (this.#options.committer.isFailed) return;
+    if (this.#committer.isFailed) return;
     this.#damaged++;
     this.onDamaged(key, ref);
   }
 
-  /** After a storage failure, queued pages and deletions may have been lost. Pins and holds stay. */
+  /** Pins and holds stay, because their owners release them. */
   forgetMemory(): void {
     this.stored.forgetMemory();
     this.ledgers.forgetChanges();
-    this.slots.onStorageFailed();
+    this.slots.forgetMemory();
   }
 
   status(): NodeStatus['storage']['pages'] {
@@ -187,7 +191,7 @@ export class PageStore {
 
   async #readChunk(key: KeyRef, refs: readonly PageRef[], usesCache: boolean) {
     const { stored } = this;
-    if (!usesCache && this.#options.committer.isFailed) return refs.map(() => undefined);
+    if (!usesCache && this.#committer.isFailed) return refs.map(() => undefined);
     const known = refs.map(({ name }) =>
       usesCache ? stored.findInMemory(key, name) : stored.findQueued(key, name),
     );

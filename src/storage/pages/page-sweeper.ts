@@ -8,9 +8,10 @@ import { RecencyMap } from '../../base/recency-map.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Scheduler } from '../../scheduling/scheduler.js';
 import { holdsRoot, recordRoot } from '../../version/record.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { Commits } from '../commit/group-committer.js';
 import { COLD, CORRUPT, MISSING, type RecordStore } from '../records/record-store.js';
 import type { Space } from '../space/space.js';
+import type { Storage } from '../storage.js';
 import { BLOCKING_READ_COST, KeySweep, type SweepContext } from './key-sweep.js';
 import type { Ledger } from './ledger.js';
 import type { FoundRoot } from './ledgers.js';
@@ -38,7 +39,8 @@ export interface PageSweeperOptions {
   readonly clock: Clock;
   readonly pages: PageStore;
   readonly store: RecordStore;
-  readonly committer: GroupCommitter;
+  readonly storage: Storage;
+  readonly committer: Commits;
   readonly scheduler: Scheduler;
   readonly space: Pick<Space, 'shortage'>;
 }
@@ -59,20 +61,19 @@ export class PageSweeper implements SweepContext {
   readonly #cuts = new RecencyMap<Ledger, Cut>();
   /** Cuts whose key was held when their turn came. */
   readonly #held = new Map<Ledger, Cut>();
-  #failures = 0;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
   constructor(options: PageSweeperOptions) {
     this.pages = options.pages;
     this.#options = options;
+    options.storage.mirror(this);
   }
 
   onTick(nowMs: number): void {
     const { ledgers, stored } = this.pages;
     stored.releaseMemory();
     if (ledgers.size === 0) return;
-    this.#forgetAfterFailure();
     for (const [ledger, cut] of this.#held) {
       if (ledger.holds > 0) continue;
       this.#held.delete(ledger);
@@ -90,6 +91,13 @@ export class PageSweeper implements SweepContext {
     this.#running = this.#run().finally(() => {
       this.#running = undefined;
     });
+  }
+
+  /** The ledgers forget their changes too. */
+  forgetMemory(): void {
+    this.#due = [];
+    this.#cuts.clear();
+    this.#held.clear();
   }
 
   async stop(): Promise<void> {
@@ -145,7 +153,6 @@ export class PageSweeper implements SweepContext {
     // The turn fails only when the scheduler stops, which ends the work too.
     else await scheduler.turn('collection', { read: spent / RECORD_COST }).catch(() => {});
     if (committer.queuedOperations > QUEUED_OPERATIONS_MAX) await committer.whenCommitted();
-    this.#forgetAfterFailure();
   }
 
   get #isCrowded(): boolean {
@@ -154,7 +161,7 @@ export class PageSweeper implements SweepContext {
 
   #hasWork(): boolean {
     const { clock, committer, scheduler } = this.#options;
-    if (this.#isStopped || scheduler.isStopped || committer.failures !== this.#failures) return false;
+    if (this.#isStopped || scheduler.isStopped) return false;
     if (committer.isFailed || this.pages.isAllHeld) return false;
     if (this.#due.length > 0) return true;
     const cut = this.#cuts.oldest?.value;
@@ -194,15 +201,5 @@ export class PageSweeper implements SweepContext {
     ledger.isSweeping = false;
     ledger.changedAtMs ??= nowMs;
     ledger.retryAtMs = nowMs + RETRY_MS;
-  }
-
-  /** A storage failure has reset the ledgers. */
-  #forgetAfterFailure(): void {
-    const { failures } = this.#options.committer;
-    if (failures === this.#failures) return;
-    this.#failures = failures;
-    this.#due = [];
-    this.#cuts.clear();
-    this.#held.clear();
   }
 }

@@ -4,7 +4,7 @@
  */
 import { treeBytes } from '../../collections/tree/refs.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { Commits } from '../commit/group-committer.js';
 import type { Ledgers } from './ledgers.js';
 
 /** Bounds the memory for roots. Beyond it, no page is freed until the snapshot ends. */
@@ -19,7 +19,7 @@ export class SnapshotPins {
   /** The changed keys, until the engine has the snapshot's records. */
   #waiting: KeyRef[] | undefined;
 
-  constructor(ledgers: Ledgers, committer: GroupCommitter) {
+  constructor(ledgers: Ledgers, committer: Commits) {
     this.#ledgers = ledgers;
     if (committer.newestSeq <= committer.committedSeq) return;
     this.#waiting = [];

@@ -5,7 +5,7 @@ import { checkPage } from '../../collections/tree/refs.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { CommitWriter } from '../commit/group-committer.js';
 import { pageKey, setPageName } from '../keyspace.js';
 import { copyPage, type PageCache } from './page-cache.js';
 import { QueuedPages } from './queued-pages.js';
@@ -14,7 +14,7 @@ export type PageRead = Uint8Array | 'absent' | 'damaged';
 
 export class StoredPages {
   readonly #engine: StorageEngine;
-  readonly #committer: GroupCommitter;
+  readonly #committer: CommitWriter;
   readonly #cache: PageCache;
   readonly #queued: QueuedPages;
   // The last key, its id, and an engine key of one of its pages. Calls come in runs for the same key.
@@ -25,7 +25,7 @@ export class StoredPages {
   written = 0;
   freed = 0;
 
-  constructor(engine: StorageEngine, committer: GroupCommitter, cache: PageCache) {
+  constructor(engine: StorageEngine, committer: CommitWriter, cache: PageCache) {
     this.#engine = engine;
     this.#committer = committer;
     this.#cache = cache;

@@ -4,7 +4,7 @@ import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { ProcessMemory } from '../../ports/usage.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { Commits } from '../commit/group-committer.js';
 import type { LoggedVersions } from './logged-versions.js';
 import type { RecordCache } from './record-cache.js';
 
@@ -18,7 +18,7 @@ export interface CacheSizerOptions extends Omit<CacheSettings, 'limitBytes'> {
   readonly memory: Pick<ProcessMemory, 'isMachineLow'>;
   readonly cache: RecordCache;
   readonly versions: LoggedVersions | undefined;
-  readonly committer: Pick<GroupCommitter, 'committedSeq'>;
+  readonly committer: Pick<Commits, 'committedSeq'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly log: Log;
 }

@@ -24,7 +24,7 @@ import {
 } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { isSharedVersion } from '../../version/version.js';
-import { SecretHash } from '../tables/secret-hash.js';
+import { SecretHash } from '../secret-hash.js';
 import { TableMemory } from '../tables/table-memory.js';
 import { finish } from '../trees/tree-hash.js';
 import { VersionTable } from './version-table.js';

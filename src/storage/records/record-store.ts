@@ -1,5 +1,5 @@
 /**
- * A node's records: the newest record of each key, and whether it has reached the log.
+ * A node's records: the newest record of each key, and whether it has reached the log. Nothing else can change a record.
  *
  * The store combines the record cache, the records queued for the log, and the engine. `find` returns the newest record
  * and, if that is still queued, the batch in which it will commit. A replica compares versions against queued records,
@@ -12,13 +12,15 @@ import { recycleMemory, takeMemory } from '../../base/spare-memory.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log, LogFields } from '../../ports/log.js';
-import type { Borrowed, EngineIterator, StorageEngine } from '../../ports/storage-engine.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
+import type { Borrowed, EngineIterator, NamelessEntry, StorageEngine } from '../../ports/storage-engine.js';
+import type { KeyHasher } from '../../ring/hash.js';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
+import { type Slot, slotOf } from '../../ring/slot.js';
 import { checkRecord, headerBytes } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { RecordWriter } from '../commit/group-committer.js';
 import { EngineKey, engineKey, slotRange } from '../keyspace.js';
+import type { Storage } from '../storage.js';
 import type { CacheRing, RecordVisitor } from './cache-ring.js';
 import type { LoggedVersions } from './logged-versions.js';
 import type { RecordCache } from './record-cache.js';
@@ -71,6 +73,8 @@ export interface StoredKey {
   readonly hashLo: number;
 }
 
+export type NamelessBySlot = ReadonlyMap<Slot, readonly NamelessEntry[]>;
+
 export interface SystemKeyObserver {
   /** The key changes in batch `seq`, but `find` still returns its previous record. `key` is valid only during the call. */
   beforeChange(key: StoredKey, seq: number): void;
@@ -84,8 +88,7 @@ interface CorruptFields extends LogFields {
 
 export interface RecordStoreOptions {
   readonly clock: Clock;
-  readonly engine: StorageEngine;
-  readonly committer: GroupCommitter;
+  readonly storage: Storage;
   readonly cache: RecordCache;
   /** The cache must pass it the records that it evicts. */
   readonly versions?: LoggedVersions | undefined;
@@ -95,7 +98,7 @@ export interface RecordStoreOptions {
 
 export class RecordStore {
   readonly #engine: StorageEngine;
-  readonly #committer: GroupCommitter;
+  readonly #committer: RecordWriter;
   readonly #cache: RecordCache;
   readonly #versions: LoggedVersions | undefined;
   readonly #log: Log;
@@ -136,8 +139,8 @@ export class RecordStore {
 
   constructor(options: RecordStoreOptions) {
     this.#clock = options.clock;
-    this.#engine = options.engine;
-    this.#committer = options.committer;
+    this.#engine = options.storage.engine;
+    this.#committer = options.storage.mirrorRecords(this);
     this.#cache = options.cache;
     this.#versions = options.versions;
     this.#log = options.log;
@@ -437,7 +440,7 @@ export class RecordStore {
     record: ByteSlice,
   ): number {
     const where = this.#engineKey.of(hashHi, key, keyStart, keyLength);
-    const seq = this.#committer.putWithin(where, record);
+    const seq = this.#committer.putRecord(where, record);
     if (seq === 0) return 0;
     if (this.systemKeyObservers.size > 0) this.#notify(hashHi, hashLo, key, keyStart, keyLength, seq);
     this.#hasPut = true;
@@ -445,6 +448,7 @@ export class RecordStore {
     if (this.#warming.size > 0) this.#warming.delete(latin1(key, keyStart, keyLength));
     if (this.#removed.size > 0) this.#removed.delete(latin1(key, keyStart, keyLength));
     const committed = this.#committer.committedSeq;
+    assert(seq > committed, 'a record is queued in a batch that has not committed');
     const cached = this.#cache
       .ringOf(hashLo)
       .put(hashHi, hashLo, key, keyStart, keyLength, record, seq, committed);
@@ -459,7 +463,7 @@ export class RecordStore {
    */
   remove(hashHi: number, hashLo: number, key: Uint8Array, keyStart: number, keyLength: number): number {
     const where = this.#engineKey.of(hashHi, key, keyStart, keyLength);
-    const seq = this.#committer.delete(where);
+    const seq = this.#committer.deleteRecord(where);
     if (seq === 0) return 0;
     if (this.systemKeyObservers.size > 0) this.#notify(hashHi, hashLo, key, keyStart, keyLength, seq);
     const id = latin1(key, keyStart, keyLength);
@@ -503,14 +507,31 @@ export class RecordStore {
     return false;
   }
 
-  /** The keys whose records are in memory: all that did not fit in the cache, and the cached ones of these slots. */
-  keysInMemory(slots: ReadonlySet<number>): Uint8Array[] {
+  /** The keys of those nameless entries whose records, or their headers, are in memory. It reads the whole cache once. */
+  namesInMemory(nameless: NamelessBySlot, hasher: KeyHasher): KeyRef[] {
+    if (nameless.size === 0) return [];
     const keys: Uint8Array[] = Array.from(this.#uncached.keys(), (id) => latin1Bytes(id));
     this.#cache.forEachKey(
       (key) => keys.push(key),
-      (hashHi) => slots.has(slotOf(hashHi)),
+      (hashHi) => nameless.has(slotOf(hashHi)),
     );
-    return keys;
+    return keys
+      .map((bytes) => hashedKey(hasher, bytes))
+      .filter(({ hashHi, bytes }) => {
+        const slot = slotOf(hashHi);
+        return nameless.get(slot)?.some((entry) => entry.isOf(engineKey(slot, bytes)));
+      });
+  }
+
+  /**
+   * Removes records whose keys are unreadable, except those that are written again first. A record that stayed in memory would pass
+   * for stored, and no copy of it would ever be written.
+   * @param restore called with each of {@link namesInMemory}. It must write the record again, or have its lookup fail.
+   */
+  removeNameless(nameless: NamelessBySlot, hasher: KeyHasher, restore: (key: KeyRef) => void): void {
+    for (const key of this.namesInMemory(nameless, hasher)) restore(key);
+    for (const slot of nameless.keys()) this.forgetLogged(slot);
+    this.#committer.removeNameless([...nameless.values()].flat());
   }
 
   /** Visits every record in memory, without changing the cache. For audits. */
@@ -519,7 +540,6 @@ export class RecordStore {
     for (const [id, { record, seq }] of this.#uncached) visit(latin1Bytes(id), record, seq, false);
   }
 
-  /** Discards all in-memory state after a storage failure, because queued records may have been lost. */
   forgetMemory(): void {
     this.#warming.clear();
     this.#removed.clear();
@@ -527,6 +547,7 @@ export class RecordStore {
     this.#cache.clear();
     this.#versions?.clear();
     this.#uncached.clear();
+    this.#uncachedBytes = 0;
   }
 
   /** Iterates over committed records in a range of engine keys; see `keyspace.ts`. */

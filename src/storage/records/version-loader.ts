@@ -12,9 +12,9 @@ import { type Slot, slotOf } from '../../ring/slot.js';
 import type { Scheduler } from '../../scheduling/scheduler.js';
 import { checkRecord } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
-import { ChunkSize } from '../chunk-size.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import { ChunkSize } from '../chunks.js';
 import { SLOT_BYTES, slotRange } from '../keyspace.js';
+import type { Storage } from '../storage.js';
 import type { SlotTrees } from '../trees/slot-trees.js';
 import type { LoggedVersions, VersionLoad } from './logged-versions.js';
 import type { RecordCache } from './record-cache.js';
@@ -28,7 +28,7 @@ const SMALL_STORE_BYTES = 32 * 1024 * 1024;
 export interface VersionLoaderOptions {
   readonly versions: LoggedVersions;
   readonly engine: StorageEngine;
-  readonly committer: GroupCommitter;
+  readonly storage: Storage;
   readonly cache: Pick<RecordCache, 'limitBytes'>;
   readonly trees: Pick<SlotTrees, 'isBuilt' | 'recordsIn'>;
   readonly store: Pick<RecordStore, 'adopt'>;
@@ -48,8 +48,8 @@ export class VersionLoader {
   }
 
   onTick(): void {
-    const { versions, engine, committer, cache, log } = this.#options;
-    if (versions.unloaded.size === 0 || this.#running !== undefined || committer.isFailed) return;
+    const { versions, engine, storage, cache, log } = this.#options;
+    if (versions.unloaded.size === 0 || this.#running !== undefined || storage.generation.hasEnded) return;
     if ((engine.use?.liveBytes ?? 0) <= Math.min(cache.limitBytes, SMALL_STORE_BYTES))
       return versions.unloaded.clear();
     this.#running = this.#loadAll()
@@ -70,8 +70,8 @@ export class VersionLoader {
   }
 
   get #mayContinue(): boolean {
-    const { versions, committer } = this.#options;
-    return !this.#isStopped && (versions.hasRoom || this.#fitsCache) && !committer.isFailed;
+    const { versions, storage } = this.#options;
+    return !this.#isStopped && (versions.hasRoom || this.#fitsCache) && !storage.generation.hasEnded;
   }
 
   async #loadAll(): Promise<void> {
@@ -96,40 +96,32 @@ export class VersionLoader {
 
   /** A corrupt record gets no entry, so the request that meets it reads it, and starts its repair. */
   async #read(load: VersionLoad): Promise<boolean> {
-    const { engine, committer, scheduler } = this.#options;
-    if (!(await committer.whenCommitted())) return false;
+    const { storage, scheduler } = this.#options;
     const { from } = slotRange(load.first as Slot);
     const { to } = slotRange((load.end - 1) as Slot);
-    const iterator = engine.iterate({ from, to, isUnordered: true });
-    try {
-      while (this.#mayContinue) {
-        const entries = await iterator.next(this.#chunk.records);
-        if (entries.length === 0) return true;
-        const bytes = this.#keep(load, entries);
-        this.#chunk.onRead(entries.length, bytes);
-        await scheduler.turn('trees', { read: entries.length, bytes });
-      }
-      return false;
-    } finally {
-      await iterator.close();
-    }
+    const read = await storage.generation.scan(
+      { from, to, isUnordered: true },
+      async (entries, work) => {
+        this.#keep(load, entries);
+        if (entries.length > 0) await scheduler.turn('trees', work);
+        return !this.#mayContinue && 'stop';
+      },
+      this.#chunk,
+    );
+    return read.isComplete;
   }
 
-  /** @returns the size of the records. */
-  #keep(load: VersionLoad, entries: readonly EngineEntry[]): number {
+  #keep(load: VersionLoad, entries: readonly EngineEntry[]): void {
     const { versions, store, trees, hasher } = this.#options;
     const [key, whole, fitsCache] = [new KeyRef(), new RecordRef(), this.#fitsCache];
-    let bytes = 0;
     for (let i = 0; i < entries.length; i++) {
       const [engineKey, record] = entries[i]!;
       const length = engineKey.length - SLOT_BYTES;
       hasher.hashRange(engineKey, SLOT_BYTES, length);
       key.set(engineKey, SLOT_BYTES, length, hasher.hi, hasher.lo);
-      bytes += record.length;
       if (!checkRecord(record, key.hashLo) || !versions.isUnchanged(load, key)) continue;
       if (fitsCache) store.adopt(key, whole.setWhole(record));
       else versions.set(key, record, 0, trees.recordsIn(slotOf(key.hashHi)));
     }
-    return bytes;
   }
 }

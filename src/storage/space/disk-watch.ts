@@ -6,7 +6,7 @@
  */
 import type { Disk, DiskSpace } from '../../ports/disk.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { Commits } from '../commit/group-committer.js';
 import { ballastOf, isLow, levelOf, reserveOf, roomOf } from './disk-budget.js';
 import type { Space } from './space.js';
 
@@ -17,7 +17,7 @@ export interface DiskWatchOptions {
   /** Undefined if the storage is not on a disk. */
   readonly disk: Disk | undefined;
   readonly engine: StorageEngine;
-  readonly committer: GroupCommitter;
+  readonly committer: Commits;
   readonly space: Space;
 }
 

@@ -7,7 +7,7 @@
 import { type MemoryPlan, planMemory } from '../../base/memory-plan.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { MemoryUse, ProcessMemory } from '../../ports/usage.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
+import type { Commits } from '../commit/group-committer.js';
 import { CacheSizer, type CacheSizerOptions } from '../records/cache-sizer.js';
 import { type Space, type SpaceLevel, spaceAdvice } from './space.js';
 
@@ -39,7 +39,7 @@ export interface MemoryMonitorOptions extends CacheSizerOptions {
   readonly memoryLimit: () => number;
   readonly memory: ProcessMemory;
   readonly engine: CacheSizerOptions['engine'] & Pick<StorageEngine, 'heapBytes'>;
-  readonly committer: Pick<GroupCommitter, 'committedSeq' | 'onCommit'>;
+  readonly committer: Pick<Commits, 'committedSeq' | 'onCommit'>;
   readonly space: Pick<Space, 'levelOf' | 'report' | 'eviction'>;
 }
 

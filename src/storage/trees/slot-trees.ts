@@ -270,7 +270,7 @@ export class SlotTrees {
     this.#bufferedWrites.delete(slot);
   }
 
-  forgetAll(): void {
+  forgetMemory(): void {
     this.#states.fill(NOT_BUILT);
     this.#builtCount = 0;
     this.#bufferedWrites.clear();
@@ -316,6 +316,7 @@ export class SlotTrees {
     this.doubtful.delete(slot as Slot);
     this.#states[slot] = BUILT;
     this.#builtCount++;
+    assert(this.#builtCount <= SLOT_COUNT, 'a tree is counted once');
     return true;
   }
 
@@ -356,6 +357,7 @@ export class SlotTrees {
 
   /** Marks a tree as built without reading records, because it came from a checkpoint or the store is empty. */
   declareBuilt(slot: number): void {
+    assert(this.#states[slot] !== BUILDING, 'a tree that is being built has writes to apply');
     if (this.#states[slot] !== BUILT) this.#builtCount++;
     this.#states[slot] = BUILT;
   }

@@ -20,11 +20,10 @@ import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { Scheduler } from '../../scheduling/scheduler.js';
 import { checkRecord, holdsRoot, isProvisional } from '../../version/record.js';
-import { ChunkSize } from '../chunk-size.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
-import type { ProvisionalIndex } from '../due/provisional-index.js';
+import { ChunkSize } from '../chunks.js';
 import { SLOT_BYTES, slotOfEngineKey, slotRange } from '../keyspace.js';
-import type { RecordStore } from '../records/record-store.js';
+import type { Storage } from '../storage.js';
+import type { ProvisionalIndex } from './provisional-index.js';
 import { PAGE_COUNT, PAGE_SLOTS, type SlotTrees } from './slot-trees.js';
 
 /** Delay before retrying a slot with a corrupt record, in milliseconds. The record may be repaired in the meantime. */
@@ -33,8 +32,8 @@ export const RETRY_MS = 1500;
 export interface TreeBuilderOptions {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly store: RecordStore;
-  readonly committer: GroupCommitter;
+  readonly store: { forgetLogged(slot: number): void };
+  readonly storage: Storage;
   readonly trees: SlotTrees;
   readonly provisional: ProvisionalIndex;
   readonly hasher: KeyHasher;
@@ -47,11 +46,11 @@ export interface TreeBuilderOptions {
 
 export class TreeBuilder {
   readonly #options: TreeBuilderOptions;
+  readonly #chunk = new ChunkSize();
   #sweeping: Promise<void> | undefined;
   #isStopped = false;
   /** Slots with a corrupt record, and the monotonic time at which to retry each. */
   readonly #retryAtMs = new Map<number, number>();
-  readonly #chunk = new ChunkSize();
   readonly #key = new KeyRef();
   #nextPage = 0;
   /** Counters since the node started. */
@@ -73,9 +72,9 @@ export class TreeBuilder {
 
   /** Starts building the missing trees, unless a sweep is running. Called periodically. */
   wake(): void {
-    const { trees, committer } = this.#options;
+    const { trees, storage } = this.#options;
     if (this.#isStopped || this.#sweeping !== undefined || trees.builtCount === SLOT_COUNT) return;
-    if (committer.isFailed || this.#nextSlots() === undefined) return;
+    if (storage.generation.hasEnded || this.#nextSlots() === undefined) return;
     this.#sweeping = this.#sweep().finally(() => {
       this.#sweeping = undefined;
     });
@@ -88,8 +87,9 @@ export class TreeBuilder {
   }
 
   async #sweep(): Promise<void> {
-    const { committer, log } = this.#options;
-    for (let tries = 0; tries < PAGE_COUNT && !this.#isStopped && !committer.isFailed; tries++) {
+    const { storage, log } = this.#options;
+    const { generation } = storage;
+    for (let tries = 0; tries < PAGE_COUNT && !this.#isStopped && !generation.hasEnded; tries++) {
       const slots = this.#nextSlots();
       if (slots === undefined) return;
       this.#nextPage = (slots[0]! / PAGE_SLOTS + 1) | 0;
@@ -120,35 +120,26 @@ export class TreeBuilder {
   }
 
   async #build(slots: readonly Slot[]): Promise<void> {
-    const { trees, committer, store, scheduler } = this.#options;
+    const { trees, storage, store, scheduler } = this.#options;
     for (const slot of slots) {
       this.#retryAtMs.delete(slot);
       // A record may have become unreadable, and its version must not stand in for it.
       store.forgetLogged(slot);
       trees.beginBuilding(slot);
     }
-    if (!(await committer.whenCommitted())) return this.#abandon(slots);
-    const { from } = slotRange(slots[0]!);
-    const { to } = slotRange(slots.at(-1)!);
-    const iterator = store.iterate(from, to);
-    try {
-      while (!this.#isStopped) {
-        const chunk = await iterator.next(this.#chunk.records);
-        if (chunk.length === 0) break;
-        let bytes = 0;
-        for (const [key, record] of chunk) {
-          this.#add(key, record);
-          bytes += record.length;
-        }
-        this.#chunk.onRead(chunk.length, bytes);
-        this.recordsRead += chunk.length;
-        await scheduler.turn('trees', { read: chunk.length, bytes });
-      }
-      for (const slot of slots) if (iterator.corruptSlots?.has(slot) === true) this.#onDoubt(slot);
-    } finally {
-      await iterator.close();
-    }
-    if (this.#isStopped) return this.#abandon(slots);
+    const range = { from: slotRange(slots[0]!).from, to: slotRange(slots.at(-1)!).to };
+    const { isComplete, corruptSlots } = await storage.generation.scan(
+      range,
+      async (entries, work) => {
+        for (const [key, record] of entries) this.#add(key, record);
+        this.recordsRead += entries.length;
+        if (entries.length > 0) await scheduler.turn('trees', work);
+        return this.#isStopped && 'stop';
+      },
+      this.#chunk,
+    );
+    for (const slot of slots) if (corruptSlots.has(slot)) this.#onDoubt(slot);
+    if (!isComplete) return this.#abandon(slots);
     for (const slot of slots) if (trees.finishBuilding(slot)) this.builtSlots++;
   }
 

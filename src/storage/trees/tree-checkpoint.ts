@@ -10,12 +10,12 @@ import { readU64, u32At, viewOf, writeU64 } from '../../base/bytes.js';
 import { crc32 } from '../../base/crc32.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
-import type { GroupCommitter } from '../commit/group-committer.js';
-import type { ProvisionalIndex } from '../due/provisional-index.js';
+import type { Generation } from '../generation.js';
 import { TREES_KEY, treePageKey } from '../keyspace.js';
 import { readMetadata } from '../read-metadata.js';
-import type { RecordStore } from '../records/record-store.js';
+import type { Storage } from '../storage.js';
 import { decodeCountTables } from './database-counts.js';
+import type { ProvisionalIndex } from './provisional-index.js';
 import { PAGE_COUNT, PAGE_SLOTS, PAGE_WORDS, SlotTrees } from './slot-trees.js';
 import type { YoungHashes } from './young-hashes.js';
 
@@ -34,29 +34,31 @@ const READ_PAGES = 16;
  *   match those of the peers and hide the loss from anti-entropy.
  */
 export async function openTrees(
-  engine: StorageEngine,
-  committer: GroupCommitter,
-  store: RecordStore,
+  storage: Storage,
+  store: { isEmpty(): Promise<boolean> },
   hasLostWrites: boolean,
   young: YoungHashes,
 ): Promise<SlotTrees> {
   const trees = new SlotTrees(young);
-  const isLoaded = await loadCheckpoint(trees, engine, committer);
-  if (hasLostWrites) trees.forgetAll();
+  storage.mirror(trees);
+  const { generation } = storage;
+  const isLoaded = await loadCheckpoint(trees, storage);
+  if (hasLostWrites) trees.forgetMemory();
   if (!isLoaded && (await store.isEmpty())) {
     for (let slot = 0; slot < SLOT_COUNT; slot++) trees.declareBuilt(slot);
   }
+  if (generation.hasEnded) trees.forgetMemory();
   return trees;
 }
 
 /**
- * Writes the trees, and then the marker. Call it from the committer's `close`.
+ * Writes the trees, and then the marker. Call it from the storage's `close`.
  * @param provisional the trees of its slots are left out, so that the next start reads them and finds these records.
  */
 export function writeCheckpoint(
   trees: SlotTrees,
   provisional: ProvisionalIndex,
-  committer: GroupCommitter,
+  generation: Generation,
 ): void {
   for (const { slots } of provisional.groups()) for (const slot of slots.values()) trees.forget(slot);
   const counts = trees.databases.encode();
@@ -66,7 +68,7 @@ export function writeCheckpoint(
   for (let page = 0; page < PAGE_COUNT; page++) {
     const bytes = encodePage(trees, page);
     if (bytes === undefined) continue;
-    committer.put(treePageKey(page), bytes);
+    generation.put(treePageKey(page), bytes);
     crc = crc32(bytes, crc);
     marker[5 + (page >>> 3)]! |= 1 << (page & 7);
   }
@@ -75,7 +77,7 @@ export function writeCheckpoint(
   }
   marker[0] = FORMAT;
   viewOf(marker).setUint32(1, crc);
-  committer.put(TREES_KEY, marker);
+  generation.put(TREES_KEY, marker);
 }
 
 /**
@@ -83,16 +85,10 @@ export function writeCheckpoint(
  * @returns whether a valid checkpoint was loaded.
  * @throws KvError `STORAGE_FAILED` if the marker cannot be deleted. The node must not continue then.
  */
-export async function loadCheckpoint(
-  trees: SlotTrees,
-  engine: StorageEngine,
-  committer: GroupCommitter,
-): Promise<boolean> {
+export async function loadCheckpoint(trees: SlotTrees, { engine, generation }: Storage): Promise<boolean> {
   const marker = readMetadata(engine, TREES_KEY);
   if (marker === undefined) return false;
-  await new Promise<void>((resolve, reject) => {
-    committer.deleteDurable(TREES_KEY, (error) => (error === undefined ? resolve() : reject(error)));
-  });
+  await generation.deleteDurable(TREES_KEY);
   const counts = decodeCountTables(marker.subarray(MARKER_BYTES));
   if (marker.length < MARKER_BYTES || marker[0] !== FORMAT || counts === undefined) return false;
   const pages = await readPages(marker, engine);

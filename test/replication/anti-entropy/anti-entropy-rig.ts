@@ -26,7 +26,7 @@ import { KeyRef } from '../../../src/ring/key-ref.js';
 import { SLOT_COUNT, type Slot, slotOf } from '../../../src/ring/slot.js';
 import { Scheduler } from '../../../src/scheduling/scheduler.js';
 import { StopSignal } from '../../../src/scheduling/stop-signal.js';
-import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
+import type { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
 import { DueIndex } from '../../../src/storage/due/due-index.js';
 import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
 import { engineKey, slotOfEngineKey } from '../../../src/storage/keyspace.js';
@@ -43,6 +43,7 @@ import { type Body, decodeBody, encodeBody } from '../../../src/wire/body.js';
 import { typeName } from '../../../src/wire/message-type.js';
 import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
+import { testStorage } from '../../storage/fixtures/test-storage.js';
 import { type DecodedRecord, decodeRecord } from '../../support/decoded-record.js';
 import { callOver, serveRpc } from '../../support/peer-rpcs.js';
 import type { VirtualClock } from '../../support/virtual-clock.js';
@@ -87,33 +88,32 @@ export class Side implements ExchangePeer {
     this.disk = new VirtualDisk(new SeededRandom(1));
     const engine = this.disk.engine(clock);
     const log = new RecordedLog();
-    this.committer = new GroupCommitter({
-      engine,
-      clock,
-      fsync: 'never',
-      log,
-      onStateChange: (state) => {
-        if (state !== 'failed') return;
-        this.store.forgetMemory();
-        pages.forgetMemory();
-        this.replica.onStorageFailed();
-      },
-    });
-    const { committer, trees } = this;
+    const { storage, committer } = testStorage({ engine, clock, log });
+    this.committer = committer;
+    const { trees } = this;
+    storage.mirror(trees);
     const cache = new RecordCache({ bytes: 65536 });
-    this.store = new RecordStore({ clock, engine, committer, cache, log });
-    const pages: PageStore = new PageStore({ clock, engine, committer, cache, store: this.store });
+    this.store = new RecordStore({ clock, storage, cache, log });
+    const pages: PageStore = new PageStore({ clock, engine, storage, cache, store: this.store });
     const onCorrupt = (key: KeyRef): void => void this.corrupt.push(textOf(key.key()));
-    this.gcWatermarks = new SlotWatermarks(committer);
-    const parts = { clock, store: this.store, pages, committer, trees, gcWatermarks: this.gcWatermarks };
+    this.gcWatermarks = new SlotWatermarks(storage);
+    const parts = {
+      clock,
+      storage,
+      store: this.store,
+      pages,
+      committer,
+      trees,
+      gcWatermarks: this.gcWatermarks,
+    };
     const writtenBack = new RecentRepairs(clock, false);
     const accepted = new AcceptedBound(0, () => {});
-    const promises = new KeyPromises(clock, committer);
+    const promises = new KeyPromises({ clock, storage, hasher });
     const votes = new Votes(committer, promises);
     votes.confirm();
     this.replica = new Replica({
       flushFences: new FlushFences(clock, 0),
-      orderedKeys: new OrderedKeys({ random: new SeededRandom(1), clock, engine, committer, log }),
+      orderedKeys: new OrderedKeys({ random: new SeededRandom(1), clock, engine, storage, log }),
       space: new Space('a', { monotonicMs: () => 0 }, log),
       incomplete: new IncompleteKeys(),
       hasMajorityWithRoom: () => true,

@@ -157,7 +157,7 @@ t.test('a bulk copy still removes the dead records that were here before it', as
 t.test('empty slots are copied in bulk from a peer that has no trees', async (t) => {
   const [here, there] = await pair();
   await fill(there, DENSE_KEYS);
-  there.trees.forgetAll();
+  there.trees.forgetMemory();
   t.matchStrict(await here.exchange(there, COPY), { keysFetched: 3000, completed: { length: 4096 } });
   t.equal(requests(there, 'RECORDS'), 0);
 });

@@ -35,8 +35,8 @@ t.test('after a two-way exchange, both replicas have the newest version of each 
         if (ours[i]! > 0) here.put(key, ours[i]!, ours[i] === 2 ? undefined : 'v');
         if (theirs[i]! > 0) there.put(key, theirs[i]!, theirs[i] === 2 ? undefined : 'v');
       }
-      if (!isBuilt) here.trees.forgetAll();
-      if (!isBuiltThere) there.trees.forgetAll();
+      if (!isBuilt) here.trees.forgetMemory();
+      if (!isBuiltThere) there.trees.forgetMemory();
       await settle();
       const result = await here.exchange(there, { unbuilt: 'list' });
       const newest = ours.map((each, i) => Math.max(each, theirs[i]!));

@@ -7,7 +7,6 @@ import { FastPath } from '../../../src/replication/atomic/fast-path.js';
 import { COMPUTE, PromiseQuorum, WRITE_BACK } from '../../../src/replication/atomic/promise-quorum.js';
 import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
-import { LostPromises } from '../../../src/replication/replica/acceptor/lost-promises.js';
 import { PromiseSpan } from '../../../src/replication/replica/acceptor/promise-span.js';
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
@@ -117,7 +116,7 @@ const promisesForgotten: PlantedBug = {
   name: 'promises to atomic operations do not outlive a restart',
   run: playing(promiseAfterARestart),
   violation: /^a read at b, back again: expected new, found old\+$/,
-  plant: () => patch(KeyPromises.prototype, { load: async () => new LostPromises([], []) }),
+  plant: () => patch(KeyPromises.prototype, { async load() {} }),
 };
 
 const syncIgnoresPromises: PlantedBug = {

@@ -18,7 +18,7 @@ const { onHold, onResume } = BackupViews.prototype;
 const { read } = View.prototype;
 const { range } = ReplicaScan.prototype;
 const { apply } = Replica.prototype;
-const { putWithin, whenCommitted } = GroupCommitter.prototype;
+const { putRecord, whenCommitted } = GroupCommitter.prototype;
 
 const noHold: PlantedBug = {
   name: 'a replica pins its view for a backup, but does not hold writes',
@@ -57,9 +57,9 @@ const repairsPass: PlantedBug = {
     const heldWrites = new Map<GroupCommitter | undefined, (() => void)[]>();
     return undoAll(
       patch(GroupCommitter.prototype, {
-        putWithin(key, value) {
+        putRecord(key, value) {
           if (caller instanceof Replica) committers.set(caller, this);
-          return putWithin.call(this, key, value);
+          return putRecord.call(this, key, value);
         },
         hold() {
           committers.set(caller, this);

@@ -14,9 +14,9 @@ import { LogHistory } from '../../../src/replication/recovery/log-history.js';
 import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
 import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
 import { ReplicaRecovery } from '../../../src/replication/recovery/replica-recovery.js';
-import { WitnessedPositions } from '../../../src/replication/recovery/witnessed-positions.js';
 import { CorruptKeys } from '../../../src/replication/replica/corrupt-keys.js';
-import { LOSS_KEY } from '../../../src/storage/keyspace.js';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
+import { LOSS_KEY, WITNESSED_KEY } from '../../../src/storage/keyspace.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
 import { latin1, VirtualDisk } from '../../support/virtual-disk.js';
 import { VirtualMachine } from '../../support/virtual-machine.js';
@@ -163,7 +163,14 @@ const witnessForgets: PlantedBug = {
   name: 'a restart erases the log positions that a node has witnessed',
   run: playing(rollbackSeenByARestartedPeer),
   violation: COUNTED_FROM_ZERO,
-  plant: () => patch(WitnessedPositions.prototype, { store() {} }),
+  plant() {
+    const { put } = GroupCommitter.prototype;
+    return patch(GroupCommitter.prototype, {
+      put(key, value) {
+        return key === WITNESSED_KEY ? 0 : put.call(this, key, value);
+      },
+    });
+  },
 };
 
 const noMachineWitness: PlantedBug = {

@@ -64,7 +64,7 @@ const floorsForgotten: PlantedBug = {
   name: 'a replica forgets its GC watermarks when it restarts',
   run: playing(readerOutlivesATombstone),
   violation: /^on the disks after the reader has ended: expected none, found old 1$/,
-  plant: () => patch(SlotWatermarks.prototype, { load: () => Promise.resolve([]) }),
+  plant: () => patch(SlotWatermarks.prototype, { async load() {} }),
 };
 
 const deadValuesStay: PlantedBug = {

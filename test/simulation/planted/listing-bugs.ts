@@ -81,7 +81,17 @@ const lossIgnored: PlantedBug = {
   name: 'ordered keys: an index is kept after a reported loss',
   run: afterLostJournal,
   violation: MISSING_ENTRY,
-  plant: () => patch(OrderedKeys.prototype, { onLoss() {} }),
+  plant() {
+    const { load, resume } = OrderedKeys.prototype;
+    return patch(OrderedKeys.prototype, {
+      load() {
+        return load.call(this, { hasLoss: false });
+      },
+      resume() {
+        resume.call(this, { hasLoss: false });
+      },
+    });
+  },
 };
 
 /** The listing may fail, but must not miss `k`. */

@@ -1,12 +1,14 @@
 /** Bugs that the audit must see at their first wrong state. Those of the first list were in a release, and long soaks missed them. */
+
 import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.js';
 import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
-import { ReplicaRecovery } from '../../../src/replication/recovery/replica-recovery.js';
+import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
 import { Acceptor } from '../../../src/replication/replica/acceptor.js';
 import { LocalRecords } from '../../../src/replication/replica/local-records.js';
 import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
 import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
+import { Generation } from '../../../src/storage/generation.js';
 import { LoggedVersions } from '../../../src/storage/records/logged-versions.js';
 import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/records/record-store.js';
 import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
@@ -44,10 +46,21 @@ function dense(given: GivenOptions): Finder {
 
 /** Removes a second defence: a recovery repeats its copies after failed storage is reopened. */
 export function keepsReportsAfterFailure(): () => void {
-  const { onReopened } = ReplicaRecovery.prototype;
-  return patch(ReplicaRecovery.prototype, {
-    onReopened(lost) {
-      if (lost !== undefined) onReopened.call(this, lost);
+  return undoAll(
+    patch(Generation.prototype, { hasEnded: false }),
+    patch(RecoveringSlots.prototype, { forgetReports() {} }),
+  );
+}
+
+/** The mirror is loaded by a start, but not by a reopen. */
+function loadsOnce(prototype: { load(): Promise<void> }): () => void {
+  const { load } = prototype;
+  const loaded = new WeakSet<object>();
+  return patch(prototype, {
+    async load() {
+      if (loaded.has(this)) return;
+      loaded.add(this);
+      await load.call(this);
     },
   });
 }
@@ -77,7 +90,7 @@ export const RELEASED_BUGS: readonly PlantedBug[] = [
     name: 'a nameless entry is discarded although the cache has its record',
     run: dense({ faults: ['name-flip'], nodes: 4, changeEveryMs: 2000, cacheBytes: 1024 * 1024 }),
     violation: /^audit: cache/,
-    plant: () => patch(RecordStore.prototype, { keysInMemory: () => [] }),
+    plant: () => patch(RecordStore.prototype, { namesInMemory: () => [] }),
   },
   {
     name: 'a recovery trusts a source that has purged the slot since its report',
@@ -134,7 +147,7 @@ export const RELEASED_BUGS: readonly PlantedBug[] = [
     name: 'a promise stays ended although its record was lost with a failed batch',
     run: FAILED_WRITES,
     violation: /^audit: promise/,
-    plant: () => patch(KeyPromises.prototype, { async reload() {} }),
+    plant: () => loadsOnce(KeyPromises.prototype),
   },
 ];
 
@@ -146,13 +159,13 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     name: 'a collected time stays in memory although its batch has failed',
     run: FAILED_WRITES,
     violation: /^audit: watermark/,
-    plant: () => patch(SlotWatermarks.prototype, { async reload() {} }),
+    plant: () => loadsOnce(SlotWatermarks.prototype),
   },
   {
     name: 'the trees keep the records of a failed batch',
     run: FAILED_WRITES,
     violation: /^audit: tree/,
-    plant: () => patch(SlotTrees.prototype, { forgetAll() {} }),
+    plant: () => patch(SlotTrees.prototype, { forgetMemory() {} }),
   },
   {
     name: 'a logged version outlives the next write of its key',

@@ -1,14 +1,14 @@
 /** The log engine tells a lost unsynced tail from damage, and trusts nothing that a failed fsync has left in memory only. */
+
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { SystemClock } from '../../../src/os/system-clock.js';
 import type { Directory } from '../../../src/ports/directory.js';
-import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
 import { IDENTITY_KEY } from '../../../src/storage/keyspace.js';
 import { LogEngine, type LogEngineOptions } from '../../../src/storage/log/log-engine.js';
 import { VirtualFiles } from '../../support/virtual-directory.js';
-import { RecordedLog } from '../fixtures/recorded-log.js';
+import { testStorage } from '../fixtures/test-storage.js';
 
 const PAGE = 4096;
 const LOG = '00000001.data';
@@ -158,16 +158,13 @@ t.test('the committer learns of a lost tail without a commit counter', async (t)
   await store.fill();
   store.strandPage();
   store.disk.evictsAtOnce = true;
-  const committer = new GroupCommitter({
-    engine: store.engine,
-    clock,
-    fsync: 'never',
-    log: new RecordedLog(),
-  });
-  await t.rejects(committer.synced());
-  while (committer.isFailed) await new Promise((resolve) => setTimeout(resolve, 10));
-  t.strictSame([committer.lostCommits, store.engine.hasDroppedWrites], ['unsynced', false]);
-  await committer.close();
+  const losses: unknown[] = [];
+  const storeLosses = async (lost: unknown) => void losses.push(lost);
+  const { storage } = testStorage({ engine: store.engine, clock, storeLosses });
+  await t.rejects(storage.generation.synced());
+  while (storage.generation.hasEnded) await new Promise((resolve) => setTimeout(resolve, 10));
+  t.strictSame([losses, store.engine.hasDroppedWrites], [['unsynced'], false]);
+  await storage.close();
 });
 
 t.test('a failed background fsync stops unsynced writes too', async (t) => {

@@ -1,9 +1,12 @@
 /** An entry whose key is unreadable can be recognized by its key's hash, and removed. */
+
 import t from 'tap';
+import { wholeOf } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { LogEngine } from '../../../src/storage/log/log-engine.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 import { VirtualFiles } from '../../support/virtual-directory.js';
+import { testStorage } from '../fixtures/test-storage.js';
 
 const SLOT = 7;
 const keyOf = (name: string) => Uint8Array.of(0, SLOT, ...Buffer.from(name));
@@ -42,7 +45,16 @@ async function damagedStore() {
   const iterator = engine.iterate({ from: Uint8Array.of(0, 0) });
   const keys = (await until(iterator.next(10))).map(([key]) => key.slice());
   await iterator.close();
-  return { files, engine, open, until, put, seen, keys, entry: iterator.nameless![0]! };
+  return {
+    files,
+    engine,
+    ...testStorage({ engine, clock }),
+    open,
+    until,
+    seen,
+    keys,
+    entry: iterator.nameless![0]!,
+  };
 }
 
 t.test('an iterator skips the entry, and reports it', async (t) => {
@@ -55,8 +67,9 @@ t.test('an iterator skips the entry, and reports it', async (t) => {
 
 for (const end of ['close', 'kill'])
   t.test(`the removal outlasts a ${end}, and exposes no older entry`, async (t) => {
-    const { files, engine, open, until, entry } = await damagedStore();
-    await until(entry.remove());
+    const { files, engine, committer, open, until, entry } = await damagedStore();
+    committer.removeNameless([entry]);
+    await until(committer.whenCommitted());
     t.equal(engine.getSync(DAMAGED), undefined);
     if (end === 'close') await until(engine.close());
     else files.kill();
@@ -69,8 +82,26 @@ for (const end of ['close', 'kill'])
     );
   });
 
-t.test('a write of the key that is queued before the removal stays', async (t) => {
-  const { engine, until, put, entry } = await damagedStore();
-  await until(Promise.all([put(INTACT, 3), put(DAMAGED, 4), entry.remove()]));
-  t.strictSame(engine.getSync(DAMAGED), Uint8Array.of(4));
+for (const when of ['before', 'after'])
+  t.test(`a write of the key that is queued ${when} the removal stays`, async (t) => {
+    const { engine, committer, until, entry } = await damagedStore();
+    if (when === 'after') committer.removeNameless([entry]);
+    committer.putRecord(DAMAGED, wholeOf(Uint8Array.of(4)));
+    if (when === 'before') committer.removeNameless([entry]);
+    await until(committer.whenCommitted());
+    t.strictSame(engine.getSync(DAMAGED), Uint8Array.of(4));
+  });
+
+t.test('an entry that was found before a reopen is not removed after it', async (t) => {
+  const { engine, committer, until, entry } = await damagedStore();
+  await until(engine.close());
+  await until(engine.open());
+  committer.removeNameless([entry]);
+  await until(committer.whenCommitted());
+  t.throws(() => engine.getSync(DAMAGED), { code: 'STORAGE_FAILED' });
+});
+
+t.test('a task cannot remove a nameless record behind the record store', async (t) => {
+  const { storage, entry } = await damagedStore();
+  t.throws(() => storage.generation.removeNameless([entry]), /only the record store/);
 });

@@ -1,6 +1,7 @@
 /** An ordered index with its background task on a virtual disk, and what it should list. */
+
 import assert from 'node:assert/strict';
-import { latin1Bytes } from '../../../src/base/bytes.js';
+import { latin1Bytes, wholeOf } from '../../../src/base/bytes.js';
 import { type KeyRange, positionOf, rangesPast, storedKeyAt } from '../../../src/base/key-range.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { isSystemKey } from '../../../src/base/system-keys.js';
@@ -11,7 +12,7 @@ import { Scheduler } from '../../../src/scheduling/scheduler.js';
 import { engineKey, firstBytes, keyOfEngineKey } from '../../../src/storage/keyspace.js';
 import { type KeyState, LIVE, REMOVED, TOMBSTONE } from '../../../src/storage/ordered/changes.js';
 import { IndexTask } from '../../../src/storage/ordered/index-task.js';
-import { indexedCommitter } from '../../../src/storage/ordered/indexed-committer.js';
+import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
 import type { ReadOptions } from '../../../src/storage/ordered/range-read.js';
 import type { OrderedLimits } from '../../../src/storage/ordered/stored-values.js';
 import { Space } from '../../../src/storage/space/space.js';
@@ -19,6 +20,7 @@ import { encodeRecord, isTombstone } from '../../../src/version/record.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 import { VirtualDisk } from '../../support/virtual-disk.js';
 import { RecordedLog } from '../fixtures/recorded-log.js';
+import { testStorage } from '../fixtures/test-storage.js';
 
 export const EVERYTHING = [{ from: '\x00', to: '\x10' }];
 export const TINY = { leafBytes: 64, journalBytes: 600 };
@@ -44,15 +46,9 @@ export async function openRig({ content = new Map(), ...options }: RigOptions = 
   const engine = disk.engine(clock);
   await engine.open();
   const random = new SeededRandom(2);
-  const { committer, orderedKeys } = indexedCommitter({
-    ...options,
-    engine,
-    clock,
-    random,
-    log,
-    fsync: 'never',
-  });
-  const parts = { clock, engine, committer, orderedKeys, log, space: new Space('a', clock, log) };
+  const { storage, committer } = testStorage({ ...options, engine, clock, log });
+  const orderedKeys = new OrderedKeys({ ...options, engine, clock, random, log, storage });
+  const parts = { clock, engine, storage, committer, orderedKeys, log, space: new Space('a', clock, log) };
   const scheduler = new Scheduler(clock, () => 0);
   const task = new IndexTask({
     ...parts,
@@ -60,8 +56,7 @@ export async function openRig({ content = new Map(), ...options }: RigOptions = 
     isLevelReached: () => true,
     isSound: () => true,
   });
-  await Promise.all([orderedKeys.load(), clock.settle()]);
-  orderedKeys.onStorageOpen();
+  await Promise.all([storage.start(async () => {}), clock.settle()]);
   return {
     ...parts,
     disk,
@@ -78,7 +73,9 @@ export async function openRig({ content = new Map(), ...options }: RigOptions = 
         value: new Uint8Array(0),
       };
       const seq =
-        state === REMOVED ? committer.delete(where) : committer.put(where, encodeRecord(fields, hasher.lo));
+        state === REMOVED
+          ? committer.deleteRecord(where)
+          : committer.putRecord(where, wholeOf(encodeRecord(fields, hasher.lo)));
       const ref = new KeyRef();
       ref.set(key, 0, key.length, hasher.hi, hasher.lo);
       if (seq !== 0) orderedKeys.onChange(ref, state);

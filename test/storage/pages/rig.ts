@@ -1,4 +1,5 @@
 /** A page store with its background tasks on a virtual clock, and hashes with tiny pages to store in it. */
+
 import { latin1Bytes, wholeOf } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { Collection } from '../../../src/collections/collection.js';
@@ -10,7 +11,7 @@ import { loadKeyHasher } from '../../../src/ring/hash.js';
 import { KeyRef } from '../../../src/ring/key-ref.js';
 import { slotOf } from '../../../src/ring/slot.js';
 import { Scheduler } from '../../../src/scheduling/scheduler.js';
-import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
+import type { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
 import { pageKey, pageRange, parsePageKey } from '../../../src/storage/keyspace.js';
 import { PageListing } from '../../../src/storage/pages/page-listing.js';
 import { PageStore } from '../../../src/storage/pages/page-store.js';
@@ -21,6 +22,7 @@ import { encodeRecord, flagAsCollection, sealRecord } from '../../../src/version
 import { VirtualClock } from '../../support/virtual-clock.js';
 import { VirtualDisk } from '../../support/virtual-disk.js';
 import { RecordedLog } from '../fixtures/recorded-log.js';
+import { testStorage } from '../fixtures/test-storage.js';
 
 const hasher = await loadKeyHasher();
 const TICK_MS = 250;
@@ -117,11 +119,10 @@ export class Rig {
     this.clock = clock;
     this.engine = engine;
     this.cache = new RecordCache({ bytes: cacheBytes });
-    const onStateChange = (state: string): void => {
-      if (state === 'failed') for (const part of [this.store, this.pages]) part.forgetMemory();
-    };
-    this.committer = new GroupCommitter({ engine, clock, log, fsync: 'never', onStateChange });
+    const { storage, committer } = testStorage({ engine, clock, log });
+    this.committer = committer;
     const parts = {
+      storage,
       clock,
       engine,
       log,

@@ -1,5 +1,7 @@
 /** What the sweep frees, what it keeps, and when it runs. */
+
 import t from 'tap';
+import { wholeOf } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { slotOf } from '../../../src/ring/slot.js';
 import { engineKey } from '../../../src/storage/keyspace.js';
@@ -119,7 +121,7 @@ t.test('the ledgers are bounded, and a listing finds the garbage that they had n
 
 const recordKey = ({ key }: Tree) => engineKey(slotOf(key.hashHi), key.key());
 const DAMAGE: Record<string, (rig: Rig, tree: Tree) => unknown> = {
-  'a corrupt record': (rig, tree) => rig.committer.put(recordKey(tree), new Uint8Array(20)),
+  'a corrupt record': (rig, tree) => rig.committer.putRecord(recordKey(tree), wholeOf(new Uint8Array(20))),
   'a corrupt inner page': (rig, tree) =>
     rig.committer.put(tree.engineKeyOf(tree.pages[0]!), new Uint8Array(1)),
   'a lost inner page': (rig, tree) => rig.committer.delete(tree.engineKeyOf(tree.pages[0]!)),

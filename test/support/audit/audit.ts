@@ -2,9 +2,11 @@
  * Checks the state of a virtual cluster while it runs (`test/simulation/README.md`). A checker of histories sees a bug only if further
  * faults expose it to a client. The audit sees the first wrong state.
  */
+
 import type { NodeParts } from '../../../src/node/node-parts.js';
 import type { Clock } from '../../../src/ports/clock.js';
 import type { StorageEngine } from '../../../src/ports/storage-engine.js';
+import type { Generation } from '../../../src/storage/generation.js';
 import type { Version } from '../../../src/version/version.js';
 import { AuditedKeys } from './audited-keys.js';
 import { AuditedNode, type Blame } from './audited-node.js';
@@ -21,9 +23,9 @@ export interface AuditOptions {
 interface Process {
   readonly node: AuditedNode;
   readonly isRunning: () => boolean;
-  /** The committer's counters at the last check of the memory. */
+  /** The committed batch and the generation at the last check of the memory. */
   checkedSeq: number;
-  checkedFailures: number;
+  checkedGeneration: Generation | undefined;
 }
 
 /** A node whose storage was reopened is checked at the next tick, before its peers repair what it has lost. */
@@ -49,7 +51,8 @@ export class Audit {
   attach(name: string, parts: NodeParts, engine: StorageEngine, isRunning: () => boolean): void {
     const node = new AuditedNode(name, parts, engine, this.#keys, this.#blame);
     node.onRemove = (key) => this.#durability?.onRemove(key, node);
-    if (isRunning()) this.#processes.set(name, { node, isRunning, checkedSeq: -1, checkedFailures: -1 });
+    if (isRunning())
+      this.#processes.set(name, { node, isRunning, checkedSeq: -1, checkedGeneration: undefined });
   }
 
   /** Checks from now on, as the clock advances. */
@@ -59,15 +62,17 @@ export class Audit {
       clock.setTimer(TICK_MS, tick);
       if (++ticks % TICKS_PER_CHECK === 0) this.check();
       else
-        this.#checkMemory(({ node, checkedFailures }) => node.parts.committer.failures !== checkedFailures);
+        this.#checkMemory(
+          ({ node, checkedGeneration }) => node.parts.storage.generation !== checkedGeneration,
+        );
     };
     clock.setTimer(TICK_MS, tick);
   }
 
   check(): void {
-    this.#checkMemory(({ node, checkedSeq, checkedFailures }) => {
-      const { committedSeq, failures } = node.parts.committer;
-      return committedSeq !== checkedSeq || failures !== checkedFailures;
+    this.#checkMemory(({ node, checkedSeq, checkedGeneration }) => {
+      const { committer, generation } = node.parts.storage;
+      return committer.committedSeq !== checkedSeq || generation !== checkedGeneration;
     });
     const nodes = this.#readable().map(({ node }) => node);
     if (this.#durability !== undefined) for (const key of this.#keys) this.#durability.check(key, nodes);
@@ -86,10 +91,10 @@ export class Audit {
 
   #checkMemory(isDue: (process: Process) => boolean): void {
     for (const process of this.#readable().filter(isDue)) {
-      const { committedSeq, failures } = process.node.parts.committer;
+      const { committer, generation } = process.node.parts.storage;
       checkMemory(process.node, this.#blame);
       if (process.node.isIdle)
-        Object.assign(process, { checkedSeq: committedSeq, checkedFailures: failures });
+        Object.assign(process, { checkedSeq: committer.committedSeq, checkedGeneration: generation });
     }
   }
 

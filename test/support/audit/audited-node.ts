@@ -2,8 +2,10 @@
  * The audit's view of one node process: its parts, and what its engine holds. It wraps a few methods of the node's own objects to learn
  * of writes and replies, so the product has no hook on its request path. Nothing here changes the node's state or draws a random number.
  */
+
 import type { NodeParts } from '../../../src/node/node-parts.js';
 import type { StorageEngine } from '../../../src/ports/storage-engine.js';
+import type { Generation } from '../../../src/storage/generation.js';
 import { checkRecord, isTombstone, recordVersion } from '../../../src/version/record.js';
 import { isAbove } from '../../../src/version/version.js';
 import {
@@ -30,7 +32,7 @@ export class AuditedNode {
   /** The last batch that has changed each key, until it has committed. */
   readonly #queued = new Map<AuditedKey, number>();
   readonly #stored = new Map<AuditedKey, Stored>();
-  #failures = 0;
+  #generation: Generation | undefined;
 
   constructor(name: string, parts: NodeParts, engine: StorageEngine, keys: AuditedKeys, blame: Blame) {
     this.name = name;
@@ -71,9 +73,8 @@ export class AuditedNode {
   }
 
   #forgetIfFailed(): void {
-    const { failures } = this.parts.committer;
-    if (failures === this.#failures) return;
-    this.#failures = failures;
+    if (this.#generation?.hasEnded === false) return;
+    this.#generation = this.parts.storage.generation;
     this.#stored.clear();
     this.#queued.clear();
   }

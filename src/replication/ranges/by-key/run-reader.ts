@@ -8,7 +8,7 @@ import { SCANNED_BYTES_PER_STEP, spend, spendOnScan } from '../../../base/work-m
 import type { KeyHasher } from '../../../ring/hash.js';
 import { KeyRef } from '../../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../../ring/slot.js';
-import { ChunkSize } from '../../../storage/chunk-size.js';
+import { ChunkSize } from '../../../storage/chunks.js';
 import {
   COLD,
   CORRUPT,

@@ -21,7 +21,8 @@ import type { StorageEngine } from '../../../ports/storage-engine.js';
 import type { KeyHasher } from '../../../ring/hash.js';
 import { hashedKey, KeyRef } from '../../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../../ring/slot.js';
-import type { GroupCommitter } from '../../../storage/commit/group-committer.js';
+import { readChunks } from '../../../storage/chunks.js';
+import type { CommitWriter } from '../../../storage/commit/group-committer.js';
 import {
   EngineKey,
   engineKey,
@@ -29,6 +30,7 @@ import {
   PROMISE_RANGE,
   recordKeyOfPromise,
 } from '../../../storage/keyspace.js';
+import type { Storage } from '../../../storage/storage.js';
 import { checkRecord, recordNode, recordTime } from '../../../version/record.js';
 import { compareVersions, NO_VERSION, VERSION_BYTES, type Version } from '../../../version/version.js';
 import { isReplicaOf, type Placement } from '../../peer.js';
@@ -47,8 +49,6 @@ const OUTSTANDING_FACTOR = 4;
 /** Ended promises are evicted from this size on while the disk is full. They take more space than a delete may free. */
 const ENTRIES_ON_FULL_DISK = 256;
 const EVICTED_BYTES_ON_FULL_DISK = 32 * 1024;
-/** Promises read from storage per batch at startup. */
-const LOAD_BATCH = 1000;
 /** A promise that stays outstanding for this long is considered abandoned: its proposer has probably failed. */
 const ABANDONED_MS = 300;
 const ABANDONED_ROUND_TRIPS = 4;
@@ -72,8 +72,12 @@ interface Takeover {
 
 export class KeyPromises {
   readonly roundTrips: RoundTrips;
+  /** The stored promises that the last load could not read. */
+  unreadable = new LostPromises([], []);
   readonly #clock: Clock;
-  readonly #committer: GroupCommitter;
+  readonly #engine: StorageEngine;
+  readonly #hasher: KeyHasher;
+  readonly #committer: CommitWriter;
   readonly #entriesMax: number;
   readonly #bytesMax: number;
   #keyBytes = 0;
@@ -96,14 +100,19 @@ export class KeyPromises {
   isDiskFull: () => boolean = () => false;
 
   constructor(
-    clock: Clock,
-    committer: GroupCommitter,
+    {
+      clock,
+      storage,
+      hasher,
+    }: { readonly clock: Clock; readonly storage: Storage; readonly hasher: KeyHasher },
     roundTrips = new RoundTrips(),
     { entriesMax = ENTRIES_MAX, bytesMax = Infinity } = {},
   ) {
     this.roundTrips = roundTrips;
     this.#clock = clock;
-    this.#committer = committer;
+    this.#engine = storage.engine;
+    this.#hasher = hasher;
+    this.#committer = storage.mirror(this);
     this.#entriesMax = entriesMax;
     this.#bytesMax = bytesMax;
   }
@@ -151,14 +160,14 @@ export class KeyPromises {
   }
 
   /** Inherits a previous owner's promise, unless this replica has one with the same or a higher ballot. */
-  inherit(engine: StorageEngine, hasher: KeyHasher, { key, ballot }: TransferredPromise): void {
-    const ref = hashedKey(hasher, key);
+  inherit({ key, ballot }: TransferredPromise): void {
+    const ref = hashedKey(this.#hasher, key);
     const known = this.#find(ref);
     if (known !== undefined && compareVersions(ballot.time, ballot.node, known.time, known.node) <= 0) return;
     // The inherited promise may already have ended.
     if (known !== undefined) this.#startVoting(known);
     this.#store(ref.hashHi, ref.id(), ballot.time, ballot.node);
-    this.#restore(engine, ref, this.#value.bytes, Number.NEGATIVE_INFINITY);
+    this.#restore(ref, this.#value.bytes, Number.NEGATIVE_INFINITY);
   }
 
   /** @returns the batch that the promise commits in; 0 if storage has failed. */
@@ -220,31 +229,21 @@ export class KeyPromises {
     return new Set([...this.#nonVoting].map(({ hashHi }) => slotOf(hashHi)));
   }
 
-  /** Loads the promises that earlier runs persisted. @returns those that cannot be read. */
-  async load(engine: StorageEngine, hasher: KeyHasher): Promise<LostPromises> {
-    const iterator = engine.iterate(PROMISE_RANGE);
-    const corrupt: Uint8Array[] = [];
-    try {
-      for (;;) {
-        const entries = await iterator.next(LOAD_BATCH);
-        if (entries.length === 0) return new LostPromises(corrupt, iterator.nameless ?? []);
-        for (const [key, value] of entries)
-          if (value.length !== VERSION_BYTES) corrupt.push(key.slice());
-          else this.#restore(engine, hashedKey(hasher, keyOfEngineKey(recordKeyOfPromise(key))), value);
-      }
-    } finally {
-      await iterator.close();
-    }
-  }
-
   /**
-   * Call it when failed storage has been opened again. A promise ends as soon as its record is queued, and the failure may have lost
-   * that record. The promise is then outstanding again, as after a restart.
+   * Adds the stored promises to those in memory. A promise ends as soon as its record is queued, and a failure may have lost that
+   * record. The promise is then outstanding again.
    */
-  async reload(engine: StorageEngine, hasher: KeyHasher): Promise<void> {
+  async load(): Promise<void> {
     for (const promise of this.#entries)
-      if (promise.hasEnded && promise.time > 0) promise.hasEnded = holds(engine, keyOf(promise), promise);
-    await this.load(engine, hasher);
+      if (promise.hasEnded && promise.time > 0)
+        promise.hasEnded = holds(this.#engine, keyOf(promise), promise);
+    const corrupt: Uint8Array[] = [];
+    const { nameless } = await readChunks(this.#engine.iterate(PROMISE_RANGE), (entries) => {
+      for (const [key, value] of entries)
+        if (value.length !== VERSION_BYTES) corrupt.push(key.slice());
+        else this.#restore(hashedKey(this.#hasher, keyOfEngineKey(recordKeyOfPromise(key))), value);
+    });
+    this.unreadable = new LostPromises(corrupt, nameless);
     for (const promise of this.#entries) {
       if (promise.hasEnded) this.#startVoting(promise);
       else if (promise.wasNonVoting) this.#stopVoting(promise);
@@ -252,26 +251,21 @@ export class KeyPromises {
     if (this.#placement !== undefined) this.onPlacement(this.#placement);
   }
 
-  #restore(
-    engine: StorageEngine,
-    key: KeyRef,
-    value: Uint8Array,
-    promisedAtMs = this.#clock.monotonicMs(),
-  ): void {
+  #restore(key: KeyRef, value: Uint8Array, promisedAtMs = this.#clock.monotonicMs()): void {
     const { hashHi, hashLo } = key;
     const [time, node] = [readU64(viewOf(value), 0), viewOf(value).getUint32(8)];
     const now = this.#clock.monotonicMs();
     const known = this.#find(key);
     const order = known === undefined ? -1 : compareVersions(known.time, known.node, time, node);
     // The write of a later promise has failed, so its proposer will release it.
-    if (order > 0 && !holds(engine, key, { time, node })) known!.setPrevious(time, node, promisedAtMs);
+    if (order > 0 && !holds(this.#engine, key, { time, node })) known!.setPrevious(time, node, promisedAtMs);
     if (order >= 0) return;
     const promise = this.#enter(known, hashHi, hashLo, key.id());
     promise.setBallot(time, node, promisedAtMs);
     promise.since = 0;
     promise.setPrevious(time, node, promisedAtMs);
     promise.spans = new PromiseSpan(undefined, { time, node }, now, undefined);
-    promise.hasEnded = holds(engine, key, { time, node });
+    promise.hasEnded = holds(this.#engine, key, { time, node });
     promise.retainFrom(now);
   }
 

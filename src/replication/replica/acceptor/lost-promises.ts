@@ -1,7 +1,7 @@
 /** The stored promises that a start could not read. A replica that voted without them could break them, so it recovers their slots. */
 import type { NamelessEntry } from '../../../ports/storage-engine.js';
 import { ALL_SLOTS, type Slot } from '../../../ring/slot.js';
-import type { GroupCommitter } from '../../../storage/commit/group-committer.js';
+import type { Generation } from '../../../storage/generation.js';
 import { recordKeyOfPromise, slotOfEngineKey } from '../../../storage/keyspace.js';
 
 export class LostPromises {
@@ -24,8 +24,8 @@ export class LostPromises {
   }
 
   /** Deletes the entries. Call it only after their slots have been recorded as needing recovery. */
-  async drop(committer: GroupCommitter): Promise<void> {
-    for (const key of this.#corrupt) committer.delete(key);
-    for (const entry of this.#nameless) await entry.remove();
+  drop(generation: Generation): void {
+    for (const key of this.#corrupt) generation.delete(key);
+    generation.removeNameless(this.#nameless);
   }
 }

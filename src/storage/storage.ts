@@ -1,0 +1,250 @@
+/**
+ * The owner of a node's storage: its engine, its group committer, and the agreement between its memory and its log.
+ *
+ *     starting → open → failed ⇄ reopening → open …, and from any state → closed
+ *
+ * **A reopen runs the code of a start.** When a write fails, the queued batches are lost, and the log may lose its tail too. Whatever
+ * memory has derived from them may then be wrong. So there are only three ways to write, and each says what a failure does to the writer:
+ *
+ * | The writer | Gets its right to write from | After a failed write |
+ * |---|---|---|
+ * | A *mirror*: a copy or summary of the log | {@link Storage.mirror} | The log is right. The mirror forgets its memory, and loads it again. |
+ * | *Kept state*, all of which is listed in `kept-state.ts` | {@link Storage.keep} | Memory is right. It is stored again. |
+ * | A task | {@link Storage.generation} (`generation.ts`) | Its generation has ended, so its next write or its conclusion throws. |
+ *
+ * The rest of the node is not rebuilt. It keeps coordinating requests, and its clients and peers keep their connections and watches.
+ * The node opens the engine first and closes it last, because the engine holds the lock of the data directory.
+ */
+import { equalBytes } from '../base/bytes.js';
+import { assert, messageOf } from '../base/errors.js';
+import type { Log } from '../ports/log.js';
+import type { StorageEngine } from '../ports/storage-engine.js';
+import { EngineReopener } from './commit/engine-reopener.js';
+import {
+  type Commits,
+  type CommitWriter,
+  GroupCommitter,
+  type GroupCommitterOptions,
+  type LostCommits,
+  type RecordWriter,
+} from './commit/group-committer.js';
+import { Generation } from './generation.js';
+import { KEPT_STATE, type KeptName } from './kept-state.js';
+import { LOSS_KEY } from './keyspace.js';
+
+export type StorageState = 'starting' | 'open' | 'failed' | 'reopening' | 'closed';
+
+/** What a start or a reopen has found. */
+export interface Opening {
+  /** The log may lack writes that were committed, and not only those of a failed batch. */
+  readonly hasLoss: boolean;
+}
+
+interface MirrorSteps {
+  /** Drops what came from the log or from queued writes. Called when a write fails, before its waiters, and before each `load`. */
+  forgetMemory(): void;
+  /** Reads from the engine that has just been opened. It must not write. */
+  load(opening: Opening): Promise<void>;
+  /** The storage accepts writes. */
+  resume(opening: Opening): void;
+}
+
+/** It has at least one of the steps. A mirror that fills itself on demand needs only `forgetMemory`. */
+export type Mirror = Partial<MirrorSteps> &
+  { [Step in keyof MirrorSteps]: Pick<MirrorSteps, Step> }[keyof MirrorSteps];
+
+export interface StorageOptions extends Omit<GroupCommitterOptions, 'onFailed'> {
+  readonly log: Log;
+  /** The longest pause between two attempts to reopen. */
+  readonly reopenDelayMsMax?: number | undefined;
+  /** Stores the evidence of a loss in the reopened engine, before anything is loaded. */
+  readonly storeLosses?: (lost: LostCommits | undefined) => Promise<void>;
+}
+
+export class Storage {
+  /** For reads. */
+  readonly engine: StorageEngine;
+  readonly #options: StorageOptions;
+  readonly #committer: GroupCommitter;
+  readonly #reopener: EngineReopener;
+  readonly #mirrors: Mirror[] = [];
+  readonly #kept = new Map<KeptName, (opening: Opening) => void>();
+  #state: StorageState = 'starting';
+  #generation: Generation;
+  #hasRecordStore = false;
+  /** What the last load has found. */
+  #opening: Opening = { hasLoss: false };
+  #marker: { readonly key: Uint8Array; readonly value: Uint8Array } | undefined;
+  #closing: Promise<void> | undefined;
+
+  /** @param options its engine must be open. */
+  constructor(options: StorageOptions) {
+    const { engine, clock, log } = options;
+    this.engine = engine;
+    this.#options = options;
+    this.#committer = new GroupCommitter({ ...options, onFailed: (error) => this.#onFailed(error) });
+    this.#generation = this.#newGeneration();
+    this.#reopener = new EngineReopener({
+      engine,
+      clock,
+      log,
+      delayMsMax: options.reopenDelayMsMax,
+      onAttempt: () => this.#enter('reopening', ['failed']),
+      contentProblem: () => this.#contentProblem(),
+      load: () => this.#reload(),
+      onAttemptFailed: () => this.#enter('failed', ['reopening']),
+      onReopen: () => this.#onReopen(),
+    });
+  }
+
+  get state(): StorageState {
+    return this.#state;
+  }
+
+  /** The progress of the queued writes. It cannot write. */
+  get committer(): Commits {
+    return this.#committer;
+  }
+
+  /** Take it when a task begins. While the storage has failed, it is the one that has ended. */
+  get generation(): Generation {
+    return this.#generation;
+  }
+
+  /** Registers a mirror. One that is built after the start reads its first state itself, and so cannot have a `load`. */
+  mirror(mirror: Mirror): CommitWriter {
+    assert(mirror.load === undefined || this.#state === 'starting', 'a mirror is loaded by the start too');
+    this.#mirrors.push(mirror);
+    return this.#committer;
+  }
+
+  /** Registers the record store, which is the only writer of records. */
+  mirrorRecords(store: Mirror): RecordWriter {
+    assert(!this.#hasRecordStore, 'a storage has one record store');
+    this.#hasRecordStore = true;
+    this.mirror(store);
+    return this.#committer;
+  }
+
+  /** The simplest mirror: a value that is built anew after each failure, such as the progress of a task. */
+  derive<Value>(build: () => Value): { readonly value: Value } {
+    const derived = { value: build() };
+    this.mirror({
+      forgetMemory() {
+        derived.value = build();
+      },
+    });
+    return derived;
+  }
+
+  /** Registers kept state. @param storeAgain called after each reopen, before the node serves from the storage. */
+  keep(name: KeptName, storeAgain: (opening: Opening) => void = () => {}): CommitWriter {
+    assert(!this.#kept.has(name), `${name} has one owner`);
+    this.#kept.set(name, storeAgain);
+    return this.#committer;
+  }
+
+  /** Loads the mirrors. @param prove makes a durable write, as the probe of a reopen does. */
+  async start<Result>(prove: () => Promise<Result>): Promise<Result> {
+    const { generation } = this;
+    await generation.guard(this.#load(undefined));
+    const result = await generation.guard(prove());
+    this.#enter('open', ['starting']);
+    // The proof may have stored a further loss.
+    this.#inspect(undefined);
+    this.#resume();
+    return result;
+  }
+
+  /** Sets the durable entry that identifies this store. A reopen succeeds only if the engine has it. */
+  identifyBy(key: Uint8Array, value: Uint8Array): void {
+    this.#marker = { key, value };
+  }
+
+  /** See {@link GroupCommitter.stampBatches}. */
+  stampBatches(report: (seq: number) => void): void {
+    this.#committer.stampBatches(report);
+  }
+
+  /**
+   * Commits the queued batches, and refuses further writes.
+   * @param putLast called synchronously to queue the final writes, unless the storage has failed.
+   */
+  close(putLast?: (generation: Generation) => void): Promise<void> {
+    if (this.#closing !== undefined) return this.#closing;
+    if (!this.#generation.hasEnded) putLast?.(this.#generation);
+    this.#state = 'closed';
+    this.#closing = Promise.all([this.#reopener.stop(), this.#committer.close()]).then(() => {});
+    return this.#closing;
+  }
+
+  #enter(state: StorageState, from: readonly StorageState[]): void {
+    if (this.#state === 'closed') return;
+    assert(from.includes(this.#state), `the storage cannot go from ${this.#state} to ${state}`);
+    this.#state = state;
+  }
+
+  #newGeneration(): Generation {
+    const isCurrent = (): boolean => generation === this.#generation && !this.#committer.isFailed;
+    const generation: Generation = new Generation(this.engine, this.#committer, isCurrent);
+    return generation;
+  }
+
+  #onFailed(error: Error): void {
+    this.#enter('failed', ['starting', 'open']);
+    this.#options.log.error('storage failed: writes are refused until it has been reopened', {
+      event: 'storage',
+      error: messageOf(error),
+    });
+    this.#forget();
+    this.#reopener.start();
+  }
+
+  #forget(): void {
+    for (const mirror of this.#mirrors) mirror.forgetMemory?.();
+  }
+
+  /** It forgets first, because reads of a failed engine can return writes that the reopened one lacks. */
+  async #load(lost: LostCommits | undefined): Promise<void> {
+    this.#forget();
+    this.#inspect(lost);
+    for (const mirror of this.#mirrors) await mirror.load?.(this.#opening);
+  }
+
+  #resume(): void {
+    for (const mirror of this.#mirrors) mirror.resume?.(this.#opening);
+  }
+
+  #inspect(lost: LostCommits | undefined): void {
+    const { engine } = this;
+    const isReported = lost !== undefined || engine.hasDroppedWrites === true;
+    this.#opening = { hasLoss: isReported || engine.getSync(LOSS_KEY) !== undefined };
+  }
+
+  async #reload(): Promise<void> {
+    const lost = this.#committer.lostCommits();
+    await this.#options.storeLosses?.(lost);
+    await this.#load(lost);
+  }
+
+  /** The mirrors resume first. Storing the non-voting slots deletes the loss marker, which a mirror may need after a crash. */
+  #onReopen(): void {
+    this.#enter('open', ['reopening']);
+    this.#generation = this.#newGeneration();
+    this.#committer.onReopened();
+    this.#options.log.info('storage reopened', { event: 'storage' });
+    this.#resume();
+    for (const name of KEPT_STATE) this.#kept.get(name)?.(this.#opening);
+    if (this.#marker !== undefined && this.engine.hasDroppedWrites === true)
+      this.#committer.putDurable(this.#marker.key, this.#marker.value, () => {});
+  }
+
+  #contentProblem(): string | undefined {
+    const marker = this.#marker;
+    const found = marker === undefined ? undefined : this.engine.getSync(marker.key);
+    if (marker === undefined || (found !== undefined && equalBytes(found, marker.value))) return undefined;
+    // The marker may have been in the dropped part of the log. An empty replacement store reports no dropped writes.
+    if (this.engine.hasDroppedWrites === true) return undefined;
+    return 'the data directory no longer holds the store that this node started with: restore that store, or stop the node, empty the directory and restart with --join';
+  }
+}
