@@ -69,9 +69,8 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const { options, ports } = node;
   const { clock, random, engine, log, hasher, flusher } = ports;
   const roundTrips = new RoundTrips();
-  const stored = await openStorage(options, ports, clock, roundTrips, () => {
-    state.storeAgain().catch((error) => log.warn('background task failed', { error: String(error) }));
-  });
+  let storeStateAgain = (): void => {};
+  const stored = await openStorage(options, ports, clock, roundTrips, () => storeStateAgain());
   const { storage } = stored;
   const { committer, hybridClock, store, gcWatermarks, accepted, history, promises, trees, dueIndex } =
     stored;
@@ -155,6 +154,8 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   });
   recovery.attach(coordinator, replica);
   const state: ClusterState = new ClusterState(stored.identity, stored.notes, log, node.onConfigChange);
+  storeStateAgain = () =>
+    void state.storeAgain().catch((error) => log.warn('background task failed', { error: String(error) }));
   const peers = new Peers();
   space.onChange = () => {
     coordinator.admission.cache.refresh();

@@ -2,7 +2,7 @@
  * The time from a start or a reopen of the storage until its next failure (`storage.ts`).
  *
  * A task that spans an `await` takes the generation when it begins. What it has read or queued so far may be lost once that has ended,
- * even if the storage works again. So from then on, every method here throws KvError `STORAGE_FAILED`, and the task starts over.
+ * even if the storage works again. So from then on, every method here throws KvError `STORAGE_FAILED`, and a later tick begins the task again.
  */
 import { assert, definite, messageOf } from '../base/errors.js';
 import type { EngineCallback, EngineScan, NamelessEntry, StorageEngine } from '../ports/storage-engine.js';
@@ -27,7 +27,7 @@ export class Generation {
     return !this.#isCurrent();
   }
 
-  /** Call it before a conclusion, with no `await` in between. */
+  /** Call it before acting on what the task has found, with no `await` in between. */
   require(): void {
     if (this.hasEnded) throw definite('STORAGE_FAILED', 'storage has failed on this replica');
   }

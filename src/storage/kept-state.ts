@@ -2,11 +2,11 @@
  * The stored state that a storage failure does not reset. For these items memory is right, because each guards against what the
  * failure may have lost, or has already been told to other nodes. A reopen stores them again in this order (`storage.ts`).
  *
- * Everything else that comes from the log is a mirror. Two mirrors also keep something that only ever refuses more: the proposed
- * GC times (`due/slot-watermarks.ts`), and the promises that were made in a failed batch (`replica/acceptor/key-promises.ts`).
+ * Everything else that comes from the log is a mirror. Two mirrors keep a part of their memory, because it can only make the replica
+ * refuse writes: the proposed GC times (`due/slot-watermarks.ts`), and the promises of a failed batch (`replica/acceptor/key-promises.ts`).
  */
 export const KEPT_STATE = [
-  // The slots that must recover, and the intact epoch. Loading them could give back a vote. They come first, so that the log never
+  // The slots that must recover, and the intact epoch. Loading them could give back a vote. They lead this list, so that the log never
   // holds a later step of the history without them.
   'non-voting slots',
   // Peers remember its last step, and would take an earlier one for a restored disk.
@@ -19,7 +19,7 @@ export const KEPT_STATE = [
   'accepted bound',
   // The identity, the configuration and the votes on the next one. Other members rely on them, and the node serves under them.
   'cluster state',
-  // Peers have heard it. It is not stored again: a node that starts with a lower one refutes the rumour, and so raises it.
+  // Peers have heard it. As the only exception, it need not be stored again: a node that starts with a lower one refutes the rumour, and so raises it.
   'incarnation',
 ] as const;
 

@@ -3,14 +3,14 @@
  *
  *     starting → open → failed ⇄ reopening → open …, and from any state → closed
  *
- * **A reopen runs the code of a start.** When a write fails, the queued batches are lost, and the log may lose its tail too. Whatever
+ * **A reopen loads and resumes the mirrors with the code of a start.** When a write fails, the queued batches are lost, and the log may lose its tail too. Whatever
  * memory has derived from them may then be wrong. So there are only three ways to write, and each says what a failure does to the writer:
  *
  * | The writer | Gets its right to write from | After a failed write |
  * |---|---|---|
  * | A *mirror*: a copy or summary of the log | {@link Storage.mirror} | The log is right. The mirror forgets its memory, and loads it again. |
  * | *Kept state*, all of which is listed in `kept-state.ts` | {@link Storage.keep} | Memory is right. It is stored again. |
- * | A task | {@link Storage.generation} (`generation.ts`) | Its generation has ended, so its next write or its conclusion throws. |
+ * | A task | {@link Storage.generation} (`generation.ts`) | Its generation has ended, so it can neither write nor report success. |
  *
  * The rest of the node is not rebuilt. It keeps coordinating requests, and its clients and peers keep their connections and watches.
  * The node opens the engine first and closes it last, because the engine holds the lock of the data directory.
@@ -150,7 +150,7 @@ export class Storage {
     await generation.guard(this.#load(undefined));
     const result = await generation.guard(prove());
     this.#enter('open', ['starting']);
-    // The proof may have stored a further loss.
+    // With the run marker, the start stores the losses that it has found since the load.
     this.#inspect(undefined);
     this.#resume();
     return result;
@@ -227,7 +227,10 @@ export class Storage {
     await this.#load(lost);
   }
 
-  /** The mirrors resume first. Storing the non-voting slots deletes the loss marker, which a mirror may need after a crash. */
+  /**
+   * The mirrors write before the kept state does. One of them may discard what a loss has made wrong, and that must reach the log
+   * before the non-voting slots replace the loss marker.
+   */
   #onReopen(): void {
     this.#enter('open', ['reopening']);
     this.#generation = this.#newGeneration();

@@ -140,6 +140,20 @@ t.test('a tombstone whose removal fails is served from the disk', async (t) => {
   t.notOk(rig.trees.isBuilt(SLOT), 'the tree is invalid');
 });
 
+t.test('no GC watermark changes in memory while the storage has failed', async (t) => {
+  const { gcWatermarks, settle, fail } = await replicaRig();
+  const slot = 7 as Slot;
+  gcWatermarks.collect(slot, 1234);
+  fail();
+  await settle();
+  gcWatermarks.reopen(slot);
+  gcWatermarks.inherit(slot, 5678, { epoch: 3, horizon: 5000 });
+  t.strictSame(
+    [gcWatermarks.collected(slot), gcWatermarks.watermark(slot), gcWatermarks.exclusion(slot).epoch],
+    [1234, 1234, 0],
+  );
+});
+
 t.test('GC watermarks survive a restart, and only rise', async (t) => {
   const rig = await replicaRig();
   rig.gcWatermarks.collect(7 as Slot, 1234);

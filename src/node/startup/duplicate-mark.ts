@@ -23,7 +23,7 @@ export function markDuplicate({ generation }: Storage, clusterId: string, addres
 }
 
 export function clearDuplicateMark({ engine, generation }: Storage): void {
-  if (engine.getSync(DUPLICATE_KEY) !== undefined) generation.delete(DUPLICATE_KEY);
+  if (!generation.hasEnded && engine.getSync(DUPLICATE_KEY) !== undefined) generation.delete(DUPLICATE_KEY);
 }
 
 /** @throws KvError `NOT_A_MEMBER` if the data directory has the mark. It does not apply in a fork, which has another id. */

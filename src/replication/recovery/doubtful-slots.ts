@@ -136,9 +136,11 @@ export class DoubtfulSlots {
     const waitMs =
       Math.max(...slots.map((slot) => this.#doubtOf(slot).sinceMs)) + WAIT_MS - clock.monotonicMs();
     if (waitMs > 0) await this.#stopSignal.sleep(waitMs);
+    const { generation } = this.#options.storage;
     const released = new Map<Slot, UnreadableEntries>();
     for (const slot of slots) released.set(slot, await findUnreadable(this.#options, slot));
     if (this.#stopSignal.isStopped) return 0;
+    generation.require();
     let total = 0;
     for (const [slot, found] of released) {
       const records = found.corrupt.length + found.nameless.length;

@@ -14,11 +14,14 @@
  * If an intact or fully recovered replica lacks a key, any version of that key up to its collected time was deleted.
  * That is how a replica that has lost a tombstone learns to discard the old value underneath. It also holds after a lost
  * log tail, because the time is logged after the records that it covers.
+ *
+ * The stored times do not change while the storage has failed. The task that asks for it ends with its generation.
  */
 import { encodeU64, readU64, viewOf } from '../../base/bytes.js';
 import { assert } from '../../base/errors.js';
 import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
 import { ALL_SLOTS, isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { readChunks } from '../chunks.js';
 import type { CommitWriter } from '../commit/group-committer.js';
 import {
   EXCLUSION_RANGE,
@@ -85,6 +88,7 @@ export class SlotWatermarks {
   exclude(slot: Slot, exclusion: Exclusion): void {
     const { epoch, horizon } = exclusion;
     const known = this.exclusion(slot);
+    if (this.#committer.isFailed) return;
     if (epoch === 0 || (epoch - known.epoch || horizon - known.horizon) < 0) return;
     this.propose(slot, horizon);
     assert(this.refuses(slot, horizon), 'a replica accepts no more writes that its exclusion covers');
@@ -95,7 +99,7 @@ export class SlotWatermarks {
   /** Adopts the watermark and the exclusion of a replica from which this one has copied the slot. */
   inherit(slot: Slot, watermark: number, exclusion = NO_EXCLUSION): void {
     this.exclude(slot, exclusion);
-    if (watermark > this.watermark(slot)) this.#retain(slot, watermark);
+    if (watermark > this.watermark(slot) && !this.#committer.isFailed) this.#retain(slot, watermark);
   }
 
   propose(slot: number, time: number): void {
@@ -121,7 +125,7 @@ export class SlotWatermarks {
    * recovery. Call it only once no request that the collected time had to block can still be in flight.
    */
   reopen(slot: Slot): void {
-    if (this.#collected[slot] === 0) return;
+    if (this.#collected[slot] === 0 || this.#committer.isFailed) return;
     this.#retain(slot, this.watermark(slot));
     this.#collected[slot] = 0;
     assert(this.watermark(slot) > 0, 'a reopened slot keeps its GC watermark');
@@ -129,25 +133,24 @@ export class SlotWatermarks {
   }
 
   /**
-   * Replaces the times in memory with the stored ones, where those can be read. A time that only memory has would never be written
-   * again, or would cover records that a failure has lost.
+   * Replaces the times in memory with the stored ones. A time that only memory has would never be written again, or would cover records
+   * that a failure has lost. A slot with an unreadable entry keeps the times that memory has, if any.
    */
   async load(): Promise<void> {
-    const engine = this.#engine;
-    const collected = await loadTimes(engine, FLOOR_RANGE, 1, (slot, time = 0) => {
-      this.propose(slot, time);
-      this.#collected[slot] = time;
-    });
-    const retained = await loadTimes(engine, WATERMARK_RANGE, 1, (slot, time = 0) => {
-      this.propose(slot, time);
-      this.#retained[slot] = time;
-    });
-    const excluded = await loadTimes(engine, EXCLUSION_RANGE, 2, (slot, horizon = 0, epoch = 0) => {
-      this.propose(slot, horizon);
+    const floors = await loadTimes(this.#engine, FLOOR_RANGE, 1);
+    const watermarks = await loadTimes(this.#engine, WATERMARK_RANGE, 1);
+    const exclusions = await loadTimes(this.#engine, EXCLUSION_RANGE, 2);
+    const unreadable = new Set([floors, watermarks, exclusions].flatMap(({ corrupt }) => corrupt));
+    for (const slot of ALL_SLOTS) {
+      if (unreadable.has(slot) && (this.watermark(slot) > 0 || this.#exclusions.has(slot))) continue;
+      const [horizon = 0, epoch = 0] = exclusions.times.get(slot) ?? [];
+      this.#collected[slot] = floors.times.get(slot)?.[0] ?? 0;
+      this.#retained[slot] = watermarks.times.get(slot)?.[0] ?? 0;
       if (epoch === 0) this.#exclusions.delete(slot);
       else this.#exclusions.set(slot, { epoch, horizon });
-    });
-    this.unreadable = [...new Set([...collected, ...retained, ...excluded])];
+      this.propose(slot, Math.max(this.watermark(slot), horizon));
+    }
+    this.unreadable = [...unreadable];
   }
 
   /** Deletes the unreadable times. Call it only after their slots have been recorded as needing recovery. */
@@ -174,30 +177,23 @@ export class SlotWatermarks {
 
 const TIME_BYTES = 8;
 
-/** Reads the `count` numbers of each slot in `range`, or none if it has no entry. @returns the slots for which that is unknown. */
+/** Reads the `count` numbers of each slot that has an entry in `range`, and finds the slots whose entry is corrupt. */
 async function loadTimes(
   engine: StorageEngine,
   range: EngineRange,
   count: number,
-  take: (slot: Slot, ...numbers: number[]) => void,
-): Promise<Slot[]> {
+): Promise<{ readonly times: Map<Slot, number[]>; readonly corrupt: readonly Slot[] }> {
+  const times = new Map<Slot, number[]>();
   const corrupt: Slot[] = [];
-  const absent = new Set(ALL_SLOTS);
-  const iterator = engine.iterate(range);
-  try {
-    for (const [key, value] of await iterator.next(SLOT_COUNT)) {
+  const { nameless } = await readChunks(engine.iterate(range), (entries) => {
+    for (const [key, value] of entries) {
       const slot = slotOfFloorKey(key);
       if (!isSlot(slot)) continue;
-      absent.delete(slot);
       const read = (_: unknown, i: number): number => readU64(viewOf(value), i * TIME_BYTES);
-      if (value.length === count * TIME_BYTES) take(slot, ...Array.from({ length: count }, read));
+      if (value.length === count * TIME_BYTES) times.set(slot, Array.from({ length: count }, read));
       else corrupt.push(slot);
     }
-    // An entry whose key is unreadable may be that of any slot.
-    if (iterator.nameless?.length) return [...ALL_SLOTS];
-  } finally {
-    await iterator.close();
-  }
-  for (const slot of absent) take(slot);
-  return corrupt;
+  });
+  // An entry whose key is unreadable may be that of any slot.
+  return { times, corrupt: nameless.length > 0 ? ALL_SLOTS : corrupt };
 }
