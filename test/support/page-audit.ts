@@ -159,6 +159,7 @@ export class PageAudit {
         }
         batch.delete(place);
       },
+      deleteNameless: (entry) => batch.deleteNameless!(entry),
       abandon: () => batch.abandon(),
       write: (sync, done) => {
         for (const key of changed) this.#keys.add(key);

@@ -386,7 +386,8 @@ export class GroupCommitter {
     this.#queue.shift();
     if (this.#queue.length === 0) this.#putTrailer(batch);
     this.#inFlight = batch;
-    if (batch.nameless !== undefined) for (const entry of batch.nameless) entry.removeIn(batch.operations!);
+    if (batch.nameless !== undefined)
+      for (const entry of batch.nameless) batch.operations!.deleteNameless!(entry);
     if (this.#fsync === 'always') batch.sync = true;
     if (this.#report !== undefined) stampBatch(batch.operations!, batch.seq);
     this.#sentMs = this.#clock.monotonicMs();

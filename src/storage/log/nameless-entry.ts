@@ -1,10 +1,8 @@
-/** An entry whose key is unreadable. The index still has the key's hash, by which the entry can be recognized and deleted. */
-import type { NamelessEntry } from '../../ports/storage-engine.js';
 import type { IndexEntry } from './entry-reader.js';
 import { SLOT_GROUPS } from './key-index.js';
 import type { KeyReader } from './key-reader.js';
 import { EXTENT_AT, LOCATION_AT } from './key-table.js';
-import { type BatchOwner, LogBatch } from './log-batch.js';
+import type { BatchOwner, LogNamelessEntry } from './log-batch.js';
 
 interface SessionParts {
   readonly owner: BatchOwner;
@@ -15,7 +13,7 @@ export function namelessEntry(
   { owner, keyReader }: SessionParts,
   group: number,
   { a, b, location, extent }: IndexEntry,
-): NamelessEntry {
+): LogNamelessEntry {
   const isCurrent = (): boolean => {
     const table = owner.index.table(group)!;
     const at = table.find(a, b);
@@ -28,9 +26,6 @@ export function namelessEntry(
       return found?.a === a && found.b === b;
     },
     isRecord: group < SLOT_GROUPS,
-    removeIn(batch) {
-      // After a reopen, the groups may have other numbers.
-      if (batch instanceof LogBatch && batch.owner === owner && isCurrent()) batch.deleteByHash(group, a, b);
-    },
+    placeIn: (session) => (session === owner && isCurrent() ? { group, a, b } : undefined),
   };
 }
