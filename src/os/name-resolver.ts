@@ -11,6 +11,7 @@
  *   therefore succeeds even if its timeout is shorter than a lookup.
  */
 import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
+import { threadPoolSize } from './thread-pool.js';
 
 export type LookupCallback = (error: Error | null, addresses: LookupAddress[]) => void;
 
@@ -39,11 +40,8 @@ interface Outcome {
   readonly atMs: number;
 }
 
-const POOL_SIZE_DEFAULT = 4;
-
 function systemLimits(): ResolverLimits {
-  const poolSize = Number.parseInt(process.env.UV_THREADPOOL_SIZE ?? `${POOL_SIZE_DEFAULT}`, 10);
-  return { threads: poolSize > 0 ? Math.ceil(poolSize / 2) : 1, slowMs: 250, rememberMs: 60_000 };
+  return { threads: Math.ceil(threadPoolSize() / 2), slowMs: 250, rememberMs: 60_000 };
 }
 
 export class NameResolver {
