@@ -14,9 +14,10 @@ import { KeyPromises } from '../replication/replica/acceptor/key-promises.js';
 import type { Parts } from '../replication/replica/local-parts.js';
 import type { RoundTrips } from '../replication/round-trips.js';
 import { horizonStep } from '../replication/tombstones/horizon.js';
+import { tagOf } from '../ring/scan-position.js';
 import { DueIndex } from '../storage/due/due-index.js';
 import { SlotWatermarks } from '../storage/due/slot-watermarks.js';
-import { ACCEPTED_KEY, CLOCK_KEY } from '../storage/keyspace.js';
+import { ACCEPTED_KEY, CLOCK_KEY, SLOT_BYTES } from '../storage/keyspace.js';
 import { OrderedKeys } from '../storage/ordered/ordered-keys.js';
 import { PageStore } from '../storage/pages/page-store.js';
 import { LoggedVersions } from '../storage/records/logged-versions.js';
@@ -72,6 +73,10 @@ export async function openStorage(
   const { clock, random, engine, log, hasher } = ports;
   const { fsync } = options;
   const plan = planMemory(options.memoryLimitBytes);
+  engine.tagKeys?.((key) => {
+    hasher.hashRange(key, SLOT_BYTES, Math.max(0, key.length - SLOT_BYTES));
+    return tagOf(hasher.hi);
+  });
   const storage = new Storage({
     engine,
     clock,

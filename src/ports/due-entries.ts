@@ -18,6 +18,8 @@ export interface DueQuery {
  * coarse, so the results may include records that are due up to two seconds later.
  */
 export interface DueEntries {
+  /** The work of all searches so far, in marks. */
+  readonly searched: number;
   count(kind: DueKind, query: DueQuery): number;
   /**
    * Chooses the entries at once, and then reads their starts.

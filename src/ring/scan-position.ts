@@ -37,3 +37,35 @@ export function parseCursor(text: string): number | undefined {
 export function isPastEnd(position: number): boolean {
   return position >= END;
 }
+
+/** A key's *tag* is the 16 bits of its hash that follow those of its slot. A range of tags is a *part* of the slot. */
+export const TAG_COUNT = 2 ** 16;
+const TAG_SIZE = SLOT_SIZE / TAG_COUNT;
+
+/** The keys of a slot whose tags are from `from` up to `to`. */
+export interface SlotPart {
+  readonly slot: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+export function tagOf(hashHi: number): number {
+  return (hashHi >>> 4) & (TAG_COUNT - 1);
+}
+
+export function isInPart({ slot, from, to }: SlotPart, keySlot: number, tag: number): boolean {
+  return keySlot === slot && tag >= from && tag < to;
+}
+
+/** The part that begins with the position's tag, and covers about this share of its slot. */
+export function partAt(position: number, share: number): SlotPart {
+  const from = Math.floor((position % SLOT_SIZE) / TAG_SIZE);
+  const to = from + Math.ceil(share * TAG_COUNT);
+  // A small rest is not worth a call.
+  return { slot: slotAt(position), from, to: to + (to - from) / 4 >= TAG_COUNT ? TAG_COUNT : to };
+}
+
+/** The position after a part; 0 after the last one. */
+export function positionAfter({ slot, to }: SlotPart): number {
+  return (slotPosition(slot) + to * TAG_SIZE) % END;
+}

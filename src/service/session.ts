@@ -92,7 +92,10 @@ export interface Backend extends ClusterBackend {
   >;
   readonly watches: Pick<Watches, 'open'>;
   readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping' | 'countKeys' | 'barriers'>;
-  readonly clusterReads: Pick<ClusterReads, 'scan' | 'list' | 'recordsPerSlot' | 'owners'>;
+  readonly clusterReads: Pick<
+    ClusterReads,
+    'scan' | 'list' | 'recordsPerSlot' | 'divisibleRecordsIn' | 'owners'
+  >;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
   readonly scanHandles: Pick<ScanHandles, 'fetch'>;
   readonly space: Pick<ClusterSpace, 'report' | 'valueSizes'>;
@@ -481,6 +484,11 @@ export class ServiceSession extends ClusterSession {
     const read = request.values ? () => this.#backend.pages.scan(context.terms, scanPage) : scanPage;
     const page = await repeatWhileHeld(context.terms, read);
     return database === 0 ? page : withUserKeys(page);
+  }
+
+  /** See {@link ClusterReads.divisibleRecordsIn}. */
+  divisibleRecordsIn(slot: number): number {
+    return this.#backend.clusterReads.divisibleRecordsIn(slot);
   }
 
   /** The pages of {@link scan}, one after another. */

@@ -6,6 +6,9 @@ import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { BUSY_RATE, SCRUB_SHARE, Scheduler } from '../../src/scheduling/scheduler.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { testStorage } from '../storage/fixtures/test-storage.js';
+import { Cluster } from '../support/cluster.js';
+import type { LogDisk } from '../support/log-disk.js';
+import { numberedKeys, writeKeys } from '../support/many-keys.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const HOUR_MS = 3_600_000;
@@ -37,9 +40,10 @@ async function startScrub(recordsPerSlot: number, recordBytes: number, requestsP
     clock: nodeClock,
     log: new RecordedLog(),
     scheduler,
-    storage: testStorage({ clock, engine: { iterate } as unknown as StorageEngine }).storage,
+    storage: testStorage({ clock, engine: { iterate, getSync() {} } as unknown as StorageEngine }).storage,
     isSound: () => true,
-    audit: { compare: async () => 0 },
+    audit: { compares: () => false, compare: async () => 0 },
+    mayStoreProgress: () => false,
   } as unknown as RecordScrubOptions);
   // The scheduler needs time to notice the load.
   await clock.advanceAsync(100);
@@ -83,4 +87,27 @@ t.test('a scrub ends as soon as the scheduler stops', async (t) => {
   await clock.advanceAsync(100);
   t.equal(reads.counts.length, before);
   t.matchStrict(scrub.status(), { passes: 0, percent: null });
+});
+
+t.test('a long pass continues after a restart, and the next one begins at the first slot', async (t) => {
+  const cluster = await Cluster.formed({
+    nodes: ['a'],
+    storage: 'log',
+    options: { replicas: 1, firstScrubMs: 1000 },
+  });
+  const scrub = () => cluster.machine('a').node!.status().storage!.scrub;
+  await writeKeys(cluster, 'a', numberedKeys(200), 'v');
+  await cluster.eventually(() => scrub().passes === 1);
+  await cluster.restart('a');
+  (cluster.disk('a') as LogDisk).readMs = 1000;
+  await cluster.eventually(() => scrub().records > 130, HOUR_MS);
+  (cluster.disk('a') as LogDisk).readMs = 0;
+  const recordsAfterRestart = async () => {
+    await cluster.restart('a');
+    await cluster.eventually(() => scrub().passes === 1);
+    return scrub().records;
+  };
+  const rest = await recordsAfterRestart();
+  t.ok(rest >= 70 && rest < 100, `${rest} records`);
+  t.equal(await recordsAfterRestart(), 200);
 });

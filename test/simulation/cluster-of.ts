@@ -33,6 +33,8 @@ export function clusterOf(
   for (const [i, weight] of options.weights.slice(0, options.nodes).entries())
     cluster.add(String.fromCharCode(97 + i), { weight, ...(regions && { zone: regions.zoneOf(i) }) });
   cluster.network.distanceMs = regions && distancesOf(regions, cluster.names, seed);
+  for (const disk of cluster.names.map((name) => cluster.disk(name)))
+    if (disk instanceof LogDisk) disk.engineOptions = { groupEntriesMax: options.groupEntriesMax };
   const lastDisk = cluster.disk(cluster.names.at(-1)!);
   if (options.faults.includes('no-room') && lastDisk instanceof LogDisk) lastDisk.limitTo(DISK_BYTES);
   if (seed % 5 < 2) cluster.believeOwnClocks();

@@ -74,6 +74,7 @@ export function drawMix(seed: number, mix: Mix): GivenOptions {
     aims: chance(0.8),
     flushes: chance(share * 2),
     evictions: chance(share * 2),
+    ...(chance(0.5) && { groupEntriesMax: pick([0, 2], random) }),
   };
 }
 

@@ -94,6 +94,8 @@ export interface SimulationOptions {
   readonly limits?: Limits;
   /** Puts the keys of the ordinary clients into three slots. */
   readonly isCrowded?: boolean;
+  /** The log engine reads a slot with more entries in batches, as it does in a large node. */
+  readonly groupEntriesMax?: number;
   /** Aims further faults at the steps of procedures (`aim.ts`). */
   readonly aims?: boolean;
   /** Adds the clients of `flushes.ts`. */

@@ -3,13 +3,14 @@
  *
  * What is stored is asked of the engine that was opened last, also when its program has ended: it reads what the files hold now.
  */
+import type { StoreFiles } from '../../bench/suites/large/cold-files.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Disk } from '../../src/ports/disk.js';
 import type { Random } from '../../src/ports/random.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
-import { LogEngine } from '../../src/storage/log/log-engine.js';
+import { LogEngine, type LogEngineOptions } from '../../src/storage/log/log-engine.js';
 import { damageFile } from './file-damage.js';
-import { SECTOR, VirtualFiles } from './virtual-directory.js';
+import { SECTOR, storeIn, VirtualFiles } from './virtual-directory.js';
 import { latin1, VirtualDisk } from './virtual-disk.js';
 
 /** Small, so that files are merged all the time. */
@@ -17,6 +18,8 @@ const SIZES = { fileBytesMax: 65_536, fileBytesMin: 8192, garbageBytes: 32_768 }
 const DAMAGED = new Uint8Array(0);
 
 export class LogDisk extends VirtualDisk {
+  /** They apply from the next start on. */
+  engineOptions: Partial<LogEngineOptions> = {};
   readonly #disk: VirtualFiles;
   /** The files of a disk that was taken off, once something was opened in its place. */
   #takenOff: VirtualFiles['files'] | undefined;
@@ -42,6 +45,7 @@ export class LogDisk extends VirtualDisk {
       clock,
       random: this.random,
       ...(this.#totalBytes === Infinity ? SIZES : {}),
+      ...this.engineOptions,
     });
   }
 
@@ -113,6 +117,11 @@ export class LogDisk extends VirtualDisk {
     return () => {
       for (const [, { unreadable }] of files) unreadable.clear();
     };
+  }
+
+  /** For `addColdFiles`. */
+  get store(): StoreFiles {
+    return storeIn(this.#disk);
   }
 
   get fileReads(): number {
@@ -330,7 +339,7 @@ class DiskLog extends LogEngine {
   readonly #disk: LogDisk;
   #isOpen = false;
 
-  constructor(disk: LogDisk, options: ConstructorParameters<typeof LogEngine>[0]) {
+  constructor(disk: LogDisk, options: LogEngineOptions) {
     super(options);
     this.#disk = disk;
   }

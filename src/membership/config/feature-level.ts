@@ -83,8 +83,12 @@ export const REDIS_BEHAVIOR_LEVEL = 10;
 export const SHARED_HANDLES_LEVEL = 10;
 /** A stream's consumer may have a second time. An older release could not read it. */
 export const CONSUMER_TIMES_LEVEL = 10;
+/** A scan may ask for a part of a slot. An older release would read and send the whole slot for each part. */
+export const SLOT_PARTS_LEVEL = 11;
+/** Members store the progress of a long scrub. */
+export const SCRUB_PROGRESS_LEVEL = 11;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = SKIPPED_MEMBERS_LEVEL;
+export const FEATURE_LEVEL_MAX = SLOT_PARTS_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 

@@ -67,6 +67,7 @@ export function antiEntropyOf(
   const handlers = new AntiEntropyHandlers({
     ...ports,
     clock,
+    random,
     votes: parts.votes,
     ...recovery,
     placement: () => coordinator.placement,

@@ -9,7 +9,9 @@
 
 import { equalBytes } from '../../base/bytes.js';
 import { definite, type KvError } from '../../base/errors.js';
+import type { Random } from '../../ports/random.js';
 import type { Slot } from '../../ring/slot.js';
+import { withDeadline } from '../../scheduling/deadline.js';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
 import { type SlotTrees, TREE_HASH_BYTES } from '../../storage/trees/slot-trees.js';
 import { checkRecord } from '../../version/record.js';
@@ -19,7 +21,7 @@ import { type Placement, requireUnmarked } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { type ExchangeTask, readWork } from './exchange-task.js';
 import { type LeafKeys, type LeafKeysPorts, LeafListing } from './leaf-keys.js';
-import { RECORDS_BYTES_MAX } from './limits.js';
+import { PAGE_MS, RECORDS_BYTES_MAX } from './limits.js';
 import { OpenListings } from './open-listings.js';
 import { bitsOf, type KeyedRecord, packLeaves } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
@@ -29,6 +31,7 @@ import { type SlotReport, type VouchRequest, vouchFor } from './vouching.js';
 export interface AntiEntropyHandlersOptions
   extends LeafKeysPorts,
     Parts<'trees' | 'committer' | 'clock' | 'votes'> {
+  readonly random: Random;
   readonly applier: RecordApplier;
   readonly epoch: () => number;
   /** Whether this node is busy rebuilding the slot. Peers would send the same records again if they repaired it. */
@@ -57,7 +60,7 @@ export class AntiEntropyHandlers {
 
   constructor(options: AntiEntropyHandlersOptions) {
     this.#options = options;
-    this.#listings = new OpenListings(options.clock);
+    this.#listings = new OpenListings(options.clock, options.random);
   }
 
   onTick(nowMs: number): void {
@@ -113,13 +116,19 @@ export class AntiEntropyHandlers {
     this.requireResynced(slots);
     const vouched = this.vouchFor(request, slots);
     const withRecords = request.records === true;
+    // An unordered listing that has expired repeats its slot. Its successor is ordered, so that this happens once.
+    const isUnordered = request.unordered === true && withRecords && cursor === 0;
     const resumed =
       cursor === undefined || from === undefined
         ? undefined
         : this.#listings.take(cursor, { leaves: packed, from, withRecords });
-    const listing = resumed ?? new LeafListing(this.#options, { task, leaves, from, withRecords });
-    const page = await listing
-      .nextPage()
+    const listing =
+      resumed ?? new LeafListing(this.#options, { task, leaves, from, withRecords, isUnordered });
+    const reading =
+      request.mayWait === true && cursor !== undefined
+        ? withDeadline(this.#options.clock, PAGE_MS, (deadline) => listing.nextPage(undefined, deadline))
+        : listing.nextPage();
+    const page = await reading
       .finally(() => this.vouchFor(request, slots))
       .catch(async (error) => {
         await listing.close();

@@ -104,13 +104,17 @@ export class KeyComparison {
 
   /** Copies the peer's records without a comparison: it sends them instead of their keys. */
   async bulkCopy(leaves: readonly SlotLeaves[]): Promise<void> {
-    for await (const { entries } of this.#pages(leaves, { records: true }, ({ records }) => records))
+    for await (const { entries } of this.#pages(
+      leaves,
+      { records: true, unordered: true },
+      ({ records }) => records,
+    ))
       await this.#mover.applyFetched(entries);
   }
 
   async *#pages<Entry extends Keyed>(
     leaves: readonly SlotLeaves[],
-    fields: { readonly records?: true },
+    fields: { readonly records?: true; readonly unordered?: true },
     entriesOf: (response: ReplyOf<typeof TREE_KEYS>) => readonly Entry[] | undefined,
   ): AsyncGenerator<Page<Entry>> {
     let from: Uint8Array | undefined;
@@ -123,10 +127,14 @@ export class KeyComparison {
         ...fields,
         cursor,
         from,
+        mayWait: true,
       });
       const [entries, upTo] = [entriesOf(response), response.upTo ?? undefined];
-      const isOrdered = upTo === undefined || isBefore(from, upTo);
-      if (entries === undefined || !isOrdered || !isWithinRequest(entries, leaves, from, upTo))
+      // Only a listing that the peer keeps open can make progress without moving.
+      const order = from === undefined || upTo === undefined ? -1 : compareBytes(from, upTo);
+      const isOrdered = order < 0 || (order === 0 && response.cursor !== undefined);
+      const end = fields.unordered === true ? undefined : upTo;
+      if (entries === undefined || !isOrdered || !isWithinRequest(entries, leaves, from, end))
         throw this.#rpc.malformedResponse(TREE_KEYS);
       this.#onUnreadable('onPeer', response.corrupt);
       for (const { engineKey } of entries) this.#onListed?.(engineKey);
@@ -217,10 +225,6 @@ function isWithinRequest(
   if (from !== undefined && compareBytes(first.engineKey, from) < 0) return false;
   if (upTo !== undefined && compareBytes(last.engineKey, upTo) >= 0) return false;
   return keys.every(({ engineKey }) => slots.has(slotOfEngineKey(engineKey)));
-}
-
-function isBefore(from: Uint8Array | undefined, upTo: Uint8Array): boolean {
-  return from === undefined || compareBytes(from, upTo) < 0;
 }
 
 function orderOf(mine: KeyVersion, theirs: KeyVersion | undefined): number {

@@ -1,13 +1,14 @@
 /**
- * Lists the keys and versions that a replica holds in given Merkle leaves, page by page in storage order. The engine
- * reads a slot whole, so a listing keeps its iterator open between pages: each slot is read once, whatever its size.
+ * Lists the keys and versions that a replica holds in given Merkle leaves, page by page in storage order. A listing keeps its iterator
+ * open between pages, so it reads one snapshot.
  */
 
 import { compareBytes, copyBytes } from '../../base/bytes.js';
 import type { EngineEntry, EngineIterator, EngineRange } from '../../ports/storage-engine.js';
 import type { Slot } from '../../ring/slot.js';
-import { after, keyOfEngineKey, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import { leafOf } from '../../storage/trees/slot-trees.js';
+import { type Deadline, LATE, NO_DEADLINE } from '../../scheduling/deadline.js';
+import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
+import { leafOf, leafOfTag } from '../../storage/trees/slot-trees.js';
 import { checkRecord, recordNode, recordTime } from '../../version/record.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { ExchangeTask } from './exchange-task.js';
@@ -27,6 +28,11 @@ export interface LeafKeysRequest {
   readonly from?: Uint8Array | undefined;
   /** List whole records instead of versions. */
   readonly withRecords?: boolean;
+  /**
+   * The entries of a slot may come in any order, which saves the log engine from reading them twice. A page then ends at the start of
+   * its last slot, although it has entries of that slot.
+   */
+  readonly isUnordered?: boolean;
 }
 
 /** One page of a listing. */
@@ -66,34 +72,57 @@ export class LeafListing {
   #chunk: readonly EngineEntry[] = [];
   #at = 0;
   #chunkSize = CHUNK_FIRST;
+  /** The read of the next chunk, which may outlast a page. */
+  #reading: Promise<boolean> | undefined;
+  /** Everything before this engine key has been examined. */
+  #position: Uint8Array;
 
   constructor(ports: LeafKeysPorts, request: LeafKeysRequest) {
     this.#ports = ports;
     this.#request = request;
     this.#leaves = new Map(request.leaves.map(({ slot, leaves }) => [slot, leaves]));
     this.#ranges = rangesOf(request);
+    this.#position = request.from ?? slotRange(request.leaves[0]?.slot).from;
   }
 
-  /** @param to the page ends before this engine key at the latest. */
-  async nextPage(to?: Uint8Array): Promise<LeafKeys> {
+  /**
+   * @param to the page ends before this engine key at the latest.
+   * @param deadline ends the page where it is, which may be where it began.
+   */
+  async nextPage(to?: Uint8Array, deadline = NO_DEADLINE): Promise<LeafKeys> {
     const page: Page = { keys: [], records: [], bytes: 0 };
-    const upTo = await this.#fill(page, to);
+    const end = await this.#fill(page, to, deadline);
+    const upTo = end && (this.#request.isUnordered === true ? end.slice(0, SLOT_BYTES) : end);
+    if (upTo !== undefined) this.#position = upTo;
     return { keys: page.keys, records: page.records, upTo, corrupt: [...this.#corrupt] };
   }
 
   /** Never rejects: the pages are valid even if the engine has failed since. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#ranges.length = 0;
+    return this.#closeIterator();
+  }
+
+  async #closeIterator(): Promise<void> {
     const iterator = this.#iterator;
     this.#iterator = undefined;
     await iterator?.close().catch(() => {});
   }
 
   /** @returns where the page ends, if it is full. */
-  async #fill(page: Page, to: Uint8Array | undefined): Promise<Uint8Array | undefined> {
+  async #fill(page: Page, to: Uint8Array | undefined, deadline: Deadline): Promise<Uint8Array | undefined> {
     const bytesMax = this.#request.withRecords === true ? RECORDS_BYTES_MAX : KEYS_BYTES_MAX;
     let examinedBytes = 0;
-    for (let examined = 1; this.#at < this.#chunk.length || (await this.#readChunk()); examined++) {
+    for (let [examined, last]: [number, Uint8Array?] = [1]; ; examined++) {
+      if (this.#reading !== undefined || this.#at === this.#chunk.length) {
+        this.#reading ??= this.#readChunk();
+        const hasMore = await deadline(this.#reading);
+        if (hasMore === LATE) return last === undefined ? this.#position : after(last);
+        this.#reading = undefined;
+        if (!hasMore) break;
+      }
       const [engineKey, record] = this.#chunk[this.#at]!;
+      last = engineKey;
       if (to !== undefined && compareBytes(engineKey, to) >= 0) break;
       // The first record always fits: one record can be almost as large as a frame, and is then sent alone.
       if (page.records.length > 0 && page.bytes + record.length > bytesMax) return engineKey;
@@ -114,13 +143,17 @@ export class LeafListing {
       if (this.#iterator === undefined) {
         const range = this.#ranges.shift();
         if (range === undefined) return false;
-        this.#iterator = store.iterate(range.from, range.to);
+        this.#iterator = store.iterate(range.from, range.to, {
+          isUnordered: this.#request.isUnordered === true,
+          isWanted: this.#hasAllLeaves ? undefined : (slot, tag) => this.#isListed(slot, leafOfTag(tag)),
+        });
       }
-      const chunk = await this.#iterator.next(this.#chunkSize);
-      for (const slot of this.#iterator.corruptSlots ?? [])
+      const iterator = this.#iterator;
+      const chunk = await iterator.next(this.#chunkSize);
+      for (const slot of iterator.corruptSlots ?? [])
         if (this.#leaves.has(slot)) this.#corrupt.add(slot as Slot);
       if (chunk.length === 0) {
-        await this.close();
+        await this.#closeIterator();
         continue;
       }
       const bytes = chunk.reduce((sum, [engineKey, record]) => sum + engineKey.length + record.length, 0);
@@ -132,13 +165,19 @@ export class LeafListing {
     }
   }
 
+  get #hasAllLeaves(): boolean {
+    return this.#request.leaves.every(({ leaves }) => leaves.every((byte) => byte === 0xff));
+  }
+
+  #isListed(slot: number, leaf: number): boolean {
+    return (this.#leaves.get(slot)![leaf >>> 3]! & (1 << (leaf & 7))) !== 0;
+  }
+
   #examine(page: Page, engineKey: Uint8Array, record: Uint8Array): void {
     const slot = slotOfEngineKey(engineKey);
-    const leaves = this.#leaves.get(slot)!;
     const { hasher, isSound } = this.#ports;
     hasher.hash(keyOfEngineKey(engineKey));
-    const leaf = leafOf(hasher.hi);
-    if ((leaves[leaf >>> 3]! & (1 << (leaf & 7))) === 0) return;
+    if (!this.#isListed(slot, leafOf(hasher.hi))) return;
     if (!checkRecord(record, hasher.lo)) {
       this.#corrupt.add(slot);
       isSound(engineKey, record); // Triggers repair of the corrupt record.

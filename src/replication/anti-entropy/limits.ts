@@ -10,5 +10,7 @@ export const KEYS_BYTES_MAX = 512 * 1024;
 export const RECORDS_BYTES_MAX = 1024 * 1024;
 /** Long enough for the responder to read a few megabytes. */
 export const RPC_TIMEOUT_MS = 10_000;
+/** A page of a listing ends after this long, however little it has. */
+export const PAGE_MS = 2000;
 /** Record bytes that either side reads or stores in one step of the scheduler. A single record may exceed this. */
 export const STEP_BYTES = 256 * 1024;

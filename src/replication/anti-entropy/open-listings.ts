@@ -4,6 +4,7 @@
  */
 import { equalBytes } from '../../base/bytes.js';
 import type { Clock } from '../../ports/clock.js';
+import type { Random } from '../../ports/random.js';
 import type { LeafListing } from './leaf-keys.js';
 import { RPC_TIMEOUT_MS } from './limits.js';
 
@@ -20,16 +21,21 @@ interface OpenListing extends NextPage {
   readonly expiresMs: number;
 }
 
-/** Each holds an engine iterator and the rest of one slot. */
+const FIRST_CURSOR_MAX = 2 ** 48;
+
+/** Each holds an engine iterator and up to a few megabytes. */
 export const OPEN_LISTINGS_MAX = 32;
 
 export class OpenListings {
   readonly #clock: Clock;
   /** By cursor, oldest first. */
   readonly #open = new Map<number, OpenListing>();
-  #lastCursor = 0;
+  /** The cursors begin at random, so that one from before a restart names no listing. */
+  #lastCursor: number | undefined;
+  readonly #random: Random;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, random: Random) {
+    this.#random = random;
     this.#clock = clock;
   }
 
@@ -37,11 +43,11 @@ export class OpenListings {
   keep(listing: LeafListing, next: NextPage): number {
     if (this.#open.size >= OPEN_LISTINGS_MAX) void this.#close(this.#open.keys().next().value!);
     const expiresMs = this.#clock.monotonicMs() + RPC_TIMEOUT_MS;
+    this.#lastCursor ??= Math.floor(this.#random.next() * FIRST_CURSOR_MAX);
     this.#open.set(++this.#lastCursor, { ...next, listing, expiresMs });
     return this.#lastCursor;
   }
 
-  /** Checks the request too, because a cursor from before a restart may name another listing. */
   take(cursor: number, { leaves, from, withRecords }: NextPage): LeafListing | undefined {
     const open = this.#open.get(cursor);
     if (open?.withRecords !== withRecords || !equalBytes(open.leaves, leaves) || !equalBytes(open.from, from))

@@ -75,6 +75,10 @@ export const TREE_KEYS = peerRpc('TREE_KEYS', 0x63, {
     records: s.flag,
     cursor: s.lenient(s.count),
     from: s.optional(s.bytes),
+    /** With `cursor`: a page may be empty, and end where it began. Older nodes ignore it, like the next. */
+    mayWait: s.flag,
+    /** With `cursor` and `records`: the records of a slot may come in any order. */
+    unordered: s.flag,
   }),
   reply: s.map({
     keys: s.lenient(packed(unpackVersions, packVersions)),

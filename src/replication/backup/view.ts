@@ -8,6 +8,7 @@ import { definite } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { EngineEntry, EngineIterator } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
+import type { Deadline } from '../../scheduling/deadline.js';
 import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
 import type { SystemSnapshot } from '../../storage/records/system-snapshot.js';
@@ -27,6 +28,8 @@ export class View {
   /** The entries before this engine key are gone. */
   #start: Uint8Array = new Uint8Array(SLOT_BYTES);
   #buffer: EngineEntry[] = [];
+  /** A read of the snapshot, which may outlast the run that began it. */
+  #filling: Promise<void> | undefined;
   #isExhausted = false;
   #isValid = true;
   #lastTask: Promise<unknown> = Promise.resolve();
@@ -50,12 +53,12 @@ export class View {
   }
 
   /** Also discards the entries before the run. */
-  read(request: ScanRangeRequest, isIntact: RecordCheck): Promise<ScanRangeResult> {
+  read(request: ScanRangeRequest, isIntact: RecordCheck, deadline?: Deadline): Promise<ScanRangeResult> {
     return this.#inOrder(async () => {
       if (compareBytes(request.from, this.#start) < 0)
         throw definite('BUSY', 'a later page of this backup has already been requested');
       this.#discardBefore(request.from);
-      const run = await scanRange({ iterate: (_from, to) => this.#iterate(to) }, request, isIntact);
+      const run = await scanRange({ iterate: (_from, to) => this.#iterate(to) }, request, isIntact, deadline);
       return {
         ...run,
         voteless: slotsInRun([...this.#voteless, ...(run.voteless ?? [])], request.from, run.upTo),
@@ -100,24 +103,33 @@ export class View {
     if (compareBytes(start, this.#start) <= 0) return;
     this.#start = start;
     this.#buffer = this.#buffer.slice(firstFrom(this.#buffer, start));
-    if (this.#buffer.length === 0 && !this.#isExhausted) this.#snapshot.skipTo?.(start);
+    if (this.#buffer.length === 0 && !this.#isExhausted && this.#filling === undefined)
+      this.#snapshot.skipTo?.(start);
   }
 
   #iterate(to: Uint8Array | undefined): EngineIterator {
     const snapshot = this.#snapshot;
-    let at = 0;
+    let [at, isClosed] = [0, false];
     return {
       next: async (count) => {
-        while (at === this.#buffer.length && !this.#isExhausted) await this.#fill(count);
+        while (at === this.#buffer.length && !this.#isExhausted && !isClosed) {
+          this.#filling ??= this.#fill(count).finally(() => {
+            this.#filling = undefined;
+          });
+          await this.#filling;
+        }
         const entries = this.#buffer.slice(at, at + count);
         if (to !== undefined) entries.length = firstFrom(entries, to);
         at += entries.length;
         return entries;
       },
+      awaitsSharedWork: true,
       get corruptSlots() {
         return snapshot.corruptSlots ?? new Set<number>();
       },
-      close: async () => {},
+      close: async () => {
+        isClosed = true;
+      },
     };
   }
 

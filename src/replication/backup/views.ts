@@ -9,6 +9,7 @@
 import { definite, messageOf, stoppingError } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Timer } from '../../ports/clock.js';
+import type { Deadline } from '../../scheduling/deadline.js';
 import type { Generation } from '../../storage/generation.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import type { PageStore } from '../../storage/pages/page-store.js';
@@ -137,11 +138,11 @@ export class BackupViews {
     return {};
   }
 
-  async read(id: string, request: ScanRangeRequest): Promise<ScanRangeResult> {
+  async read(id: string, request: ScanRangeRequest, deadline?: Deadline): Promise<ScanRangeResult> {
     const { scheduler, isSound, hasher } = this.#options;
     const { view } = this.#renew(id);
     const result =
-      request.isLookup === true ? view.lookUp(request, hasher) : await view.read(request, isSound);
+      request.isLookup === true ? view.lookUp(request, hasher) : await view.read(request, isSound, deadline);
     const bytes = result.entries.reduce((sum, [, record]) => sum + record.length, 0);
     await scheduler.turn('backup', { read: result.entries.length, bytes });
     if (this.#leaseOf(id) === undefined) throw noView();

@@ -6,7 +6,7 @@
 import { messageOf } from '../../base/errors.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
+import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
 import { recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator.js';
 import { keepsSlot, type Placement } from '../peer.js';
@@ -91,7 +91,7 @@ export class SlotPurge {
     const { storage, scheduler, isSound } = this.#options;
     const { generation } = storage;
     let count = 0;
-    await generation.scan(slotRange(slot), async (entries, work) => {
+    await generation.scan(wholeSlot(slot), async (entries, work) => {
       await generation.guard(scheduler.turn('move', { ...work, written: work.read }));
       // The slot may have moved back to this node.
       if (this.#isStopped || this.keeps(slot, this.#options.coordinator.placement)) return 'stop';

@@ -7,7 +7,7 @@ import { hashedKey } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
 import type { TaskName } from '../../scheduling/scheduler.js';
 import { ChunkSize } from '../../storage/chunks.js';
-import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
+import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
 import { holdsRoot } from '../../version/record.js';
 import type { ExchangeOptions, ExchangePeer, ExchangeResult } from '../anti-entropy/exchange.js';
 import type { AntiEntropy } from '../anti-entropy/schedule.js';
@@ -66,7 +66,7 @@ export class SlotVerifier {
     const { storage, scheduler, hasher, treeRepair, incomplete } = this.#options;
     let isComplete = true;
     await storage.generation.scan(
-      slotRange(slot),
+      wholeSlot(slot),
       async (entries, work) => {
         await scheduler.turn(task, work);
         for (const [engineKey] of entries.filter(([, record]) => holdsRoot(record))) {

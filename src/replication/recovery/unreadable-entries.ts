@@ -3,7 +3,7 @@ import { copyBytes } from '../../base/bytes.js';
 import type { NamelessEntry } from '../../ports/storage-engine.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
-import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
+import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
 import type { NamelessBySlot } from '../../storage/records/record-store.js';
 import type { Parts } from '../replica/local-parts.js';
 
@@ -21,7 +21,7 @@ export interface UnreadableEntries {
 export async function findUnreadable(parts: UnreadableParts, slot: Slot): Promise<UnreadableEntries> {
   const { storage, scheduler, hasher, isSound } = parts;
   const corrupt: KeyRef[] = [];
-  const { nameless } = await storage.generation.scan(slotRange(slot), (entries, work) => {
+  const { nameless } = await storage.generation.scan(wholeSlot(slot), (entries, work) => {
     for (const [key, record] of entries)
       if (!isSound(key, record)) corrupt.push(hashedKey(hasher, copyBytes(keyOfEngineKey(key))));
     return scheduler.turn('antiEntropy', work);

@@ -26,6 +26,8 @@ export interface VersionAuditOptions {
 }
 
 const BYTES_MAX = 256 * 1024;
+/** A peer replies with empty runs while it sorts a large slot, about one a second. */
+const WAITS_MAX = 60;
 const EVERY_KEY = new Uint8Array(0);
 
 export class VersionAudit {
@@ -41,6 +43,12 @@ export class VersionAudit {
     return this.#found;
   }
 
+  /** Whether this node is the first of several owners. */
+  compares(slot: number): boolean {
+    const owners = this.#options.coordinator.placement.owners(slot);
+    return owners.length > 1 && owners[0]!.isSelf;
+  }
+
   /**
    * Compares valid records of one slot, in storage order, with those of its other owners. Does nothing unless this node
    * is the first owner.
@@ -49,18 +57,20 @@ export class VersionAudit {
   async compare(entries: readonly ScanRangeEntry[]): Promise<number> {
     const [first, last] = [entries[0]?.[0], entries.at(-1)?.[0]];
     if (first === undefined || last === undefined) return 0;
-    const [self, ...others] = this.#options.coordinator.placement.owners(slotOfEngineKey(first));
-    if (self?.isSelf !== true) return 0;
+    if (!this.compares(slotOfEngineKey(first))) return 0;
+    const [, ...others] = this.#options.coordinator.placement.owners(slotOfEngineKey(first));
     const own = new Map(entries.map(([key, record]) => [idOfEngineKey(key), record]));
     let received = 0;
     for (const peer of others) {
       if (!peer.isLive) continue;
+      let waits = 0;
       for (let from: Uint8Array | null = first; from !== null && compareBytes(from, last) <= 0; ) {
         const response = await this.#fetchRange(peer as RemotePeer, from, after(last), entries.length);
         if (response === undefined) break;
         for (const [key, record] of response.entries) this.#check(key, own.get(idOfEngineKey(key)), record);
         received += response.entries.length;
-        if (response.upTo !== null && compareBytes(response.upTo, from) <= 0) break;
+        const progress = response.upTo === null ? 1 : compareBytes(response.upTo, from);
+        if (progress < 0 || (progress === 0 && ++waits > WAITS_MAX)) break;
         from = response.upTo;
       }
     }

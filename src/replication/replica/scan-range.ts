@@ -4,7 +4,9 @@ import { compareBytes, copyBytes, hasPrefix, latin1 } from '../../base/bytes.js'
 import { hasUserPrefix } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
+import { isInPart } from '../../ring/scan-position.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { type Deadline, LATE, NO_DEADLINE } from '../../scheduling/deadline.js';
 import { ChunkSize } from '../../storage/chunks.js';
 import { after, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
@@ -29,19 +31,25 @@ export const EXAMINED_BYTES_MAX = 32 * 1024 * 1024;
 /** A run reads at most this much more to finish a slot. */
 const FINISHING_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Returns only committed records, because it reads the engine directly. */
+/**
+ * Returns only committed records, because it reads the engine directly.
+ * @param deadline ends the run where it is, which may be where it began. The engine goes on with its sort of a large slot, from which a
+ *   later run then profits.
+ */
 export async function scanRange(
   store: Pick<RecordStore, 'iterate'>,
   request: ScanRangeRequest,
   isIntact: RecordCheck,
+  deadline = NO_DEADLINE,
 ): Promise<ScanRangeResult> {
-  const iterator = store.iterate(request.from, request.to);
+  const { from, to, part } = request;
+  const iterator = store.iterate(from, to, { isWanted: part && ((slot, tag) => isInPart(part, slot, tag)) });
   try {
     const run = new Run(request, isIntact);
-    const upTo = await run.read(iterator);
+    const upTo = await run.read(iterator, deadline);
     return { entries: run.entries, damaged: run.damaged, upTo, voteless: [...(iterator.corruptSlots ?? [])] };
   } finally {
-    await iterator.close();
+    await deadline(iterator.close());
   }
 }
 
@@ -88,17 +96,22 @@ class Run {
   }
 
   /** Returns the end of the run; see {@link ScanRangeResult.upTo}. */
-  async read(iterator: EngineIterator): Promise<Uint8Array | null> {
+  async read(iterator: EngineIterator, deadline: Deadline): Promise<Uint8Array | null> {
     const { limit, finishesSlot, to } = this.#request;
     const size = new ChunkSize();
-    for (;;) {
+    for (let last: Uint8Array | undefined; ; ) {
       // Without `finishesSlot`, one record beyond the limit shows whether there is a next page.
       const missing = isFiltered(this.#request) || this.#isFull() ? limit : limit - this.#found();
       let count = Math.min(size.records, finishesSlot === true ? missing : missing + 1);
       if (finishesSlot === true && this.#isFull()) count = Math.min(count, iterator.buffered ?? count);
       if (count === 0) return this.#slot + 1 < SLOT_COUNT ? slotRange(this.#slot as Slot).to : null;
-      const chunk = await iterator.next(count);
+      const reading = iterator.next(count);
+      let chunk = await deadline(reading);
+      // Otherwise the next run would repeat the same reads, and be as late.
+      if (chunk === LATE && last === undefined && iterator.awaitsSharedWork !== true) chunk = await reading;
+      if (chunk === LATE) return last === undefined ? this.#request.from : after(last);
       if (chunk.length === 0) return to ?? null;
+      last = chunk.at(-1)![0];
       size.onRead(
         chunk.length,
         chunk.reduce((bytes, [, record]) => bytes + record.length, 0),

@@ -1,6 +1,7 @@
 /** The peer RPC that fetches a run of a replica's records (`scan-range.ts`). */
 
 import { compareBytes } from '../../base/bytes.js';
+import { TAG_COUNT } from '../../ring/scan-position.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import { SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import { isRecordShape } from '../../version/record.js';
@@ -19,6 +20,7 @@ const end = s.where(
   s.lenient(s.bytes),
   (to) => to === undefined || (to.length >= SLOT_BYTES && compareBytes(to, slotRange().to) <= 0),
 );
+const tag = s.integer(0, TAG_COUNT);
 const engineKey = s.where(s.bytes, (key) => key.length > SLOT_BYTES && slotOfEngineKey(key) < SLOT_COUNT);
 const ascendingEntries = s.where(s.array(s.tuple(engineKey, s.where(s.bytes, isRecordShape))), (entries) =>
   entries.every(([key], i) => i === 0 || compareBytes(entries[i - 1]![0], key) < 0),
@@ -37,6 +39,8 @@ export const REPLICA_SCAN = peerRpc('REPLICA_SCAN', 0x52, {
     inAnyDatabase: s.flag,
     /** Only keys under these watched prefixes are needed. Older nodes ignore it. */
     watched: s.optional(s.array(s.bytes, LISTED_PREFIXES_MAX)),
+    /** Only the keys of this part of a slot are needed. It is sent from feature level 11. */
+    part: s.optional(s.map({ slot: s.integer(0, SLOT_COUNT - 1), from: tag, to: tag })),
     /** The maximum number of records, and their approximate maximum size. */
     limit: s.integer(1, RUN_RECORDS_MAX),
     bytesMax: s.integer(1, RUN_BYTES_MAX),

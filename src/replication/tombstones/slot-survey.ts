@@ -6,7 +6,7 @@
 import { copyBytes } from '../../base/bytes.js';
 import type { Slot } from '../../ring/slot.js';
 import { DueKey } from '../../storage/due/due-queue.js';
-import { keyOfEngineKey, slotRange } from '../../storage/keyspace.js';
+import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
 import type { Parts } from '../replica/local-parts.js';
 import type { DueWork } from './due-work.js';
 
@@ -53,7 +53,7 @@ async function surveySlot(parts: SurveyParts, slot: Slot, select: Select): Promi
   const fill = dueIndex.beginFilling(slot);
   const selected: DueKey[] = [];
   const { isComplete, corruptSlots } = await storage.generation.scan(
-    slotRange(slot),
+    wholeSlot(slot),
     (entries, { bytes }) => {
       for (const [engineKey, record] of entries) {
         if (!isSound(engineKey, record)) return 'stop';

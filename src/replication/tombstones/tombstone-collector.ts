@@ -68,6 +68,8 @@ interface DueSlot {
 
 /** The time between two searches for due slots. */
 const PASS_INTERVAL_MS = 1000;
+/** The due marks that a search looks at between two yields: about a millisecond. */
+const SEARCHED_PER_STEP = 300_000;
 /** The replicas' trees differ while they work through a round, so a round is small. */
 const RECORDS_PER_ROUND = 4096;
 /** Each replica holds the names of a round's keys in memory. */
@@ -162,7 +164,7 @@ export class TombstoneCollector {
     const { placement } = coordinator;
     const isCurrent = (): boolean => state.epoch === placement.epoch && !this.#isStopped;
     const round: Round = { placement, peer, isCurrent };
-    const { toExpire, toCollect } = this.#dueSlots(nowMs);
+    const { toExpire, toCollect } = await this.#dueSlots(nowMs);
     while (toExpire.length + toCollect.length > 0 && isCurrent()) {
       const expiring = takeRound(toExpire, this.#work).filter((slot) =>
         hasLiveMajority(placement.owners(slot)),
@@ -187,8 +189,8 @@ export class TombstoneCollector {
   }
 
   /** Among the slots that this node leads, those with expired records, and those with tombstones that can be collected. */
-  #dueSlots(nowMs: number): { readonly toExpire: DueSlot[]; readonly toCollect: DueSlot[] } {
-    const { coordinator, trees, dueIndex } = this.#options;
+  async #dueSlots(nowMs: number): Promise<{ readonly toExpire: DueSlot[]; readonly toCollect: DueSlot[] }> {
+    const { coordinator, trees, dueIndex, clock } = this.#options;
     const { placement } = coordinator;
     const current = this.horizon.current();
     // A flush adds a few tombstones to every slot at a time, so each pass would read the whole store again.
@@ -198,8 +200,12 @@ export class TombstoneCollector {
     const toExpire: DueSlot[] = [];
     const toCollect: DueSlot[] = [];
     let hasOldPeer = false;
-    this.#waitsFor = '';
-    for (let slot = 0 as Slot; slot < SLOT_COUNT; slot++) {
+    let waitsFor = '';
+    for (let [slot, searched] = [0 as Slot, dueIndex.searched]; slot < SLOT_COUNT; slot++) {
+      if (dueIndex.searched - searched > SEARCHED_PER_STEP) {
+        await new Promise<void>((resolve) => clock.defer(resolve));
+        searched = dueIndex.searched;
+      }
       if (trees.tombstonesIn(slot) + trees.expiringIn(slot) === 0 || !trees.isBuilt(slot)) continue;
       if (!leads(placement, slot)) continue;
       const records = trees.recordsIn(slot);
@@ -211,7 +217,7 @@ export class TombstoneCollector {
       if (expired > 0 && (isStable || placement.featureLevel >= ABSENCE_LEVEL))
         toExpire.push({ slot, records: expired });
       const absent = awaitedOwner(placement, slot);
-      if (absent !== undefined) this.#waitsFor = absent.name;
+      if (absent !== undefined) waitsFor = absent.name;
       // A new owner may hold an old value of a deleted key.
       if (old === 0 || absent !== undefined || !isStable) continue;
       const due = trees.tombstonesUpTo(slot, horizon);
@@ -220,6 +226,7 @@ export class TombstoneCollector {
         ({ name }) => this.#options.peer(name)?.supports(EXPIRE_SLOTS) === false,
       );
     }
+    this.#waitsFor = waitsFor;
     // The slots that have waited longest come first.
     toCollect.sort((a, b) => this.#backoffUntilMs[a.slot]! - this.#backoffUntilMs[b.slot]!);
     return { toExpire, toCollect: hasOldPeer ? toCollect.slice(0, SLOTS_PER_OLD_PASS) : toCollect };

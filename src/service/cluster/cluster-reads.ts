@@ -5,6 +5,7 @@ import { definite, type KvError } from '../../base/errors.js';
 import { type JoinWait, waitingLine } from '../../base/join-waits.js';
 import type { KeyRange } from '../../base/key-range.js';
 import { copyValue, withoutContents } from '../../collections/collection.js';
+import { SLOT_PARTS_LEVEL } from '../../membership/config/feature-level.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { pause } from '../../ports/pause.js';
 import { PagesGone } from '../../replication/pages/page-scope.js';
@@ -30,8 +31,8 @@ import { obstacleOf } from '../../replication/ranges/errors.js';
 import type { RangeMember } from '../../replication/ranges/run-quorum.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
-import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
-import { slotOfEngineKey } from '../../storage/keyspace.js';
+import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
+import { slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import { withoutDueFields } from '../../transactions/expiry.js';
 import { httpField } from '../../wire/http-field.js';
 import { handle } from '../../wire/peer-rpc.js';
@@ -193,6 +194,14 @@ export class ClusterReads {
       records += trees.recordsIn(slot);
     }
     return records < SAMPLE_RECORDS ? 0 : records / slots;
+  }
+
+  /** About the number of records in the slot, if a scan of a part of it reads only that part; otherwise 0. */
+  divisibleRecordsIn(slot: number): number {
+    const { coordinator, storage } = this.#parts;
+    const isDivisible =
+      storage.engine.tagKeys !== undefined && coordinator.placement.featureLevel >= SLOT_PARTS_LEVEL;
+    return isDivisible ? this.recordsPerSlot(slotRange(slot as Slot).from) : 0;
   }
 
   /** The slot of a key, its hash, and its replicas. @throws KvError `NOT_A_MEMBER`. */

@@ -1,6 +1,7 @@
 /** Serves ranges of this replica's records to the coordinator of a scan or backup, which is a peer or the local node. */
 
 import { KEY_BYTES_MAX } from '../../base/limits.js';
+import { Semaphore } from '../../base/semaphore.js';
 import {
   type ScanRangeRequest,
   type ScanRangeResult,
@@ -8,14 +9,22 @@ import {
   slotsInRun,
 } from '../../replication/replica/scan-range.js';
 import { REPLICA_SCAN } from '../../replication/replica/scan-rpc.js';
+import { type Deadline, withDeadline } from '../../scheduling/deadline.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
 import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
 import { handle, malformedRequest, type RequestOf } from '../../wire/peer-rpc.js';
 import type { ClusterParts } from './parts.js';
 
+/** Each run holds a few megabytes while it reads. */
+const RUNS_MAX = 8;
+/** A run ends this long after its request, well before any timeout. One that has waited for its turn still gets the minimum. */
+const RUN_MS = 1000;
+const RUN_MS_MIN = 100;
+
 export class ReplicaScan {
   readonly handlers = [handle(REPLICA_SCAN, (request) => this.onScan(request))];
   readonly #parts: ClusterParts;
+  readonly #runs = new Semaphore(RUNS_MAX);
 
   constructor(parts: ClusterParts) {
     this.#parts = parts;
@@ -25,13 +34,23 @@ export class ReplicaScan {
    * @throws KvError `EPOCH_MISMATCH` if the configuration changes during the read, because moved slots may have been
    *   purged.
    */
-  async range(request: ScanRangeRequest): Promise<ScanRangeResult> {
+  range(request: ScanRangeRequest): Promise<ScanRangeResult> {
+    const { clock } = this.#parts;
+    const dueMs = clock.monotonicMs() + RUN_MS;
+    return this.#runs.run(1, () =>
+      withDeadline(clock, Math.max(RUN_MS_MIN, dueMs - clock.monotonicMs()), (deadline) =>
+        this.#read(request, deadline),
+      ),
+    );
+  }
+
+  async #read(request: ScanRangeRequest, deadline: Deadline): Promise<ScanRangeResult> {
     const { backupViews, coordinator, store, isSound } = this.#parts;
-    if (request.backup !== undefined) return backupViews.read(request.backup, request);
+    if (request.backup !== undefined) return backupViews.read(request.backup, request, deadline);
     const { placement } = coordinator;
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.
     const nonVoting = this.#parts.votes.nonVotingSlots();
-    const result = await scanRange(store, request, isSound);
+    const result = await scanRange(store, request, isSound, deadline);
     const unreadable = result.voteless ?? [];
     if (coordinator.placement !== placement) throw epochMismatch(coordinator.placement.epoch);
     return { ...result, voteless: slotsInRun([...nonVoting, ...unreadable], request.from, result.upTo) };

@@ -5,9 +5,10 @@ import { storedKey, userKey } from '../../base/databases.js';
 import { Glob } from '../../base/glob.js';
 import { spend } from '../../base/work-meter.js';
 import { AT_LEAST_MAJORITY } from '../../replication/coordinator/blocked-requests.js';
-import { keyPosition, slotAt, slotPosition } from '../../ring/scan-position.js';
+import { keyPosition, partAt, positionAfter, slotAt, slotPosition } from '../../ring/scan-position.js';
 import type { Lister, Listing, ListingQuery } from '../../transactions/listings/listing.js';
 import type { CallerAccess } from '../access/caller-access.js';
+import type { ClusterReads } from '../cluster/cluster-reads.js';
 import type { KeyCounts } from '../cluster/key-counts.js';
 import type { Executor } from '../execution/executor.js';
 import type { ScanHandles } from '../execution/scan-handles.js';
@@ -30,6 +31,7 @@ interface Found {
 
 export interface ListerParts extends PageSource {
   readonly executor: Executor;
+  readonly clusterReads: Pick<ClusterReads, 'divisibleRecordsIn'>;
   readonly keyCounts: Pick<KeyCounts, 'count'>;
   readonly scanHandles: Pick<ScanHandles, 'fetch'>;
   readonly access: CallerAccess;
@@ -78,6 +80,9 @@ export class KeyLister implements Lister {
   async #readSlots(query: ListingQuery, effort: number, onPage: OnPage): Promise<Listing> {
     const { from } = query;
     let left = Math.min(query.count * effort, PART_KEYS_MAX);
+    const share =
+      Math.max(left, PAGE_KEYS * effort) / this.#parts.clusterReads.divisibleRecordsIn(slotAt(from));
+    if (share < 1) return this.#readPartOfSlot(query, share, onPage);
     const pages: Found[][] = [];
     for await (const page of this.#pages(query, { from: slotAt(from), limit: Math.min(left, PAGE_KEYS) })) {
       pages.push(await this.#matches(page, query, onPage));
@@ -87,6 +92,16 @@ export class KeyLister implements Lister {
         return this.#listingOf(pages, from, to);
     }
     return this.#listingOf(pages, from, END);
+  }
+
+  async #readPartOfSlot(query: ListingQuery, share: number, onPage: OnPage): Promise<Listing> {
+    const part = partAt(query.from, share);
+    const pages: Found[][] = [];
+    for await (const page of this.#pages(query, { from: part.slot, part })) {
+      pages.push(await this.#matches(page, query, onPage));
+      if (page.nextSlot !== part.slot) break;
+    }
+    return this.#listingOf(pages, query.from, positionAfter(part) || END);
   }
 
   #pages({ database, prefix }: ListingQuery, options: Partial<ScanOptions>): AsyncIterable<Page> {

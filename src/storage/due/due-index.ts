@@ -44,14 +44,21 @@ export class DueIndex {
   #lastFill = 0;
   /** By slot, a lower bound on the due times of hash fields, including those that the queue lacks. */
   readonly #fieldsDueMs = new Map<Slot, number>();
+  readonly #engine: DueIndexOptions['engine'] | undefined;
 
   constructor(trees: SlotTrees, options?: DueIndexOptions) {
+    this.#engine = options?.engine;
     const queueOf = (kind: QueueKind) =>
       options?.engine.due === undefined
         ? new TableQueue(trees, kind, options?.tableBytesMax)
         : new MarkedQueue(trees, kind, options);
     this.tombstones = queueOf('tombstones');
     this.expiring = queueOf('expiring');
+  }
+
+  /** The due marks that all searches have looked at since the engine was opened. */
+  get searched(): number {
+    return this.#engine?.due?.searched ?? 0;
   }
 
   get bytes(): number {

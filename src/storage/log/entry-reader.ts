@@ -60,6 +60,7 @@ interface Run {
 /** The runs that are read in one event-loop turn. They share one array, because an allocation costs as much as a read. */
 interface Step {
   readonly entries: readonly IndexEntry[];
+  readonly headWords: number;
   readonly runs: readonly Run[];
   readonly words: Int32Array;
   readonly bytes: Uint8Array;
@@ -72,7 +73,7 @@ const GAP_WORDS = 1024;
 const STEP_WORDS_MAX = 64 * 1024;
 const STEP_RUNS_MAX = 128;
 /** Only this much of a large entry is read at first. It always includes the key. */
-const HEAD_WORDS = HEADER_WORDS + KEY_BYTES_MAX / 4;
+export const HEAD_WORDS = HEADER_WORDS + KEY_BYTES_MAX / 4;
 const CONCURRENT_READS = 16;
 const EMPTY = new Uint8Array(0);
 
@@ -87,13 +88,16 @@ export class EntryReader {
     this.#pause = pause;
   }
 
-  /** Fills in the keys, and the values of all but large entries. */
-  async read(entries: readonly IndexEntry[]): Promise<void> {
+  /**
+   * Fills in the keys, and the values of all but large entries.
+   * @param headWords reads no more of each entry. If that is less than the default, a longer key stays unset.
+   */
+  async read(entries: readonly IndexEntry[], headWords = HEAD_WORDS): Promise<void> {
     const sorted = entries.toSorted(compareLocations);
     for (let next = 0; next < sorted.length; ) {
       // Reads from the page cache complete synchronously, so yield to the event loop.
       if (next > 0) await this.#pause();
-      const step = this.#planStep(sorted, next);
+      const step = this.#planStep(sorted, next, headWords);
       const uncached = step.runs.filter((run) => !this.#readCached(step, run));
       for (let i = 0; i < uncached.length; i += CONCURRENT_READS)
         await Promise.all(uncached.slice(i, i + CONCURRENT_READS).map((run) => this.#readRun(step, run)));
@@ -108,7 +112,7 @@ export class EntryReader {
     return valueAt(words, words.buffer, 0);
   }
 
-  #planStep(entries: readonly IndexEntry[], from: number): Step {
+  #planStep(entries: readonly IndexEntry[], from: number, headWords: number): Step {
     const runs: Run[] = [];
     let run: Run | undefined;
     let size = 0;
@@ -121,51 +125,59 @@ export class EntryReader {
         run = { file, start, end: start, first: i, last: i, at: size };
         runs.push(run);
       }
-      run.end = Math.max(run.end, start + Math.min(lengthAt(extent), HEAD_WORDS));
+      run.end = Math.max(run.end, start + Math.min(lengthAt(extent), headWords));
       run.last = i;
       size = run.at + run.end - run.start;
     }
     const buffer = new ArrayBuffer(size * 4);
-    return { entries, runs, words: new Int32Array(buffer), bytes: new Uint8Array(buffer), buffer };
+    return { entries, headWords, runs, words: new Int32Array(buffer), bytes: new Uint8Array(buffer), buffer };
   }
 
   /** Returns false if the run must be read asynchronously. */
-  #readCached({ entries, words, bytes, buffer }: Step, run: Run): boolean {
+  #readCached({ entries, headWords, words, bytes, buffer }: Step, run: Run): boolean {
     const { file, start, end, at } = run;
     if (file.file.tryRead?.(bytes, at * 4, (end - start) * 4, start * 4) !== true) return false;
     for (let i = run.first; i <= run.last; i++) {
       const entry = entries[i]!;
-      this.#take(entry, words, buffer, at + offsetAt(entry.location) - start, file);
+      this.#take(entry, words, buffer, at + offsetAt(entry.location) - start, headWords);
     }
     return true;
   }
 
   async #readRun(
-    { entries, words, buffer }: Step,
+    { entries, headWords, words, buffer }: Step,
     { file, start, end, first, last, at }: Run,
   ): Promise<void> {
     const isWhole = await fillWords(file.file, words.subarray(at, at + end - start), start);
     for (let i = first; i <= last; i++) {
       const entry = entries[i]!;
       const offset = offsetAt(entry.location);
-      if (this.#take(entry, words, buffer, at + offset - start, file) || isWhole) continue;
+      if (this.#take(entry, words, buffer, at + offset - start, headWords) || isWhole) continue;
       // The unreadable sector may belong to a neighbour, so retry this entry alone.
       const alone = await readWords(file.file, Math.min(lengthAt(entry.extent), HEAD_WORDS), offset);
-      this.#take(entry, alone.words, alone.words.buffer, 0, file);
+      this.#take(entry, alone.words, alone.words.buffer, 0, HEAD_WORDS);
     }
   }
 
   /** Extracts the key and value of the log entry at `at`. Returns false if it is not the expected entry. */
-  #take(entry: IndexEntry, words: Int32Array, buffer: ArrayBufferLike, at: number, file: DataFile): boolean {
+  #take(
+    entry: IndexEntry,
+    words: Int32Array,
+    buffer: ArrayBufferLike,
+    at: number,
+    headWords: number,
+  ): boolean {
     const hash = this.#hash;
+    const file = this.#files.at(fileAt(entry.location, entry.extent))!;
     if (
+      valueStartAt(words, at) > at + headWords ||
       !isLogEntry(words, at, file.number, offsetAt(entry.location), hash) ||
       hash.a !== entry.a ||
       hash.b !== entry.b
     )
       return false;
     entry.key = new Uint8Array(buffer, (at + HEADER_WORDS) * 4, keyLengthAt(words, at));
-    if (lengthAt(entry.extent) <= HEAD_WORDS) entry.value = valueAt(words, buffer, at);
+    if (lengthAt(entry.extent) <= headWords) entry.value = valueAt(words, buffer, at);
     return true;
   }
 }

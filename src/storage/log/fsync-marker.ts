@@ -56,5 +56,5 @@ export async function readFsyncMarker(
 ): Promise<number | undefined> {
   const words = await readFileWords(directory, names, NAME);
   if (words.length < WORDS || sumOf(words, 0, 2) !== words[2]) return undefined;
-  return words[0] === log ? words[1]! : 0;
+  return words[0]! >>> 0 === log ? words[1]! : 0;
 }

@@ -1,98 +1,165 @@
 /**
- * The index as of one moment, for an iterator. Before an entry changes, the snapshot appends the old entry to its
- * group's undo list. A list that is as long as its group is replaced by a copy of the group. So a change costs constant
- * amortized time, and the memory grows with the changes, up to about the size of the index.
+ * The index as of one moment, for an iterator. Before an entry changes for the first time, the snapshot saves the old one. Once it has
+ * saved as many as the group holds, it saves the whole group instead. So a change costs constant amortized time, and the memory grows
+ * with the changes, up to about the size of the index.
  */
+import { assert } from '../../base/errors.js';
+import { type IndexEntry, indexEntryAt } from './entry-reader.js';
 import type { KeyIndex } from './key-index.js';
-import { ENTRY_WORDS } from './key-table.js';
+import { ENTRY_WORDS, EXTENT_AT, LOCATION_AT } from './key-table.js';
+import { lengthAt } from './location.js';
 
 const NONE = new Int32Array(0);
-const UNDO_ENTRIES_MIN = 4;
+const CAPACITY_MIN = 5;
+const FULL = 0.9;
+const GROWTH = 1.3;
+/** The location of a key that was absent. Its extent is 0. */
+const ABSENT = -1;
 
-/** Old index entries, oldest first. A last word of 0 means that the key was absent. */
-interface UndoList {
-  words: Int32Array;
-  end: number;
+/** A hash table of old index entries. A bucket is free if its location and its extent are 0. */
+class SavedEntries {
+  readonly words: Int32Array;
+  readonly capacity: number;
+  count = 0;
+  totalLength = 0;
+  /** It has every entry that the group had, so the index no longer matters. */
+  isWhole = false;
+
+  constructor(capacity: number) {
+    this.capacity = capacity;
+    this.words = new Int32Array(capacity * ENTRY_WORDS);
+  }
+
+  /** The first word of the key's entry, or −1. */
+  find(a: number, b: number): number {
+    const at = this.#bucketOf(a, b);
+    return isUsed(this.words, at) ? at : -1;
+  }
+
+  add(a: number, b: number, location: number, extent: number): void {
+    const [{ words }, at] = [this, this.#bucketOf(a, b)];
+    assert(this.count + 1 < this.capacity, 'a free bucket ends every search');
+    words[at] = a;
+    words[at + 1] = b;
+    words[at + LOCATION_AT] = location;
+    words[at + EXTENT_AT] = extent;
+    this.count++;
+    this.totalLength += lengthAt(extent);
+  }
+
+  addAt(words: Int32Array, at: number): void {
+    this.add(words[at]!, words[at + 1]!, words[at + LOCATION_AT]!, words[at + EXTENT_AT]!);
+  }
+
+  #bucketOf(a: number, b: number): number {
+    const { words } = this;
+    let at = Math.floor((a >>> 0) * this.capacity * 2 ** -32) * ENTRY_WORDS;
+    while (isUsed(words, at) && (words[at] !== a || words[at + 1] !== b))
+      at = (at + ENTRY_WORDS) % words.length;
+    return at;
+  }
 }
 
 export class IndexSnapshot {
   readonly #index: KeyIndex;
-  readonly #undo = new Map<number, UndoList>();
-  readonly #copies = new Map<number, Int32Array>();
+  readonly #saved = new Map<number, SavedEntries>();
+  #bytes = 0;
 
   constructor(index: KeyIndex) {
     this.#index = index;
   }
 
   get bytes(): number {
-    let bytes = 0;
-    for (const { words } of this.#undo.values()) bytes += words.byteLength;
-    for (const copy of this.#copies.values()) bytes += copy.byteLength;
-    return bytes;
+    return this.#bytes;
   }
 
   /** The entry with the hash (a, b) is about to be added, changed or removed. */
   beforeChange(group: number, a: number, b: number): void {
-    if (this.#copies.has(group)) return;
+    let saved = this.#saved.get(group) ?? this.#keep(group, new SavedEntries(CAPACITY_MIN));
+    if (saved.isWhole || saved.find(a, b) >= 0) return;
     const table = this.#index.table(group);
-    let list = this.#undo.get(group);
-    if (list === undefined) {
-      list = { words: new Int32Array(UNDO_ENTRIES_MIN * ENTRY_WORDS), end: 0 };
-      this.#undo.set(group, list);
-    } else if (list.end === list.words.length) {
-      if (list.end >= (table?.count ?? 0) * ENTRY_WORDS) return void this.table(group);
-      const words = new Int32Array(Math.ceil((1.5 * list.end) / ENTRY_WORDS) * ENTRY_WORDS);
-      words.set(list.words);
-      list.words = words;
+    if (saved.count + 2 > saved.capacity * FULL) {
+      if (saved.count >= (table?.count ?? 0)) return void this.#saveWhole(group, saved);
+      saved = this.#grow(group, saved);
     }
-    const { words, end } = list;
     const at = table?.find(a, b) ?? -1;
-    words[end] = a;
-    words[end + 1] = b;
-    words[end + 2] = at < 0 ? 0 : table!.words[at + 2]!;
-    words[end + 3] = at < 0 ? 0 : table!.words[at + 3]!;
-    list.end += ENTRY_WORDS;
+    if (at < 0) saved.add(a, b, ABSENT, 0);
+    else saved.addAt(table!.words, at);
   }
 
-  /** False only if the group had no entries. */
-  mayHaveEntries(group: number): boolean {
-    return this.#copies.has(group) || this.#undo.has(group) || (this.#index.table(group)?.count ?? 0) > 0;
+  /** False only if the group is as the index has it now. */
+  hasChanged(group: number): boolean {
+    return this.#saved.has(group);
   }
 
-  /** The group's entries, in no order and among free ones. They are kept until {@link discard}. */
+  /** An upper bound on the number of the group's entries. */
+  countOf(group: number): number {
+    const saved = this.#saved.get(group);
+    return (saved?.count ?? 0) + (saved?.isWhole ? 0 : (this.#index.table(group)?.count ?? 0));
+  }
+
+  /** An upper bound on the sum of their lengths, in words. */
+  lengthOf(group: number): number {
+    const saved = this.#saved.get(group);
+    return (saved?.totalLength ?? 0) + (saved?.isWhole ? 0 : (this.#index.table(group)?.totalLength ?? 0));
+  }
+
+  /** The entry that the key with the hash (a, b) had, if any. */
+  entryOf(group: number, a: number, b: number): IndexEntry | undefined {
+    const saved = this.#saved.get(group);
+    const savedAt = saved?.find(a, b) ?? -1;
+    if (savedAt >= 0)
+      return saved!.words[savedAt + EXTENT_AT] === 0 ? undefined : indexEntryAt(saved!.words, savedAt);
+    const table = saved?.isWhole ? undefined : this.#index.table(group);
+    const at = table?.find(a, b) ?? -1;
+    return at < 0 ? undefined : indexEntryAt(table!.words, at);
+  }
+
+  /** The group's entries, in no order and among free ones, whose extent is 0. The array never changes. */
   table(group: number): Int32Array {
-    let copy = this.#copies.get(group);
-    if (copy !== undefined) return copy;
-    copy = this.#index.table(group)?.copy() ?? NONE;
-    const list = this.#undo.get(group);
-    if (list !== undefined) copy = undone(copy, list);
-    this.#undo.delete(group);
-    this.#copies.set(group, copy);
-    return copy;
+    const saved = this.#saved.get(group);
+    if (saved === undefined) return this.#index.table(group)?.copy() ?? NONE;
+    return (saved.isWhole ? saved : this.#saveWhole(group, saved)).words;
   }
 
   /** The caller must report no more changes of this group. */
   discard(group: number): void {
-    this.#undo.delete(group);
-    this.#copies.delete(group);
+    this.#bytes -= this.#saved.get(group)?.words.byteLength ?? 0;
+    this.#saved.delete(group);
+  }
+
+  #grow(group: number, saved: SavedEntries): SavedEntries {
+    const grown = new SavedEntries(Math.ceil(saved.capacity * GROWTH));
+    for (let at = 0; at < saved.words.length; at += ENTRY_WORDS)
+      if (isUsed(saved.words, at)) grown.addAt(saved.words, at);
+    return this.#keep(group, grown);
+  }
+
+  #saveWhole(group: number, saved: SavedEntries): SavedEntries {
+    const current = this.#index.table(group)?.copy() ?? NONE;
+    const forEachOld = (visit: (words: Int32Array, at: number) => void): void => {
+      for (let at = 0; at < saved.words.length; at += ENTRY_WORDS)
+        if (saved.words[at + EXTENT_AT] !== 0) visit(saved.words, at);
+      for (let at = 0; at < current.length; at += ENTRY_WORDS)
+        if (current[at + EXTENT_AT] !== 0 && saved.find(current[at]!, current[at + 1]!) < 0)
+          visit(current, at);
+    };
+    let count = 0;
+    forEachOld(() => count++);
+    const whole = new SavedEntries(Math.ceil(count / FULL) + 2);
+    forEachOld((words, at) => whole.addAt(words, at));
+    whole.isWhole = true;
+    return this.#keep(group, whole);
+  }
+
+  #keep(group: number, saved: SavedEntries): SavedEntries {
+    this.discard(group);
+    this.#bytes += saved.words.byteLength;
+    this.#saved.set(group, saved);
+    return saved;
   }
 }
 
-/** Of each key, the first entry in the undo list; for keys without one, the current entry. */
-function undone(current: Int32Array, { words, end }: UndoList): Int32Array {
-  const result = new Int32Array(end + current.length);
-  let length = 0;
-  const keep = (from: Int32Array, at: number): void => {
-    if (from[at + 3] !== 0) for (let i = 0; i < ENTRY_WORDS; i++) result[length++] = from[at + i]!;
-  };
-  const changed = new Map<number, number[]>();
-  for (let at = 0; at < end; at += ENTRY_WORDS) {
-    const seen = changed.get(words[at]!);
-    if (seen?.includes(words[at + 1]!) === true) continue;
-    changed.set(words[at]!, [...(seen ?? []), words[at + 1]!]);
-    keep(words, at);
-  }
-  for (let at = 0; at < current.length; at += ENTRY_WORDS)
-    if (changed.get(current[at]!)?.includes(current[at + 1]!) !== true) keep(current, at);
-  return result.slice(0, length);
+function isUsed(words: Int32Array, at: number): boolean {
+  return (words[at + LOCATION_AT]! | words[at + EXTENT_AT]!) !== 0;
 }

@@ -9,6 +9,8 @@ import type { LogState } from './log-state.js';
 
 /** Their heads take at most 2 MiB. */
 const ENTRIES_PER_READ = 128;
+/** Sorting more would take too long for one step. */
+const SORTED_MAX = 8192;
 
 interface Parts {
   readonly state: LogState;
@@ -30,8 +32,12 @@ export class IndexedDue implements DueEntries {
     this.#parts = parts;
   }
 
+  get searched(): number {
+    return this.#parts.state.marks.searched;
+  }
+
   count(kind: DueKind, query: DueQuery): number {
-    return this.#find(kind, query).length;
+    return this.#find(kind, query);
   }
 
   async read(
@@ -41,11 +47,14 @@ export class IndexedDue implements DueEntries {
   ): Promise<void> {
     const { state, reader, pins } = this.#parts;
     const chosen: Chosen[] = [];
-    for (const [query, { slot, untilMs }] of queries.entries())
-      for (const at of this.#find(kind, { slot, untilMs }))
+    for (const [query, { slot, untilMs }] of queries.entries()) {
+      const found: number[] = [];
+      this.#find(kind, { slot, untilMs }, found);
+      for (const at of found)
         chosen.push({ query, slot, entry: indexEntryAt(state.index.table(slot)!.words, at) });
+    }
     // Keys that are due together were often written together.
-    chosen.sort((x, y) => compareLocations(x.entry, y.entry));
+    if (chosen.length <= SORTED_MAX) chosen.sort((x, y) => compareLocations(x.entry, y.entry));
     const pin = pins.begin(state.nextNumber);
     try {
       while (chosen.length > 0) {
@@ -76,10 +85,10 @@ export class IndexedDue implements DueEntries {
     state.marks.onMarked(state.index.groupOf(key, 0, key.length), mark);
   }
 
-  #find(kind: DueKind, { slot, untilMs }: DueQuery): number[] {
+  #find(kind: DueKind, { slot, untilMs }: DueQuery, found?: number[]): number {
     const { index, marks } = this.#parts.state;
     const table = index.table(slot);
-    return table === undefined ? [] : marks.find(table, slot, kind, untilMs);
+    return table === undefined ? 0 : marks.find(table, slot, kind, untilMs, found);
   }
 
   #correct(slot: number, { a, b, location, extent }: IndexEntry, record: Uint8Array): void {

@@ -127,7 +127,7 @@ export class IndexTask {
 
   /** Reads a snapshot that includes all that is queued now. @returns what it has skipped, because the keys are unreadable. */
   #forEach(range: EngineRange, onEntry: (entry: EngineEntry) => void): Promise<ChunksRead> {
-    return this.#options.storage.generation.scan(range, async (entries, work) => {
+    return this.#options.storage.generation.scan({ ...range, isUnordered: true }, async (entries, work) => {
       this.#requireCurrent();
       for (const entry of entries) onEntry(entry);
       await this.#turn(work);

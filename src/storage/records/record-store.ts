@@ -12,7 +12,13 @@ import { recycleMemory, takeMemory } from '../../base/spare-memory.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log, LogFields } from '../../ports/log.js';
-import type { Borrowed, EngineIterator, NamelessEntry, StorageEngine } from '../../ports/storage-engine.js';
+import type {
+  Borrowed,
+  EngineIterator,
+  EngineScan,
+  NamelessEntry,
+  StorageEngine,
+} from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
@@ -551,8 +557,12 @@ export class RecordStore {
   }
 
   /** Iterates over committed records in a range of engine keys; see `keyspace.ts`. */
-  iterate(from: Uint8Array, to: Uint8Array = slotRange().to): EngineIterator {
-    return this.#engine.iterate({ from, to });
+  iterate(
+    from: Uint8Array,
+    to: Uint8Array = slotRange().to,
+    hints?: Omit<EngineScan, 'from' | 'to'>,
+  ): EngineIterator {
+    return this.#engine.iterate({ ...hints, from, to });
   }
 
   /** Reads committed records by engine key, off the main thread and without verifying their checksums. */
@@ -580,7 +590,7 @@ export class RecordStore {
   /** Whether the store holds no records, not even tombstones. */
   async isEmpty(): Promise<boolean> {
     if (this.#hasPut) return false;
-    const iterator = this.iterate(slotRange().from);
+    const iterator = this.iterate(slotRange().from, undefined, { isKeysOnly: true });
     const first = await iterator.next(1);
     await iterator.close();
     return first.length === 0 && !iterator.corruptSlots?.size;

@@ -13,6 +13,7 @@
 
 import { assert } from '../../base/errors.js';
 import type { KeyRef } from '../../ring/key-ref.js';
+import { TAG_COUNT } from '../../ring/scan-position.js';
 import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
 import {
   hasDueTime,
@@ -563,6 +564,11 @@ export class SlotTrees {
 /** The leaf of keys whose hash has this upper half. */
 export function leafOf(hashHi: number): number {
   return (hashHi >>> LEAF_SHIFT) & (LEAF_COUNT - 1);
+}
+
+/** The same, from the key's tag (`ring/scan-position.ts`). */
+export function leafOfTag(tag: number): number {
+  return Math.floor(tag / (TAG_COUNT / LEAF_COUNT));
 }
 
 function hashBytes(a: number, b: number): Uint8Array {

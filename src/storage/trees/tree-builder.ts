@@ -127,7 +127,7 @@ export class TreeBuilder {
       store.forgetLogged(slot);
       trees.beginBuilding(slot);
     }
-    const range = { from: slotRange(slots[0]!).from, to: slotRange(slots.at(-1)!).to };
+    const range = { from: slotRange(slots[0]!).from, to: slotRange(slots.at(-1)!).to, isUnordered: true };
     const { isComplete, corruptSlots } = await storage.generation.scan(
       range,
       async (entries, work) => {

@@ -197,7 +197,7 @@ export class Rig {
       hasher,
       service: this.service,
       clients: this.clients,
-      connectionLimit: new ConnectionLimit(this.log, 100),
+      connectionLimit: new ConnectionLimit(this.log, () => 100),
       statistics: this.statistics,
       latency: this.latency,
       name: 'n1',
@@ -303,6 +303,7 @@ export class Rig {
         scan: (request) => this.scan(request),
         list: () => Promise.reject(definite('SYNCING', 'not in this test')),
         recordsPerSlot: () => 0,
+        divisibleRecordsIn: () => 0,
         owners: async () => ({ slot: 0, hash: '', owners: [] }),
       },
       keyCounts: {

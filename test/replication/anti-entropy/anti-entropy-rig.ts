@@ -165,6 +165,7 @@ export class Side implements ExchangePeer {
     this.answers = new AntiEntropyHandlers({
       ...this.ports,
       clock,
+      random: new SeededRandom(1),
       votes,
       reportOn: (slot) => this.reportOn(slot),
       onOffered: () => {},

@@ -29,7 +29,14 @@ t.test('a snapshot keeps its entries under any changes', async (t) => {
     apply(earlier);
     const [expected, snapshot] = [entriesOf(table.copy()), new IndexSnapshot(index)];
     apply(later, snapshot);
-    return (expected === '' || snapshot.mayHaveEntries(0)) && entriesOf(snapshot.table(0)) === expected;
+    const found = Array.from({ length: 41 }, (_, key) =>
+      snapshot.entryOf(0, Math.imul(key >>> 1, 0x9e3779b1), key),
+    ).flatMap((entry) => (entry === undefined ? [] : [entry.a, entry.b, entry.location, entry.extent]));
+    return (
+      entriesOf(Int32Array.from(found)) === expected &&
+      snapshot.countOf(0) >= found.length / 4 &&
+      entriesOf(snapshot.table(0)) === expected
+    );
   });
   t.doesNotThrow(() => fc.assert(property));
 });
@@ -39,8 +46,8 @@ t.test('a large group is copied only after as many changes as it has entries', a
   for (let key = 0; key < 1000; key++) index.tableToFill(0).put(Math.imul(key, 0x9e3779b1), key, 1, 1);
   const copies = t.capture(KeyTable.prototype, 'copy', KeyTable.prototype.copy);
   const snapshot = new IndexSnapshot(index);
-  for (let i = 0; i < 1000; i++) snapshot.beforeChange(0, 0, 0);
+  for (let i = 0; i < 1000; i++) snapshot.beforeChange(0, Math.imul(i, 0x9e3779b1), i);
   t.equal(copies().length, 0);
-  for (let i = 0; i < 5000; i++) snapshot.beforeChange(0, 0, 0);
+  for (let i = 0; i < 5000; i++) snapshot.beforeChange(0, Math.imul(i, 0x9e3779b1), i);
   t.equal(copies().length, 1);
 });

@@ -10,13 +10,14 @@ import { until } from '../../process/program.js';
 import { openTargets } from '../../support/open-files.js';
 import { skip } from '../../support/skip.js';
 
-function engineAt(path: string, fileBytes?: number): LogEngine {
+function engineAt(path: string, fileBytes?: number, groupEntriesMax?: number): LogEngine {
   const sizes =
     fileBytes === undefined ? {} : { fileBytesMax: fileBytes, fileBytesMin: fileBytes, garbageBytes: 0 };
   return new LogEngine({
     directory: lockedDirectory(path),
     clock: new SystemClock(),
     random: systemRandom(),
+    groupEntriesMax,
     ...sizes,
   });
 }
@@ -25,11 +26,11 @@ function engineAt(path: string, fileBytes?: number): LogEngine {
 const directory = t.testdir();
 let stores = 0;
 
-// With large files, and with small ones, which are merged all the time.
-for (const fileBytes of [undefined, 2048]) {
+// With large files, and with small ones, which are merged all the time. Last, with slots that are read in batches.
+for (const sizes of [[], [2048], [2048, 1]]) {
   storageEngineContract(t, () => {
     const path = join(directory, `store-${++stores}`);
-    return { engine: engineAt(path, fileBytes), restarted: () => engineAt(path, fileBytes) };
+    return { engine: engineAt(path, ...sizes), restarted: () => engineAt(path, ...sizes) };
   });
 }
 

@@ -7,6 +7,7 @@ import { SystemClock } from '../../../src/os/system-clock.js';
 import type { Directory } from '../../../src/ports/directory.js';
 import { IDENTITY_KEY } from '../../../src/storage/keyspace.js';
 import { LogEngine, type LogEngineOptions } from '../../../src/storage/log/log-engine.js';
+import { MergeContent } from '../../../src/storage/log/merge-content.js';
 import { VirtualFiles } from '../../support/virtual-directory.js';
 import { testStorage } from '../fixtures/test-storage.js';
 
@@ -228,16 +229,14 @@ t.test('a merged file does not repeat a deletion that the log may still lose', a
     for (const [key, value] of log) await store.write(keyOf(key), value);
     await store.engine.close();
   }
-  // The open lists the directory twice, and then the merge does. Two unsynced writes overtake the merge there.
-  let listings = 0;
+  // Two unsynced writes overtake the merge before it chooses what to copy.
   let overtake: (() => void) | undefined;
-  await store.start({ garbageBytes: 0 }, (directory) => {
-    const list = directory.list.bind(directory);
-    directory.list = async () => {
-      if (++listings === 3) await new Promise<void>((resolve) => (overtake = resolve));
-      return list();
-    };
+  const { collect } = MergeContent.prototype;
+  t.capture(MergeContent.prototype, 'collect', async function (this: MergeContent) {
+    if (overtake === undefined) await new Promise<void>((resolve) => (overtake = resolve));
+    return collect.call(this);
   });
+  await store.start({ garbageBytes: 0 });
   await store.write(keyOf(1), 'b');
   await store.write(keyOf(0), undefined);
   store.failFsyncOf(/5\.data$/);

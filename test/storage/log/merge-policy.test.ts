@@ -1,7 +1,7 @@
 import t from 'tap';
 import type { StoredFile } from '../../../src/ports/directory.js';
 import { DataFile } from '../../../src/storage/log/data-file.js';
-import { chooseSources } from '../../../src/storage/log/merge-policy.js';
+import { searchSources } from '../../../src/storage/log/merge-policy.js';
 
 interface Given {
   readonly live: number;
@@ -24,7 +24,12 @@ function chosen(files: readonly Given[], allowed: number, free = Infinity): numb
   const active = logNumbered(files.length + 1);
   const garbageMax = Math.max(allowed, files.reduce((sum, { live }) => sum + live, 0) / 5);
   const limits = { outputMax: 5000, allowed, garbageMax, worth: 0.1, free };
-  return chooseSources([...logs, active], active, limits).map(({ number }) => number);
+  const step = searchSources(
+    () => [...logs, active],
+    (file) => file === active,
+    limits,
+  ).next();
+  return (step.done ? step.value : []).map(({ number }) => number);
 }
 
 function logNumbered(number: number): DataFile {

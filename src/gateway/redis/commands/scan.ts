@@ -2,7 +2,8 @@
  * Commands that iterate over the keys of a database, across the whole cluster: SCAN, KEYS and RANDOMKEY.
  *
  * SCAN returns whole slots, so a key that exists throughout the scan appears in exactly one reply, regardless of
- * concurrent writes. A very large slot is split by key hash. It is read again for each part, so there are few parts.
+ * concurrent writes. A large slot is split by key hash. The log engine reads only that part. Otherwise the slot is read again for each
+ * part, so there are few parts.
  * A numeric cursor cannot hold a key, so SCAN uses key order only for a prefix that it can list at once (`prefix-scans.ts`).
  */
 
@@ -11,7 +12,16 @@ import { storedKey } from '../../../base/databases.js';
 import { Glob } from '../../../base/glob.js';
 import { KEY_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../../base/limits.js';
 import { spend, spendOnScan } from '../../../base/work-meter.js';
-import { isPastEnd, keyPosition, parseCursor, slotAt, slotPosition } from '../../../ring/scan-position.js';
+import {
+  isPastEnd,
+  keyPosition,
+  parseCursor,
+  partAt,
+  positionAfter,
+  type SlotPart,
+  slotAt,
+  slotPosition,
+} from '../../../ring/scan-position.js';
 import { SLOT_COUNT } from '../../../ring/slot.js';
 import { ResultMemory } from '../../../scheduling/result-memory.js';
 import { keysOf, type Page, type ScanOptions } from '../../../service/scan/pages.js';
@@ -241,6 +251,8 @@ async function readPart(
   prefix: Uint8Array,
   type?: string,
 ): Promise<Part> {
+  const share = Math.max(count, PART_KEYS_MIN) / context.session.store.divisibleRecordsIn(slotAt(from));
+  if (share < 1) return readPartOfSlot(context, from, partAt(from, share), { prefix, type });
   const found: Found[] = [];
   let pages = 0;
   for await (const page of keyPages(context, { from: slotAt(from), prefix, limit: count })) {
@@ -259,6 +271,24 @@ async function readPart(
     }
   }
   return truncatePart(found, from, 0, count);
+}
+
+async function readPartOfSlot(
+  context: CommandContext,
+  from: number,
+  part: SlotPart,
+  { prefix, type }: { readonly prefix: Uint8Array; readonly type: string | undefined },
+): Promise<Part> {
+  const next = positionAfter(part);
+  const keys: Uint8Array[] = [];
+  for await (const page of keyPages(context, { from: part.slot, part, prefix })) {
+    for (const key of keysOf(page, type)) {
+      const position = positionOf(context, key);
+      if (position >= from && (next === 0 || position < next)) keys.push(key);
+    }
+    if (page.nextSlot !== part.slot) break;
+  }
+  return { keys, next };
 }
 
 /**

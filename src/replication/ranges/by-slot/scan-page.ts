@@ -21,6 +21,7 @@ import { isSystemKey } from '../../../base/system-keys.js';
 import { typeOf, type Value, type ValueType } from '../../../collections/collection.js';
 import type { KeyState } from '../../../ops/key-view.js';
 import type { Clock } from '../../../ports/clock.js';
+import type { SlotPart } from '../../../ring/scan-position.js';
 import { idOfEngineKey, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
 import {
   hasDueFields,
@@ -59,6 +60,8 @@ export interface ScanPageRequest {
   readonly limit: number;
   /** The page may exceed `limit` in order to end at the start of a slot. */
   readonly finishesSlot?: boolean;
+  /** Only these keys are needed, so the page ends with their slot at the latest. It may have others of that slot. */
+  readonly part?: SlotPart | undefined;
   readonly values: boolean;
   /** R; 0 for the default. */
   readonly r: number;
@@ -229,12 +232,15 @@ async function collectRuns(
   const slots = Math.ceil(examined / recordsPerSlot);
   // A page that starts inside a slot may find nothing more in it.
   const expected = from.length > SLOT_BYTES ? slots + 1 : slots;
-  const quorum = new ScanQuorum(placement, { firstSlot: slotOfEngineKey(from), slots: expected, r });
+  const firstSlot = slotOfEngineKey(from);
+  const part = request.part?.slot === firstSlot ? request.part : undefined;
+  const quorum = new ScanQuorum(placement, { firstSlot, slots: expected, r }, part && firstSlot + 1);
   const range = {
     from,
     ...(quorum.bound === undefined ? {} : { to: quorum.bound }),
     prefix,
     ...(watched === undefined ? {} : { watched }),
+    ...(part === undefined ? {} : { part }),
     ...(request.inAnyDatabase === true && prefix.length > 0 ? { inAnyDatabase: true } : {}),
     limit,
     finishesSlot,

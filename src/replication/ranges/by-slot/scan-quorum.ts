@@ -49,15 +49,17 @@ export class ScanQuorum extends RunQuorum<RangeMember, ScanRun> {
   /**
    * @param slots how many slots the page is expected to cover, from `firstSlot` on.
    * @param r the scan's R; 0 for the default.
+   * @param endSlotMax the page ends before this slot at the latest.
    */
   constructor(
     placement: ScanPlacement,
     { firstSlot, slots, r }: Record<'firstSlot' | 'slots' | 'r', number>,
+    endSlotMax = SLOT_COUNT,
   ) {
     super(placement);
     this.#firstSlot = firstSlot;
     this.#r = r;
-    const { endSlot, ...plan } = this.#choose(Math.min(SLOT_COUNT, firstSlot + slots));
+    const { endSlot, ...plan } = this.#choose(Math.min(endSlotMax, firstSlot + slots), endSlotMax);
     this.#plan = plan;
     this.bound = endSlot < SLOT_COUNT ? slotRange(endSlot as Slot).from : undefined;
   }
@@ -116,10 +118,10 @@ export class ScanQuorum extends RunQuorum<RangeMember, ScanRun> {
     return wantedOf(this.placement, this.placement.owners(slot).length, this.#r);
   }
 
-  #choose(expectedEnd: number): RunPlan<RangeMember> & { readonly endSlot: number } {
+  #choose(expectedEnd: number, endSlotMax: number): RunPlan<RangeMember> & { readonly endSlot: number } {
     const first: RangeMember[] = [];
     const seen = new Set<RangeMember>();
-    const limit = Math.min(SLOT_COUNT, expectedEnd + SPARE_SLOTS);
+    const limit = Math.min(endSlotMax, expectedEnd + SPARE_SLOTS);
     let slot = this.#firstSlot;
     for (; slot < limit; slot++) {
       const owners = this.placement.owners(slot);
