@@ -13,7 +13,7 @@ import {
   retainCode,
   stopReducer,
 } from '../src/os/compiled-code.js';
-import { containerMemoryLimit } from '../src/os/container-memory.js';
+import { ownShareOfContainer } from '../src/os/container-memory.js';
 import { collectWhenIdle, PROCESS_HEAP } from '../src/os/idle-collector.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { makeNonBlocking } from '../src/os/terminal.js';
@@ -36,7 +36,7 @@ const FLUSH_TIMEOUT_MS = 500;
 /** Loaded lazily: neither `--help` nor the parent process of `kvd dev` needs the storage engines. */
 const serve: Serve = async (options) => {
   const { maxMemory } = options;
-  const limitBytes = maxMemory === 'auto' ? (containerMemoryLimit() ?? 0) : maxMemory;
+  const limitBytes = maxMemory === 'auto' ? (ownShareOfContainer(options.memoryReserve) ?? 0) : maxMemory;
   restartWithAllocator(limitBytes);
   const keepsCode = canKeepCode(limitBytes);
   releaseReducer();

@@ -56,6 +56,8 @@ export function composeFile({ nodes, image, memory, tls = false }: ComposeOption
   const environment = Object.entries({
     ...clusterEnvironment(addresses),
     ...credentialEnvironment(DOCKER_SECRETS, tls),
+    // Without a limit of its own, each node would size its cache for the whole machine.
+    ...(memory === undefined && { QUORAL_NODES_PER_HOST: String(nodes) }),
   }).map(([name, value]) => `${name}: ${quoted(value)}`);
   return `${header}
 

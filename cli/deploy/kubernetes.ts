@@ -178,9 +178,12 @@ spec:
   ${selection}`;
 }
 
+/** `kubectl exec` runs kvcli within the node's container. It takes about 32 MiB. */
+const KVCLI_MIB = 64;
+
 function statefulSet(options: KubernetesOptions): string {
   const { name, nodes, image, pullSecret, storageClass, tls = false } = options;
-  const memory = wholeSize(options.memory, 'Mi', 'Gi');
+  const memory = wholeSize(options.memory + KVCLI_MIB * 1024 * 1024, 'Mi', 'Gi');
   const probe = (path: string) =>
     `httpGet: { path: ${quoted(path)}, port: http, scheme: ${tls ? 'HTTPS' : 'HTTP'} }`;
   const claim = [
@@ -250,6 +253,7 @@ spec:
           # Services stop routing to a terminating pod only after a moment.
           lifecycle:
             preStop: { exec: { command: [sleep, "5"] } }
+          # The memory includes ${KVCLI_MIB}Mi for kvcli, which the node leaves free.
           # No CPU limit: a throttled node looks like a failed one to its peers.
           resources:
             requests: { cpu: ${options.shareHosts ? '250m' : '"1"'}, memory: ${memory} }
@@ -281,6 +285,7 @@ function environment(options: KubernetesOptions): string[] {
     QUORAL_ADVERTISE: `${own}:${PORT}`,
     // The first is the address that other nodes redirect to. The rest only allow those Host headers.
     QUORAL_HTTP_ADVERTISE: [own, ...clientHosts(options)].map((host) => `${host}:${HTTP_PORT}`).join(','),
+    QUORAL_MEMORY_RESERVE: `${KVCLI_MIB}MiB`,
     ...clusterEnvironment(podAddresses(options)),
     ...credentialEnvironment(CREDENTIALS, options.tls === true),
   }).map(([name, value]) => `- { name: ${name}, value: ${quoted(value)} }`);

@@ -166,7 +166,14 @@ const STATUS = {
   },
   clientMemory: { usedBytes: 0, limitBytes: 0, ...newCounters(CLIENT_MEMORY_COUNTERS) },
   ...optional({
-    disk: { freeBytes: 0, totalBytes: 0, reserveBytes: 0, state: '' },
+    /** `files` is present once the number of data files limits the store more than the free space does. `state` then follows from it. */
+    disk: {
+      freeBytes: 0,
+      totalBytes: 0,
+      reserveBytes: 0,
+      state: '',
+      ...optional({ files: { open: 0, max: 0 } }),
+    },
     /** Present while the node forms or joins a cluster. */
     waitingFor: [{ address: '', problem: '' }],
     /** Present while the node recovers lost data, or resyncs after an absence. */

@@ -1,33 +1,41 @@
 /**
- * Limits inbound connections. Each uses a file descriptor, and storage fails when none is left, so some are reserved
- * for data files and peers.
+ * Limits inbound connections. Each uses a file descriptor, and storage fails when none is left, so the limit
+ * falls as the data files grow in number (`storage/space/descriptors.ts`).
  *
  * Above the limit, only peers are admitted; they identify themselves in their first message. More than an eighth above
  * the limit, every connection is rejected.
  */
 import type { Log } from '../ports/log.js';
+import { MEMBERS_SHARE } from '../storage/space/descriptors.js';
 
 /** Which callers may use a new connection: any, cluster members only, or none. */
 export type Admission = 'all' | 'members' | 'none';
 
 /** The default of Redis's `maxclients`. */
 const CLIENTS_MAX_DEFAULT = 10_000;
-const MEMBERS_SHARE = 1 / 8;
 /** The warning is logged again only after usage has dropped below this fraction of the limit. */
 const WARN_AGAIN_SHARE = 9 / 10;
 
 export class ConnectionLimit {
-  /** Maximum number of open connections. */
-  readonly max: number;
   /** Connections rejected since startup. */
   rejected = 0;
   readonly #log: Log;
+  readonly #maxOf: () => number | undefined;
   #open = 0;
   #hasWarned = false;
 
-  constructor(log: Log, max = CLIENTS_MAX_DEFAULT) {
+  constructor(log: Log, maxOf: () => number | undefined = () => undefined) {
     this.#log = log;
-    this.max = max;
+    this.#maxOf = maxOf;
+  }
+
+  /** Maximum number of open connections. */
+  get max(): number {
+    return this.#maxOf() ?? CLIENTS_MAX_DEFAULT;
+  }
+
+  get open(): number {
+    return this.#open;
   }
 
   /** Counts a connection as open until {@link leave}. */

@@ -78,7 +78,14 @@ function memberWarning(member: MemberCondition, problem: string | undefined): Wa
 }
 
 function diskWarnings(status: ReportedStatus): string[] {
-  const { state, freeBytes, reserveBytes } = status.disk ?? {};
+  const { state, freeBytes, reserveBytes, files } = status.disk ?? {};
+  if (isNumber(files?.open) && (state === 'full' || state === 'low')) {
+    const counts = `${files.open} of at most ${numberOf(files.max)} data files`;
+    const advice = roomAdvice(status, 'disk', 'raise the open file limit (ulimit -n) if it is below 70000');
+    return [
+      `${counts}; ${state === 'full' ? 'refusing new data' : 'new data will soon be refused'}: ${advice}`,
+    ];
+  }
   const free = `${formatBytes(numberOf(freeBytes))} free`;
   const advice = roomAdvice(status, 'disk', 'enlarge the disk');
   if (state === 'full') return [`disk full (${free}); refusing new data: ${advice}`];

@@ -37,6 +37,7 @@ import { clientMemoryLimit } from '../scheduling/memory/ledger.js';
 import { Scheduler } from '../scheduling/scheduler.js';
 import { WorkBudget } from '../scheduling/work-budget.js';
 import { HintStore } from '../storage/hints/hint-store.js';
+import { Descriptors } from '../storage/space/descriptors.js';
 import { DiskWatch } from '../storage/space/disk-watch.js';
 import { MemoryMonitor } from '../storage/space/memory-monitor.js';
 import { Space } from '../storage/space/space.js';
@@ -79,7 +80,8 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const { unsynced, incoming } = votes;
   const space = new Space(options.name, clock, log);
   promises.isDiskFull = () => space.shortage === 'disk';
-  const diskWatch = new DiskWatch({ disk: ports.disk, engine, committer, space });
+  const descriptors = new Descriptors(options.descriptorsMax ?? Infinity, engine);
+  const diskWatch = new DiskWatch({ disk: ports.disk, engine, committer, space, descriptors, log });
   if (ports.disk !== undefined) await diskWatch.measure();
   const held = {
     storage,
@@ -187,6 +189,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     memoryLimit: ports.memoryLimit ?? (() => limitBytes),
     cacheBytes: options.cacheBytes,
     growthBytes: options.cacheGrowthBytes,
+    growthShare: options.cacheGrowthShare,
   });
   // The index of a large store may already exceed the limit.
   memory.onTick();
@@ -200,6 +203,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     hybridClock,
     isSound,
     diskWatch,
+    descriptors,
     legacy,
     isNew: stored.isNew,
     history,

@@ -27,6 +27,7 @@ import type { HeldVersions } from '../replication/replica/held-versions.js';
 import type { ClusterParts, ClusterPorts } from '../service/cluster/parts.js';
 import type { LoggedVersions } from '../storage/records/logged-versions.js';
 import type { RecordCache } from '../storage/records/record-cache.js';
+import type { Descriptors } from '../storage/space/descriptors.js';
 import type { DiskWatch } from '../storage/space/disk-watch.js';
 import type { MemoryMonitor } from '../storage/space/memory-monitor.js';
 import type { Flusher } from '../wire/outbox.js';
@@ -74,6 +75,7 @@ export interface NodeParts extends ClusterParts, PageCopyParts {
   readonly cache: RecordCache;
   readonly versions: LoggedVersions | undefined;
   readonly diskWatch: DiskWatch;
+  readonly descriptors: Descriptors;
   /** This run has created the node's identity. */
   readonly isNew: boolean;
   readonly history: LogHistory;

@@ -80,12 +80,16 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly firstScrubMs?: number | undefined;
   /** The maximum number of client connections; 10,000 by default. Members have a reserve on top of it. */
   readonly clientsMax?: number;
+  /** The process's limit on file descriptors, from which the default of `clientsMax` follows. */
+  readonly descriptorsMax?: number | undefined;
   /** Whether the node listens on an address other than loopback, for the status; false by default. */
   readonly isExposed?: boolean;
   /** The size of the record cache; 0 disables it. */
   readonly cacheBytes: number;
   /** If set, the cache grows with the live data, until it and the logged versions take this much together. */
   readonly cacheGrowthBytes?: number | undefined;
+  /** If set, that is also at most this share of the present memory limit. */
+  readonly cacheGrowthShare?: number | undefined;
   /** The memory limit at the start, from which the node's budgets follow; 0 (the default) for none. */
   readonly memoryLimitBytes?: number;
   /** The budget for the memory held for clients. It follows from `memoryLimitBytes`, unless a test lowers it. */

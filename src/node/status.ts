@@ -49,7 +49,7 @@ export function statusOf(input: StatusInput): NodeStatus {
   const minorityWrites = background.minorityWrites.status();
   const doubt = background.doubtfulSlots.status();
   const usage = ports.usage();
-  const disk = parts.diskWatch.status();
+  const disk = parts.diskWatch.report();
   const backlog = backlogStatus(parts, background.detection, options);
   const cluster =
     config === undefined

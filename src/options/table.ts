@@ -257,6 +257,11 @@ const TABLE = {
     fallback: 'auto',
     help: "memory limit, such as 2GiB; near it, new keys are refused. auto: the container's limit; off: none",
   }),
+  /** The part of the container's limit that `maxMemory: 'auto'` leaves to other processes: bytes, or a size such as `'64MiB'`. */
+  memoryReserve: option(orZero(size(1024 * 1024, 1024 ** 3, '64MiB')), {
+    fallback: 0,
+    help: "part of the container's memory limit to leave to other processes, such as kvcli",
+  }),
   /** The largest encoded size of a hash, set, sorted set or list: bytes, or a size such as `'1MiB'`. 512 MiB by default. */
   maxCollectionSize: option(size(COLLECTION_BYTES_MIN, COLLECTION_BYTES_MAX, '512KiB or 12MiB'), {
     fallback: COLLECTION_BYTES_MAX_DEFAULT,

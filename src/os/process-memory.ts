@@ -6,12 +6,13 @@ import { getHeapStatistics } from 'node:v8';
 import { dropSpareMemory, limitSpareMemory } from '../base/spare-memory.js';
 import type { ProcessMemory } from '../ports/usage.js';
 import { GarbageLimits } from './garbage-limits.js';
+import { residentBytes } from './process-usage.js';
 import { readText } from './text-file.js';
 
 const MIB = 1024 * 1024;
-const LOW_SHARE = 1 / 8;
 
 let session: Session | undefined;
+let lastUsedBytes = 0;
 const garbage = new GarbageLimits();
 
 export function processMemory(): ProcessMemory {
@@ -22,7 +23,7 @@ export function processMemory(): ProcessMemory {
   return {
     read: () => ({ usedBytes: usedBytes(), heapBytes: getHeapStatistics().used_heap_size, heapLimitBytes }),
     shrinkHeap,
-    isMachineLow: () => freemem() < totalmem() * LOW_SHARE,
+    machine: () => ({ availableBytes: freemem(), totalBytes: totalmem() }),
     follow(plan) {
       garbage.follow(plan);
       limitSpareMemory(plan.spareBufferBytes);
@@ -41,7 +42,8 @@ export function observedMemory(): ProcessMemory {
 
 /** The resident size also counts the executable, and the table files that LevelDB maps, which can be gigabytes. */
 function usedBytes(): number {
-  return usedBytesIn(readText('/proc/self/status') ?? '') ?? process.memoryUsage.rss();
+  lastUsedBytes = usedBytesIn(readText('/proc/self/status') ?? '') ?? residentBytes() ?? lastUsedBytes;
+  return lastUsedBytes;
 }
 
 /** Swapped memory counts, because the node needs it back. @param status the text of `/proc/self/status`. */

@@ -14,11 +14,20 @@ export function processUsage(): Usage {
   return {
     userUs: userCPUTime,
     systemUs: systemCPUTime,
-    rssBytes: process.memoryUsage.rss(),
+    rssBytes: residentBytes() ?? maxRSS * 1024,
     peakRssBytes: maxRSS * 1024,
     startedMs: performance.timeOrigin,
     runtime: process.version,
     machineBytes: totalmem(),
     process: FACTS,
   };
+}
+
+/** Undefined if the process has no file descriptor left to read it with. */
+export function residentBytes(): number | undefined {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return undefined;
+  }
 }

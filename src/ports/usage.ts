@@ -39,8 +39,8 @@ export interface MemoryUse {
 
 export interface ProcessMemory {
   read(): MemoryUse;
-  /** Whether the machine has little memory left for other programs and for its page cache. */
-  isMachineLow(): boolean;
+  /** What the machine has left for all programs, including its page cache, and what it has in all. */
+  machine(): { readonly availableBytes: number; readonly totalBytes: number };
   /** Collects all garbage and shrinks the heap, which pauses the process. Never rejects. */
   shrinkHeap(): Promise<void>;
   /** Keeps the garbage and the spare buffers within about their shares. Must be called regularly. */

@@ -1,9 +1,10 @@
 /** Turns `--max-memory` and `--cache-mb` into the limit of a node and the size of its cache. */
 
 import { CACHE_BYTES_DEFAULT } from '../base/memory-plan.js';
+import type { NodeOptions } from '../node/options.js';
 import type { ServerOptions } from '../options/table.js';
 import { missingVariables } from '../os/allocator.js';
-import { containerMemoryLimit, hostMemory } from '../os/container-memory.js';
+import { canReadCgroups, containerMemoryLimit, hostMemory, machineMemory } from '../os/container-memory.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 
@@ -11,6 +12,8 @@ const MIB = 1024 * 1024;
 const CONTAINER_CHECK_MS = 5000;
 /** The caches' share of an explicit limit, and of a machine or container that other programs may share. The page cache needs room too. */
 const CACHES_SHARE = { ownLimit: 1 / 2, shared: 1 / 8 };
+/** The caches follow a container's limit up to this multiple of the first. Their structure is chosen at the start. */
+const RAISE_MAX = 16;
 
 /** Returns 0 for no limit. */
 export function memoryLimit(
@@ -51,13 +54,15 @@ export function adviseOnAllocator(
 export function followContainer(
   startBytes: number,
   { clock, log }: { clock: Pick<Clock, 'monotonicMs'>; log: Log },
-  read = containerMemoryLimit,
+  read: () => number | undefined = containerMemoryLimit,
+  canRead = canReadCgroups,
 ): () => number {
   let [bytes, readAtMs] = [startBytes, clock.monotonicMs()];
   return () => {
     if (clock.monotonicMs() < readAtMs + CONTAINER_CHECK_MS) return bytes;
     const before = bytes;
-    [bytes, readAtMs] = [read() ?? 0, clock.monotonicMs()];
+    // Without a file descriptor, the limit would seem to be gone.
+    [bytes, readAtMs] = [read() ?? (canRead() ? 0 : before), clock.monotonicMs()];
     if (bytes !== before) log.info("the container's memory limit has changed", { from: before, to: bytes });
     return bytes;
   };
@@ -66,12 +71,12 @@ export function followContainer(
 export function cacheSizes(
   { cacheMb, maxMemory, nodesPerHost }: Pick<ServerOptions, 'cacheMb' | 'maxMemory' | 'nodesPerHost'>,
   hostBytes = hostMemory(),
-): { cacheBytes: number; cacheGrowthBytes?: number } {
+  machineBytes = machineMemory(),
+): Pick<NodeOptions, 'cacheBytes' | 'cacheGrowthBytes' | 'cacheGrowthShare'> {
   if (cacheMb !== 'auto') return { cacheBytes: cacheMb * MIB };
-  const sharedBytes = (hostBytes * CACHES_SHARE.shared) / nodesPerHost;
-  const isOwnLimit = maxMemory !== 'auto' && maxMemory > 0;
-  return {
-    cacheBytes: CACHE_BYTES_DEFAULT,
-    cacheGrowthBytes: isOwnLimit ? maxMemory * CACHES_SHARE.ownLimit : sharedBytes,
-  };
+  const [cacheBytes, share] = [CACHE_BYTES_DEFAULT, CACHES_SHARE.shared / nodesPerHost];
+  if (maxMemory === 0) return { cacheBytes, cacheGrowthBytes: hostBytes * share };
+  if (maxMemory !== 'auto') return { cacheBytes, cacheGrowthBytes: maxMemory * CACHES_SHARE.ownLimit };
+  const cacheGrowthBytes = Math.min(machineBytes, hostBytes * RAISE_MAX) * share;
+  return { cacheBytes, cacheGrowthBytes, cacheGrowthShare: share };
 }

@@ -14,6 +14,7 @@ import type { ServerOptions } from '../options/table.js';
 import { bootId } from '../os/boot-id.js';
 import { COUNTER_DIRECTORY, CommitCounterFiles } from '../os/commit-counter-files.js';
 import { consoleLog } from '../os/console-log.js';
+import { ownShareOfContainer } from '../os/container-memory.js';
 import { CredentialFiles } from '../os/credential-files.js';
 import { SystemDisk } from '../os/disk-space.js';
 import { isExposed } from '../os/exposure.js';
@@ -84,8 +85,6 @@ export interface ServerProcess {
   onListening?(address: string, cancel: () => void): Promise<void>;
 }
 
-/** The clients' share of the open-file limit. The rest is for storage and peers. */
-const CLIENTS_SHARE = 2 / 3;
 /**
  * How long a removed node keeps returning definite errors before it exits, so that clients can safely retry on other
  * nodes.
@@ -191,12 +190,14 @@ async function makeNode(
 ): Promise<QuoralNode> {
   const disk = options.storage === 'memory' ? undefined : new SystemDisk(options.data);
   await disk?.makeRoomToStart();
-  const memoryLimitBytes = memoryLimit(options.maxMemory, log);
+  const containerBytes = () => ownShareOfContainer(options.memoryReserve);
+  const memoryLimitBytes = memoryLimit(options.maxMemory, log, containerBytes());
   adviseOnAllocator(memoryLimitBytes, log);
   const presentLimit =
-    options.maxMemory === 'auto' ? followContainer(memoryLimitBytes, { clock, log }) : () => memoryLimitBytes;
+    options.maxMemory === 'auto'
+      ? followContainer(memoryLimitBytes, { clock, log }, containerBytes)
+      : () => memoryLimitBytes;
   const { engine, name: storage } = await openEngine(options, clock, log, memoryLimitBytes);
-  const filesMax = openFilesMax();
   const positionNote = disk && new PositionFile(COUNTER_DIRECTORY, options.data, options.name, log);
   positionNote?.removeOrphans();
   return new QuoralNode(
@@ -223,7 +224,7 @@ async function makeNode(
       software: SOFTWARE,
       isExposed: isExposed(options),
       httpAddress,
-      ...(filesMax === undefined ? {} : { clientsMax: Math.floor(filesMax * CLIENTS_SHARE) }),
+      descriptorsMax: openFilesMax(),
     },
     {
       clock,

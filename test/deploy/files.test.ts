@@ -154,9 +154,15 @@ t.test('sizes are written in the units of each target', async (t) => {
   t.matchStrict(await printed('compose', '--memory', '2GiB'), /^ {2}mem_limit: 2g$/m);
   t.strictSame(unitValues(await printed('systemd', ...HOSTS, '--memory', '1GB'), 'MemoryMax'), ['954M']);
   t.hasStrict(statefulSetOf(await printed('kubernetes', '--memory', '1.5Gi', '--disk', '1TiB')).spec, {
-    template: { spec: { containers: [{ resources: { limits: { memory: '1536Mi' } } }] } },
+    template: { spec: { containers: [{ resources: { limits: { memory: '1600Mi' } } }] } },
     volumeClaimTemplates: [{ spec: { resources: { requests: { storage: '1024Gi' } } } }],
   });
+});
+
+t.test('a node leaves memory to kvcli in its pod, and to the other nodes of its host', async (t) => {
+  t.matchStrict(await printed('kubernetes'), /QUORAL_MEMORY_RESERVE.*\s*.*64MiB/);
+  t.matchStrict(await printed('compose'), /QUORAL_NODES_PER_HOST: "3"/);
+  t.notMatch(await printed('compose', '--memory', '2GiB'), /NODES_PER_HOST/);
 });
 
 t.test('pods start together, find each other before they are ready, and leave one at a time', async (t) => {

@@ -2,8 +2,11 @@
 import t from 'tap';
 import type { ReportedStatus } from '../../src/base/node-status.js';
 import { warningLines } from '../../src/monitoring/status-warnings.js';
+import type { NodeOptions } from '../../src/node/options.js';
 import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';
+import type { LogDisk } from '../support/log-disk.js';
+import { numberedKeys, writeKeys } from '../support/many-keys.js';
 import { RespClient } from '../support/resp-client.js';
 
 const MIB = 1024 * 1024;
@@ -129,4 +132,48 @@ t.test('Redis clients see the use and the limit', async (t) => {
   memory.limitBytes = 200 * MIB;
   await use(10);
   t.matchStrict(await redis.run('CONFIG', 'GET', 'maxmemory'), /209715200/);
+});
+
+async function grownCache(options: Partial<NodeOptions> = {}) {
+  const growth = { cacheBytes: 2 * MIB, cacheGrowthBytes: 256 * MIB, ...options };
+  const cluster = new Cluster({ nodes: ['a'], storage: 'log', options: { replicas: 1, ...growth } });
+  (cluster.disk('a') as LogDisk).limitTo(2 ** 34);
+  await cluster.until(cluster.start('a'));
+  const keys = numberedKeys(400);
+  const writeAll = async () => {
+    for (let at = 0; at < keys.length; at += 100) {
+      await writeKeys(cluster, 'a', keys.slice(at, at + 100), 'v'.repeat(30_000));
+      await cluster.run(1000);
+    }
+  };
+  const cacheMib = async () => {
+    await cluster.run(3000);
+    return Math.round(cluster.machine('a').node!.status().memory!.cacheLimitBytes / MIB);
+  };
+  await writeAll();
+  return { cluster, keys, writeAll, cacheMib, memory: cluster.machine('a').memory };
+}
+
+t.test(
+  'a grown cache gives memory back to a machine that runs out, and does not take it again',
+  async (t) => {
+    const { cluster, keys, cacheMib, memory, writeAll } = await grownCache();
+    t.ok((await cacheMib()) > 12);
+    memory.availableBytes = 40 * MIB;
+    t.equal(await cacheMib(), 2);
+    await cluster.restart('a');
+    await writeAll();
+    t.equal(await cacheMib(), 2, 'after a restart');
+    memory.availableBytes = 8192 * MIB;
+    t.ok((await cacheMib()) > 12);
+    await writeKeys(cluster, 'a', keys);
+    t.equal(await cacheMib(), 2, 'it also shrinks with the data');
+  },
+);
+
+t.test('the cache follows a raised container limit', async (t) => {
+  const { cacheMib, memory } = await grownCache({ memoryLimitBytes: 256 * MIB, cacheGrowthShare: 1 / 32 });
+  const before = await cacheMib();
+  memory.limitBytes = 512 * MIB;
+  t.equal(await cacheMib(), 2 * before);
 });

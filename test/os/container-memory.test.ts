@@ -1,5 +1,5 @@
 import t from 'tap';
-import { containerMemoryLimit } from '../../src/os/container-memory.js';
+import { containerMemoryLimit, ownShareOfContainer } from '../../src/os/container-memory.js';
 
 const GIB = 2 ** 30;
 const V1 = '/sys/fs/cgroup/memory';
@@ -32,6 +32,15 @@ const CASES: [
     GIB,
   ],
   [
+    'v1, limit on a parent that the container cannot see',
+    HYBRID,
+    {
+      [`${V1}/memory.limit_in_bytes`]: V1_NONE,
+      [`${V1}/memory.stat`]: `rss 1\nhierarchical_memory_limit ${GIB}\nswap 0`,
+    },
+    GIB,
+  ],
+  [
     'v1, soft limit only',
     HYBRID,
     { [`${V1}/memory.limit_in_bytes`]: V1_NONE, [`${V1}/memory.soft_limit_in_bytes`]: GIB },
@@ -45,3 +54,10 @@ for (const [name, cgroups, files, limit] of CASES) {
     t.equal(containerMemoryLimit(read, 16 * GIB), limit);
   });
 }
+
+t.test('a reserve takes at most half of the container', async (t) => {
+  t.strictSame(
+    [0, GIB / 4, GIB].map((reserve) => ownShareOfContainer(reserve, GIB)! / GIB),
+    [1, 0.75, 0.5],
+  );
+});

@@ -17,6 +17,8 @@ export interface ProgramOptions {
   readonly hasChannel?: boolean;
   /** Additional environment variables. */
   readonly env?: Readonly<Record<string, string>>;
+  /** Its limit on file descriptors. */
+  readonly files?: number;
 }
 
 export interface Exit {
@@ -51,12 +53,18 @@ export class Program {
   readonly #stdout: Buffer[] = [];
   readonly #stderr: Buffer[] = [];
 
-  constructor(name: ProgramName, args: readonly string[], { hasChannel = false, env }: ProgramOptions = {}) {
+  constructor(
+    name: ProgramName,
+    args: readonly string[],
+    { hasChannel = false, env, files }: ProgramOptions = {},
+  ) {
     const path = name.startsWith('/')
       ? name
       : fileURLToPath(new URL(`../../cli/${name}.js`, import.meta.url));
     this.#label = `${name} ${args.join(' ')}`;
-    this.#child = spawn(process.execPath, [...LATE_OPTIMIZATION, path, ...args], {
+    const shell = files === undefined ? [] : ['sh', '-c', `ulimit -n ${files}; exec "$0" "$@"`];
+    const [program, ...words] = [...shell, process.execPath, ...LATE_OPTIMIZATION, path, ...args];
+    this.#child = spawn(program!, words, {
       stdio: ['pipe', 'pipe', 'pipe', ...(hasChannel ? (['ipc'] as const) : [])],
       env: { ...plainEnvironment(), ...env },
     });

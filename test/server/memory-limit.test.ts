@@ -14,7 +14,7 @@ t.test('how far the caches may grow on a machine of 8 GiB', async (t) => {
   ] as const;
   for (const [name, given, expectedMib] of cases) {
     const options = { cacheMb: 'auto', maxMemory: 'auto', nodesPerHost: 1, ...given } as const;
-    const { cacheGrowthBytes = 0 } = cacheSizes(options, 8192 * MIB);
+    const { cacheGrowthBytes = 0 } = cacheSizes(options, 8192 * MIB, 8192 * MIB);
     t.equal(cacheGrowthBytes / MIB, expectedMib, name);
   }
 });
@@ -29,6 +29,18 @@ t.test("a container's limit is read again every five seconds", async (t) => {
   t.strictSame([at(4999), at(5000)], [100, 200]);
   bytes = undefined;
   t.strictSame([at(9999), at(10_000)], [200, 0]);
+});
+
+t.test('a limit that cannot be read for lack of a descriptor stays', async (t) => {
+  let nowMs = 0;
+  const limit = followContainer(
+    100,
+    { clock: { monotonicMs: () => nowMs }, log },
+    () => undefined,
+    () => false,
+  );
+  nowMs = 5000;
+  t.equal(limit(), 100);
 });
 
 t.test('swapped memory counts as used, and the pages of files do not', async (t) => {

@@ -1,6 +1,8 @@
 /** The memory readings of a virtual process, which a test sets. */
 import type { MemoryUse, ProcessMemory } from '../../src/ports/usage.js';
 
+const MACHINE_BYTES = 16 * 2 ** 30;
+
 export class VirtualMemory implements ProcessMemory {
   liveBytes = 0;
   /** Counts as used until the next collection. */
@@ -10,8 +12,8 @@ export class VirtualMemory implements ProcessMemory {
   heapBytes = 0;
   heapLimitBytes = 2 ** 32;
   collections = 0;
-  /** Whether the machine is low on memory. */
-  isLow = false;
+  /** What the machine has left. */
+  availableBytes = MACHINE_BYTES;
 
   read(): MemoryUse {
     const { heapBytes, heapLimitBytes } = this;
@@ -22,8 +24,8 @@ export class VirtualMemory implements ProcessMemory {
     };
   }
 
-  isMachineLow(): boolean {
-    return this.isLow;
+  machine() {
+    return { availableBytes: this.availableBytes, totalBytes: MACHINE_BYTES };
   }
 
   follow(): void {}

@@ -54,6 +54,7 @@ export class Inbound {
     this.#turns = new ClientScheduler(ports.clock);
     this.#membershipFrames = new MembershipFrames(options);
     this.host = this.#gatewayHost(options.service);
+    parts.descriptors.connections = () => this.host.connectionLimit.open;
     this.#mover = new ClientMover(this.host, options.options.disconnectWhenCutOff);
   }
 
@@ -168,7 +169,7 @@ export class Inbound {
       cacheBytes,
       memoryLimit: () => parts.memory.limitBytes,
       startedMs: this.#options.startedMs,
-      connectionLimit: new ConnectionLimit(log, options.clientsMax),
+      connectionLimit: new ConnectionLimit(log, () => options.clientsMax ?? parts.descriptors.connectionsMax),
       parseLegacyId: parts.legacy.parseId,
       hasPublicMetrics: options.publicMetrics,
       scripts: this.#options.scripts,

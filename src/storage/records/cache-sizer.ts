@@ -1,5 +1,5 @@
 /** Sizes the record cache and the logged versions as the memory plan says (`src/docs/memory.md`). */
-import { CACHE_BYTES_MIN, type CacheSettings, planCaches } from '../../base/memory-plan.js';
+import { CACHE_BYTES_MIN, type CacheSettings, PAGE_CACHE_SHARE, planCaches } from '../../base/memory-plan.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -12,10 +12,18 @@ import type { RecordCache } from './record-cache.js';
 const FILL = 0.8;
 /** After the caches have made way for other use, they stay at their minimum for this long. */
 const YIELD_MS = 60_000;
+/** Shares of the machine's memory. The caches grow only into what is available above the first, and shrink below the second. */
+const AVAILABLE = { low: 1 / 8, critical: 1 / 16 };
+/** The rings fill unevenly, and one that exceeds its share is emptied. */
+const RING_SPREAD = 1.05;
+/** A grown cache shrinks once the live data needs less than this share of it. */
+const NEEDED_SHARE_MIN = 1 / 2;
 
 export interface CacheSizerOptions extends Omit<CacheSettings, 'limitBytes'> {
   readonly engine: Pick<StorageEngine, 'use' | 'indexedKeys' | 'indexedPages'>;
-  readonly memory: Pick<ProcessMemory, 'isMachineLow'>;
+  readonly memory: Pick<ProcessMemory, 'machine'>;
+  /** If set, `growthBytes` is at most this share of the present limit. */
+  readonly growthShare?: number | undefined;
   readonly cache: RecordCache;
   readonly versions: LoggedVersions | undefined;
   readonly committer: Pick<Commits, 'committedSeq'>;
@@ -41,7 +49,7 @@ export class CacheSizer {
 
   /** @param mustYield something that the plan has no room for takes the memory. */
   resize(limitBytes: number, mustYield: boolean): void {
-    const { engine, memory, cache, versions, committer, clock, log, cacheBytes, growthBytes } = this.#options;
+    const { engine, cache, versions, committer, clock, log, cacheBytes } = this.#options;
     if (mustYield) this.#yieldsUntilMs = clock.monotonicMs() + YIELD_MS;
     const data = {
       keys: engine.indexedKeys ?? 0,
@@ -50,22 +58,55 @@ export class CacheSizer {
     };
     // A limit of one byte leaves the caches their minimum.
     const roomBytes = clock.monotonicMs() < this.#yieldsUntilMs ? 1 : limitBytes;
-    const settings = { limitBytes: roomBytes, cacheBytes, growthBytes };
+    const settings = { limitBytes: roomBytes, cacheBytes, growthBytes: this.#growthBytes(limitBytes) };
     const [most, aim] = [planCaches(settings, data), planCaches(settings, data, FILL)];
-    const isFrozen = growthBytes !== undefined && memory.isMachineLow();
-    const fitting = Math.min(aim.cacheBytes, isFrozen ? Math.max(cacheBytes, this.#cacheBytes) : Infinity);
-    if (this.#cacheBytes > most.cacheBytesMax && cache.residentBytes > fitting)
-      log.info('shrinking the record cache to fit the memory limit', {
-        from: cache.limitBytes,
-        to: Math.floor(fitting),
-      });
-    if (fitting > this.#cacheBytes || this.#cacheBytes > most.cacheBytesMax) this.#cacheBytes = fitting;
+    const machine = this.#machineRoom(data.hasPages);
+    const fitting = Math.min(aim.cacheBytes, machine.cacheBytes);
+    const cause =
+      this.#cacheBytes > most.cacheBytesMax
+        ? 'to fit the memory limit'
+        : this.#cacheBytes > machine.cacheBytes
+          ? 'because the machine is low on memory'
+          : this.#cacheBytes > cacheBytes && fitting < this.#cacheBytes * NEEDED_SHARE_MIN
+            ? 'because the data has shrunk'
+            : undefined;
+    if (cause !== undefined && cache.residentBytes > fitting)
+      log.info(`shrinking the record cache ${cause}`, { from: cache.limitBytes, to: Math.floor(fitting) });
+    if (fitting > this.#cacheBytes || cause !== undefined) this.#cacheBytes = fitting;
     cache.resize(this.#cacheBytes, committer.committedSeq);
     if (versions === undefined) return;
-    if (versions.bytes > most.versionsBytes) {
-      log.info('dropped the versions of uncached records to fit the memory limit', { bytes: versions.bytes });
+    const mustGiveBack = machine.level === 'critical' && cache.residentBytes <= cacheBytes;
+    if (versions.bytes > (mustGiveBack ? CACHE_BYTES_MIN : most.versionsBytes)) {
+      const why = mustGiveBack ? 'because the machine is low on memory' : 'to fit the memory limit';
+      log.info(`dropped the versions of uncached records ${why}`, { bytes: versions.bytes });
       versions.clear();
     }
-    versions.limitBytes = Math.min(aim.versionsBytes, isFrozen ? versions.limitBytes : Infinity);
+    versions.limitBytes = Math.min(aim.versionsBytes, machine.level === 'enough' ? Infinity : versions.bytes);
+  }
+
+  #growthBytes(limitBytes: number): number | undefined {
+    const { growthBytes, growthShare } = this.#options;
+    if (growthBytes === undefined || growthShare === undefined || limitBytes === 0) return growthBytes;
+    return Math.min(growthBytes, limitBytes * growthShare);
+  }
+
+  /**
+   * How large the machine lets a growing cache be. Its size is only a permission, so what counts is the part that is not resident yet.
+   * It takes half of the spare memory at a time, because other nodes may do the same.
+   */
+  #machineRoom(hasPages: boolean): { level: 'enough' | 'low' | 'critical'; cacheBytes: number } {
+    const { memory, cache, cacheBytes, growthBytes } = this.#options;
+    if (growthBytes === undefined) return { level: 'enough', cacheBytes: Infinity };
+    const { availableBytes, totalBytes } = memory.machine();
+    const spareBytes = (availableBytes - totalBytes * AVAILABLE.low) / (hasPages ? 1 + PAGE_CACHE_SHARE : 1);
+    const level =
+      spareBytes >= 0 ? 'enough' : availableBytes >= totalBytes * AVAILABLE.critical ? 'low' : 'critical';
+    const keptBytes = Math.min(this.#cacheBytes, cache.residentBytes * RING_SPREAD);
+    const bytes = {
+      enough: keptBytes + spareBytes / 2,
+      low: keptBytes,
+      critical: FILL * (cache.residentBytes + spareBytes),
+    }[level];
+    return { level, cacheBytes: Math.max(cacheBytes, bytes) };
   }
 }

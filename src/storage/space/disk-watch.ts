@@ -3,15 +3,23 @@
  *
  * It measures at every tick, because other processes use the disk too. Writes can fill a small disk between two ticks,
  * so it also subtracts each queued write from the last measurement, and measures more often as the reserve comes near.
+ *
+ * A store can also run out of data files (`descriptors.ts`). Near that limit, the files that are left count as the free space.
  */
+
+import type { NodeStatus } from '../../base/node-status.js';
 import type { Disk, DiskSpace } from '../../ports/disk.js';
+import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { Commits } from '../commit/group-committer.js';
+import type { Descriptors } from './descriptors.js';
 import { ballastOf, isLow, levelOf, reserveOf, roomOf } from './disk-budget.js';
-import type { Space } from './space.js';
+import { type Space, spaceAdvice } from './space.js';
 
 /** The share of the remaining room that may be written between two measurements. It leaves some for other nodes on the disk. */
 const STEP_SHARE = 1 / 16;
+/** The files count once fewer reserves of them are left than this, and than of the disk. Eviction starts well below. */
+const FILES_NEAR_RESERVES = 6;
 
 export interface DiskWatchOptions {
   /** Undefined if the storage is not on a disk. */
@@ -19,6 +27,8 @@ export interface DiskWatchOptions {
   readonly engine: StorageEngine;
   readonly committer: Commits;
   readonly space: Space;
+  readonly descriptors: Descriptors;
+  readonly log: Log;
 }
 
 export interface DiskStatus extends DiskSpace {
@@ -32,8 +42,12 @@ export class DiskWatch {
   garbageBytes = 0;
   onMeasured: () => void = () => {};
   readonly #options: DiskWatchOptions;
+  /** What the file system has. */
+  #disk: (DiskSpace & { readonly reserveBytes: number }) | undefined;
+  /** The same, or what the files leave if that is less. */
   #measured: DiskSpace | undefined;
   #reserve = 0;
+  #isLowOnFiles = false;
   /** The committer's `writtenBytes` when the last measurement began. */
   #writtenBytes = 0;
   #measuring: Promise<void> | undefined;
@@ -72,7 +86,7 @@ export class DiskWatch {
     await this.#settingAside;
   }
 
-  /** Undefined if the free space is unknown. */
+  /** The room for data, whether the disk or the number of files limits it. Undefined if it is unknown. */
   status(): DiskStatus | undefined {
     if (this.#measured === undefined) return undefined;
     const isFull = this.#options.space.levelOf('disk') !== 'enough';
@@ -80,27 +94,63 @@ export class DiskWatch {
     return { ...this.#measured, reserveBytes: this.#reserve, state };
   }
 
+  /** For the node status, which shows the disk's own figures. `files` is present if they are the limit. */
+  report(): NodeStatus['disk'] {
+    const { descriptors, space } = this.#options;
+    const { state } = this.status() ?? {};
+    if (state === undefined) return undefined;
+    const files = { open: descriptors.files, max: descriptors.filesMax };
+    return { ...this.#disk!, state, ...(space.isLimitedByFiles && { files }) };
+  }
+
+  /** Chooses the tighter of the two limits. */
+  #limitBy(disk: DiskSpace, storeBytes: number): DiskSpace {
+    const { engine, descriptors, space, log } = this.#options;
+    const [{ files, filesMax }, fileBytes] = [descriptors, engine.fileLimits?.bytes ?? Infinity];
+    const byFiles = {
+      freeBytes: Math.max(0, filesMax - files) * fileBytes,
+      totalBytes: Math.max(filesMax, files) * fileBytes,
+    };
+    const reservesIn = ({ freeBytes, totalBytes }: DiskSpace) =>
+      freeBytes / Math.max(1, reserveOf(totalBytes, storeBytes));
+    space.isLimitedByFiles = reservesIn(byFiles) < Math.min(FILES_NEAR_RESERVES, reservesIn(disk));
+    const isLowOnFiles =
+      space.isLimitedByFiles && isLow(byFiles.freeBytes, reserveOf(byFiles.totalBytes, storeBytes));
+    if (isLowOnFiles && !this.#isLowOnFiles)
+      log.warn(`the store is near its limit on data files; ${spaceAdvice('disk', 'files')}`, {
+        files,
+        filesMax,
+      });
+    this.#isLowOnFiles = isLowOnFiles || (this.#isLowOnFiles && space.isLimitedByFiles);
+    return space.isLimitedByFiles ? byFiles : disk;
+  }
+
   async #measure(disk: Disk): Promise<void> {
     const { engine, committer, space } = this.#options;
     const { writtenBytes } = committer;
-    const measured = await disk.measure();
+    const free = await disk.measure();
     if (this.#isStopped) return;
-    this.#measured = measured;
     this.#writtenBytes = writtenBytes;
     // A disk that can no longer be measured must not refuse writes, or limit merges, forever.
-    if (measured === undefined) {
+    if (free === undefined) {
+      this.#measured = undefined;
       engine.onRoom?.(undefined);
       return space.report('disk', 'enough');
     }
     const { diskBytes = 0, liveBytes = 0 } = engine.use ?? {};
+    const measured = this.#limitBy(free, diskBytes);
+    this.#disk = { ...free, reserveBytes: reserveOf(free.totalBytes, diskBytes) };
+    this.#measured = measured;
     this.garbageBytes = diskBytes - liveBytes;
     this.#reserve = reserveOf(measured.totalBytes, diskBytes);
     this.#report();
     const level = space.levelOf('disk');
     if (level === 'exhausted') this.#setAside(disk, 0);
     else if (level === 'enough' && !committer.isFailed)
-      this.#setAside(disk, Math.max(this.#ballastBytes ?? 0, ballastOf(measured, this.#reserve)));
-    engine.onRoom?.(roomOf(measured.freeBytes, this.#reserve, space.eviction.outlook === 'working'));
+      this.#setAside(disk, Math.max(this.#ballastBytes ?? 0, ballastOf(free, this.#disk.reserveBytes)));
+    const room = roomOf(measured.freeBytes, this.#reserve, space.eviction.outlook === 'working');
+    // Smaller files would only take more descriptors.
+    engine.onRoom?.(space.isLimitedByFiles ? { ...room, fileBytes: Infinity } : room);
     this.onMeasured();
   }
 

@@ -1,7 +1,10 @@
 /** What a node tells coordinators about its eviction, in one byte of its heartbeats. */
 
-/** `working`: eviction makes room when needed. `exhausted`: it finds no key to evict. `none`: it is off, paused or failing. */
-const OUTLOOKS = ['none', 'working', 'exhausted'] as const;
+/**
+ * `working`: eviction makes room when needed. `exhausted`: it finds no key to evict. `none`: it is off, paused or failing. `files`: it
+ * is not working, and the disk's shortage is one of data files. Releases before 0.8.0 read that as `none`.
+ */
+const OUTLOOKS = ['none', 'working', 'exhausted', 'files'] as const;
 export type EvictionOutlook = (typeof OUTLOOKS)[number];
 
 /** From 1 to `slowest`, each step halves the rate of cache writes. */

@@ -33,12 +33,18 @@ const ENLARGE: Readonly<Record<Resource, string>> = {
   memory: 'raise the memory limit',
 };
 
+function enlarge(resource: Resource, outlook: EvictionOutlook | undefined): string {
+  return outlook === 'files'
+    ? 'raise the open file limit (ulimit -n) if it is below 70000'
+    : ENLARGE[resource];
+}
+
 /** During an outage, deletes may only add tombstones, and a new node gets no data. */
 export function spaceAdvice(resource: Resource, outlook?: EvictionOutlook): string {
   if (outlook === 'working')
     return `eviction has not made room yet: write more slowly, or ${ENLARGE[resource]}`;
   const cause = outlook === 'exhausted' ? 'nothing is left to evict: ' : '';
-  return `${cause}${ENLARGE[resource]} or, if all members are up, delete keys or add a node`;
+  return `${cause}${enlarge(resource, outlook)} or, if all members are up, delete keys or add a node`;
 }
 
 /**
@@ -51,16 +57,18 @@ export function noSpaceMessage(
   absent?: string,
   outlook?: EvictionOutlook,
 ): string {
-  const what = resource === 'disk' ? 'disk space' : 'memory';
+  const what = outlook === 'files' ? 'data files' : resource === 'disk' ? 'disk space' : 'memory';
   const problem = `node ${node} is out of ${what}`;
   if (absent === undefined) return `${problem}; ${spaceAdvice(resource, outlook)}`;
-  return `${problem} while ${absent} is down; restart ${absent} or ${ENLARGE[resource]}; kvcli status shows any tombstones and hints that wait for it`;
+  return `${problem} while ${absent} is down; restart ${absent} or ${enlarge(resource, outlook)}; kvcli status shows any tombstones and hints that wait for it`;
 }
 
 export class Space {
   /** The resource that is short or exhausted. If both are, it is the disk, which refuses more. */
   shortage: Resource | undefined;
   eviction = NO_EVICTION;
+  /** The number of data files limits the disk's room, rather than its free space. */
+  isLimitedByFiles = false;
   /** Called when {@link shortage} or {@link eviction} has changed. */
   onChange: () => void = () => {};
   readonly #levels: Record<Resource, SpaceLevel> = { disk: 'enough', memory: 'enough' };
@@ -106,7 +114,7 @@ export class Space {
     const hadRoom = levels[resource] === 'enough';
     levels[resource] = level;
     if (hadRoom === (level === 'enough')) return;
-    const message = noSpaceMessage(this.#node, resource, undefined, this.eviction.outlook);
+    const message = noSpaceMessage(this.#node, resource, undefined, this.#outlookFor(resource));
     const nowMs = this.#clock.monotonicMs();
     if (hadRoom) this.#log.warn(`refusing new data: ${message}`, { event: 'shortage', resource });
     else {
@@ -132,9 +140,14 @@ export class Space {
     if (encodeNotice(this.eviction) !== encodeNotice(before)) this.onChange();
   }
 
-  #notice(): EvictionNotice {
+  #outlookFor(resource: Resource | undefined): EvictionOutlook {
     const { outlook } = this.#reported;
-    if (this.shortage === undefined || outlook !== 'working') return this.#reported;
+    return resource === 'disk' && this.isLimitedByFiles && outlook !== 'working' ? 'files' : outlook;
+  }
+
+  #notice(): EvictionNotice {
+    const outlook = this.#outlookFor(this.shortage);
+    if (this.shortage === undefined || outlook !== 'working') return { ...this.#reported, outlook };
     const isRecent = this.#clock.monotonicMs() - this.#shortSinceMs < STOP_MS;
     return { outlook, pace: isRecent ? PACE.stopped : PACE.free };
   }
