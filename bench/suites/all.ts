@@ -26,6 +26,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   heavy: 'heavy',
   full: 'full',
   scale: 'scale --minutes 5',
+  large: 'large',
   'slow-disk': 'slow-disk',
   nodes: 'nodes',
   'queue-builds': 'compare queue',

@@ -13,6 +13,7 @@ import { fullSuite } from './full/suite.js';
 import { healingSuite } from './healing/suite.js';
 import { heavySuite } from './heavy/suite.js';
 import { httpSuite } from './http.js';
+import { largeSuite } from './large/suite.js';
 import { newKeysSuite } from './listing/new-keys.js';
 import { listingSuite } from './listing/suite.js';
 import { migrationSuite } from './migration/suite.js';
@@ -40,6 +41,7 @@ const SUITES = [
   overloadSuite,
   httpSuite,
   scaleSuite,
+  largeSuite,
   slowDiskSuite,
   nodesSuite,
   transactionsSuite,
