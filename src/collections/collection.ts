@@ -2,6 +2,8 @@
  * A hash, set, sorted set, list or stream, as an immutable value. It is *flat*, with all its entries in one encoding, or *paged*: a tree
  * whose root refers to separately stored pages. `FORMAT.md` describes both.
  *
+ * The tree of a paged string is one too (`string/paged-string.ts`). It has no flat form and no {@link Collection.type}.
+ *
  * A collection is decoded only on demand, and a series of edits is encoded once, at the end.
  */
 
@@ -22,6 +24,7 @@ import {
 import { Deadlines, PURGE_ALL } from './hash/deadlines.js';
 import { decodeFieldState, FIELD_STATE_BYTES, type FieldState, HASH_SECTION } from './hash/layout.js';
 import type { SectionEditor } from './section-editor.js';
+import { decodeStringState, STRING_SECTION, STRING_STATE_BYTES } from './string/layout.js';
 import { plain } from './strings.js';
 import type { Leaf } from './tree/leaf.js';
 import type { NamedPage, PageName, PageSource } from './tree/page-source.js';
@@ -33,6 +36,7 @@ import {
   collectionTypeOf,
   HASH_CODE,
   STREAM_CODE,
+  STRING_CODE,
   shapesOf,
   TIMED_HASH_CODE,
   VALUE_TYPES,
@@ -51,17 +55,20 @@ const FLAT_PAGES_MAX = 4;
 const NO_PAGES: readonly NamedPage[] = [];
 
 export class Collection {
-  /** The size of the flat encoding. For a tree, a close upper bound. */
+  /** The size of the flat encoding; for a tree, a close upper bound. For a paged string, its length. */
   readonly length: number;
+  /** The same, except for a paged string, which does not store its chunks of zeros. */
+  readonly storedBytes: number;
   readonly isPaged: boolean;
   readonly #code: number;
   #encoded: Uint8Array | undefined;
   #sections: readonly Section[] | undefined;
   #decodedTree: Tree | undefined;
 
-  private constructor(code: number, length: number, isPaged: boolean) {
+  private constructor(code: number, storedBytes: number, isPaged: boolean, length = storedBytes) {
     this.#code = code;
     this.length = length;
+    this.storedBytes = storedBytes;
     this.isPaged = isPaged;
   }
 
@@ -71,7 +78,13 @@ export class Collection {
    */
   static decode(bytes: Uint8Array): Collection {
     const isPaged = isTreeEncoding(bytes);
-    const collection = new Collection(bytes[0] ?? 0, isPaged ? lengthOfTree(bytes) : bytes.length, isPaged);
+    const code = bytes[0] ?? 0;
+    const storedBytes = isPaged ? lengthOfTree(bytes) : bytes.length;
+    const length =
+      isPaged && code === STRING_CODE
+        ? decodeStringState(tailOf(bytes, STRING_STATE_BYTES)).length
+        : storedBytes;
+    const collection = new Collection(code, storedBytes, isPaged, length);
     collection.#encoded = bytes;
     return collection;
   }
@@ -86,13 +99,23 @@ export class Collection {
     return Collection.flat(VALUE_TYPES.indexOf(type), sections);
   }
 
+  /** @param runs the encoded entries of each section. */
+  static ofString(runs: readonly Iterable<Uint8Array>[], source: PageSource): Collection {
+    const tree = Tree.build({ code: STRING_CODE, shapes: shapesOf(STRING_CODE), source }, runs);
+    return Collection.decode(tree.root).#withTree(tree);
+  }
+
   private static flat(code: number, sections: readonly Section[]): Collection {
     const collection = new Collection(code, flatLength(sections), false);
     collection.#sections = sections;
     return collection;
   }
 
-  /** @throws KvError if the encoding is malformed, as do all members below. */
+  get isString(): boolean {
+    return this.#code === STRING_CODE;
+  }
+
+  /** @throws KvError for a paged string, and if the encoding is malformed, as do all members below. */
   get type(): CollectionType {
     return collectionTypeOf(this.#code);
   }
@@ -152,6 +175,10 @@ export class Collection {
   withEdits(editors: readonly (SectionEditor | undefined)[]): Collection {
     if (!this.isPaged) return Collection.flat(this.#code, sealed(this.sections, editors as Entries[]));
     const tree = this.#tree().withTops(sealed(this.#tree().tops, editors as TreeEntries[]));
+    if (this.isString) {
+      const state = (tree.tops[STRING_SECTION.state] as Leaf).keyAt(0, STRING_STATE_BYTES);
+      return this.#withTree(tree, flatLengthMax(tree.tops), STRING_CODE, decodeStringState(state).length);
+    }
     const edited = this.#withTree(tree, flatLengthMax(tree.tops));
     return 2 * edited.length <= FLAT_PAGES_MAX * (tree.source?.pageBytes ?? 0) ? edited.#flatten() : edited;
   }
@@ -263,8 +290,13 @@ export class Collection {
     return this.#decodedTree;
   }
 
-  #withTree(tree: Tree, length = this.length, code = this.#code): Collection {
-    const collection = new Collection(code, length, true);
+  #withTree(
+    tree: Tree,
+    storedBytes = this.storedBytes,
+    code = this.#code,
+    length = this.isString ? this.length : storedBytes,
+  ): Collection {
+    const collection = new Collection(code, storedBytes, true, length);
     collection.#decodedTree = tree;
     return collection;
   }
@@ -325,7 +357,19 @@ export function isCollection(value: Value | undefined): value is Collection {
 }
 
 export function typeOf(value: Value): ValueType {
-  return isCollection(value) ? value.type : 'string';
+  return isCollection(value) && !value.isString ? value.type : 'string';
+}
+
+/** Whether clients see a collection, which a paged string is not. */
+export function isTypedCollection(
+  value: Value | undefined,
+): value is Collection & { readonly isString: false } {
+  return isCollection(value) && !value.isString;
+}
+
+/** About the room that a value takes on a replica. */
+export function storedBytesOf(value: Value): number {
+  return isCollection(value) ? value.storedBytes : value.length;
 }
 
 /** A string as it is, or a collection's encoding. */

@@ -22,6 +22,12 @@ export const STREAM_CODE = 5;
 /** A hash in which some field has a TTL. Its type is `hash` too. */
 export const TIMED_HASH_CODE = 6;
 const TIMED_HASH_WIDTHS: readonly Width[] = [2, 2, 1, 1];
+/** A paged string. It is always a tree, and has no collection type. */
+export const STRING_CODE = 7;
+const STRING_SHAPES: readonly SectionShape[] = [
+  { width: 2, isSorted: true, staysInRoot: false },
+  { width: 1, isSorted: false, staysInRoot: true },
+];
 
 /** @throws KvError */
 export function collectionTypeOf(code: number): CollectionType {
@@ -41,7 +47,14 @@ export function widthsOf(code: number): readonly Width[] {
 }
 
 /** @throws KvError */
-export function shapesOf(code: number): SectionShape[] {
+export function shapesOf(code: number): readonly SectionShape[] {
+  SHAPES[code] ??= deriveShapes(code);
+  return SHAPES[code];
+}
+
+const SHAPES: Record<number, readonly SectionShape[]> = { [STRING_CODE]: STRING_SHAPES };
+
+function deriveShapes(code: number): SectionShape[] {
   return widthsOf(code).map((width, section) => {
     const staysInRoot = code === TIMED_HASH_CODE && section === HASH_SECTION.state;
     return { width, isSorted: !staysInRoot && collectionTypeOf(code) !== 'list', staysInRoot };

@@ -144,6 +144,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       fetcher,
       placement,
       pageBytes: options.pageBytes,
+      plainStringBytesMax: options.plainStringBytesMax,
     }),
     self,
     versionNode: versionNode(hasher.hash32(options.name)),

@@ -3,10 +3,10 @@
 import { definite } from '../base/errors.js';
 import { spend } from '../base/work-meter.js';
 import { arrayField, type Body } from '../wire/body.js';
-import { bitEvents, writeBit } from './bits.js';
+import { bitEvents, bitsOf, writeBit } from './bits.js';
 import { requireInt64, requireInteger } from './fields.js';
-import type { Exists, StringOperation } from './operation-type.js';
-import { EMPTY, grownCopy } from './strings.js';
+import type { Exists, OperationType } from './operation-type.js';
+import { editString, readString, type StringEditor, type StringReader } from './string-value.js';
 
 /** On overflow: wrap around, saturate, or skip the write. */
 export type Overflow = 'WRAP' | 'SAT' | 'FAIL';
@@ -34,20 +34,20 @@ const STEPS_PER_WRITTEN_BIT = 6;
 const KINDS = ['get', 'set', 'add'] as const;
 const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const;
 
-export const GET_FIELDS: StringOperation<Fields, Exists & FieldNumbers> = {
+export const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
   access: 'read',
   featureLevel: 2,
   parse: parseFields,
-  apply: ({ fields }, { value }) => ({
-    result: {
-      exists: value !== undefined,
-      numbers: fields.map((field) => String(fieldIn(value ?? EMPTY, field))),
-    },
-  }),
+  apply({ fields }, found) {
+    const string = readString(found);
+    prefetchFields(string, fields);
+    const numbers = fields.map((field) => String(fieldIn(string, field)));
+    return { result: { exists: found.value !== undefined, numbers } };
+  },
 };
 
 /** Applies the field operations in order. The value is first extended to cover every field that may be written. */
-export const CHANGE_FIELDS: StringOperation<Fields, FieldNumbers> = {
+export const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
   access: 'write',
   events: bitEvents,
   featureLevel: 2,
@@ -57,9 +57,10 @@ export const CHANGE_FIELDS: StringOperation<Fields, FieldNumbers> = {
       (most, { kind, offset, bits }) => (kind === 'get' ? most : Math.max(most, offset + bits)),
       0,
     );
-    const value = grownCopy(found, Math.ceil(end / 8));
-    const numbers = fields.map((field) => applyField(field, value)?.toString() ?? null);
-    return { next: { value, expiryMs: found.expiryMs }, result: { numbers } };
+    return editString(found, Math.ceil(end / 8), (string) => {
+      prefetchFields(string, fields);
+      return { numbers: fields.map((field) => applyField(field, string)?.toString() ?? null) };
+    });
   },
 };
 
@@ -87,16 +88,20 @@ function parseFields(body: Body): Fields {
   return { fields };
 }
 
-function applyField(operation: FieldOperation, value: Uint8Array): bigint | undefined {
+function prefetchFields(string: StringReader, fields: readonly BitField[]): void {
+  string.prefetch(fields.map(({ offset, bits }) => [Math.floor(offset / 8), Math.ceil((offset + bits) / 8)]));
+}
+
+function applyField(operation: FieldOperation, string: StringEditor): bigint | undefined {
   const { kind, isSigned } = operation;
-  const before = fieldIn(value, operation);
+  const before = fieldIn(string, operation);
   if (kind === 'get') return before;
   const operand = BigInt(operation.operand);
   // For an unsigned field, setting a negative number counts as an overflow upwards.
   const wanted = kind === 'add' ? before + operand : isSigned ? operand : BigInt.asUintN(64, operand);
   const after = fitting(wanted, operation);
   if (after === undefined) return undefined;
-  writeField(value, operation, after);
+  writeField(string, operation, after);
   return kind === 'add' ? after : before;
 }
 
@@ -109,17 +114,20 @@ function fitting(number: bigint, { bits, isSigned, overflow }: FieldOperation): 
   return isSigned ? -max - 1n : 0n;
 }
 
-function fieldIn(value: Uint8Array, { offset, bits, isSigned }: BitField): bigint {
+function fieldIn(string: StringReader, { offset, bits, isSigned }: BitField): bigint {
   spend(FIELD_STEPS + bits);
-  const first = Math.floor(offset / 8);
-  const end = Math.ceil((offset + bits) / 8);
+  const { bytes, start } = bitsOf(string, offset, offset + bits);
+  const count = Math.ceil((offset + bits - start) / 8);
   let whole = 0n;
-  for (let at = first; at < end; at++) whole = (whole << 8n) | BigInt(value[at] ?? 0);
-  const field = whole >> BigInt(end * 8 - offset - bits);
+  for (let at = 0; at < count; at++) whole = (whole << 8n) | BigInt(bytes[at] ?? 0);
+  const field = whole >> BigInt(start + count * 8 - offset - bits);
   return isSigned ? BigInt.asIntN(bits, field) : BigInt.asUintN(bits, field);
 }
 
-function writeField(value: Uint8Array, { offset, bits }: BitField, number: bigint): void {
+function writeField(string: StringEditor, { offset, bits }: BitField, number: bigint): void {
   spend(FIELD_STEPS + bits * STEPS_PER_WRITTEN_BIT);
-  for (let i = 0; i < bits; i++) writeBit(value, offset + i, ((number >> BigInt(bits - 1 - i)) & 1n) === 1n);
+  const { bytes, start } = bitsOf(string, offset, offset + bits);
+  for (let i = 0; i < bits; i++)
+    writeBit(bytes, offset - start + i, ((number >> BigInt(bits - 1 - i)) & 1n) === 1n);
+  string.write(start / 8, bytes);
 }

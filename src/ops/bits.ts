@@ -4,8 +4,9 @@ import { spend } from '../base/work-meter.js';
 import { requireInteger } from './fields.js';
 import type { KeyEvent } from './key-events.js';
 import type { KeyState } from './key-view.js';
-import type { Exists, StringOperation } from './operation-type.js';
-import { EMPTY, GET_RANGE, grownCopy, type Range, rangeWithin } from './strings.js';
+import type { Exists, OperationType } from './operation-type.js';
+import { editString, readString, type StringReader } from './string-value.js';
+import { GET_RANGE, type Range, rangeWithin } from './strings.js';
 
 type Bit = { readonly bit: number };
 /** A range of bytes, or of bits. */
@@ -13,40 +14,52 @@ export type BitRange = Range & { readonly inBits: boolean };
 
 const BITS_PER_STEP = 16;
 const CHUNK_BITS = 8192;
+const SEARCH_GROWTH = 8;
 
 /** The result is the previous bit. */
-export const SET_BIT: StringOperation<{ readonly offset: number } & Bit, Bit> = {
+export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
   access: 'write',
   events: bitEvents,
   featureLevel: 2,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0), bit: requireInteger(body, 'bit', 0, 1) }),
   apply({ offset, bit }, found) {
-    const value = grownCopy(found, Math.floor(offset / 8) + 1);
-    const previous = bitAt(value, offset);
-    writeBit(value, offset, bit === 1);
-    return { next: { value, expiryMs: found.expiryMs }, result: { bit: previous } };
+    const at = Math.floor(offset / 8);
+    return editString(found, at + 1, (string) => {
+      const byte = string.read(at, at + 1);
+      const previous = bitAt(byte, offset % 8);
+      writeBit(byte, offset % 8, bit === 1);
+      string.write(at, byte);
+      return { bit: previous };
+    });
   },
 };
 
-export const GET_BIT: StringOperation<{ readonly offset: number }, Exists & Bit> = {
+export const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> = {
   access: 'read',
   featureLevel: 2,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0) }),
-  apply: ({ offset }, { value }) => ({
-    result: { exists: value !== undefined, bit: bitAt(value ?? EMPTY, offset) },
-  }),
+  apply({ offset }, found) {
+    const at = Math.floor(offset / 8);
+    const bit = bitAt(readString(found).read(at, at + 1), offset % 8);
+    return { result: { exists: found.value !== undefined, bit } };
+  },
 };
 
 /** Counts the set bits in a range. */
-export const COUNT_BITS: StringOperation<BitRange, Exists & { readonly count: number }> = {
+export const COUNT_BITS: OperationType<BitRange, Exists & { readonly count: number }> = {
   access: 'read',
   featureLevel: 2,
   parse: (body, nowMs) => ({ ...GET_RANGE.parse(body, nowMs), inBits: body.inBits === true }),
   apply(range, found) {
-    const { value = EMPTY } = found;
-    const unit = range.inBits ? 1 : 8;
-    const [from, to] = rangeWithin(range, (value.length * 8) / unit);
-    return { result: { exists: found.value !== undefined, count: countBits(value, from * unit, to * unit) } };
+    const [string, unit] = [readString(found), range.inBits ? 1 : 8];
+    const [from, to] = rangeWithin(range, (string.length * 8) / unit).map((end) => end * unit) as [
+      number,
+      number,
+    ];
+    const { bytes, start } = bitsOf(string, from, to);
+    return {
+      result: { exists: found.value !== undefined, count: countBits(bytes, from - start, to - start) },
+    };
   },
 };
 
@@ -54,7 +67,7 @@ export const COUNT_BITS: StringOperation<BitRange, Exists & { readonly count: nu
  * The offset of the first bit in a range that equals `bit`, or −1. An absent key is all zeros, and so is what follows the
  * value if the range is open-ended.
  */
-export const FIND_BIT: StringOperation<
+export const FIND_BIT: OperationType<
   BitRange & Bit & { readonly isOpenEnded: boolean },
   Exists & { readonly offset: number }
 > = {
@@ -65,17 +78,23 @@ export const FIND_BIT: StringOperation<
     bit: requireInteger(body, 'bit', 0, 1),
     isOpenEnded: body.isOpenEnded === true,
   }),
-  apply({ first, last, inBits, bit, isOpenEnded }, { value }) {
-    if (value === undefined) return { result: { exists: false, offset: bit === 1 ? -1 : 0 } };
-    const unit = inBits ? 1 : 8;
-    const length = (value.length * 8) / unit;
+  apply({ first, last, inBits, bit, isOpenEnded }, found) {
+    if (found.value === undefined) return { result: { exists: false, offset: bit === 1 ? -1 : 0 } };
+    const [string, unit] = [readString(found), inBits ? 1 : 8];
+    const length = (string.length * 8) / unit;
     // Unlike BITCOUNT, Redis's BITPOS clamps both ends before it compares them.
     const [from, to] = rangeWithin({ first: first < 0 ? Math.max(0, length + first) : first, last }, length);
-    const offset = findBit(value, bit, from * unit, to * unit);
+    const offset = searchBit(string, bit, from * unit, to * unit);
     const isFound = offset < to * unit || (from < to && bit === 0 && isOpenEnded);
     return { result: { exists: true, offset: isFound ? offset : -1 } };
   },
 };
+
+/** The bytes that hold the bits in [from, to), and the offset of their first bit. */
+export function bitsOf(string: StringReader, from: number, to: number): { bytes: Uint8Array; start: number } {
+  const first = Math.floor(from / 8);
+  return { bytes: string.read(first, Math.ceil(to / 8)), start: first * 8 };
+}
 
 export function writeBit(value: Uint8Array, offset: number, isSet: boolean): void {
   const at = Math.floor(offset / 8);
@@ -85,6 +104,17 @@ export function writeBit(value: Uint8Array, offset: number, isSet: boolean): voi
 
 function bitAt(value: Uint8Array, offset: number): number {
   return ((value[Math.floor(offset / 8)] ?? 0) >>> (7 - (offset % 8))) & 1;
+}
+
+/** {@link findBit} in growing parts, so that an early bit needs few pages, and a late one few rounds of loading. */
+function searchBit(string: StringReader, bit: number, from: number, to: number): number {
+  for (let [at, size] = [from, CHUNK_BITS]; at < to; at += size, size *= SEARCH_GROWTH) {
+    const end = Math.min(to, at + size);
+    const { bytes, start } = bitsOf(string, at, end);
+    const offset = start + findBit(bytes, bit, at - start, end - start);
+    if (offset < end) return offset;
+  }
+  return to;
 }
 
 /** The first offset in [from, to) that holds `bit`; at least `to` if there is none. */
@@ -122,7 +152,9 @@ const BITS_IN_BYTE = Uint8Array.from({ length: 256 }, (_, byte) => {
 
 /** As in Redis, a write that changes no bit has no event. */
 export function bitEvents(_args: unknown, { value }: KeyState, next: KeyState): readonly KeyEvent[] {
-  return value instanceof Uint8Array && Buffer.compare(value, next.value as Uint8Array) === 0
-    ? []
-    : ['setbit'];
+  const isSame =
+    value instanceof Uint8Array
+      ? Buffer.compare(value, next.value as Uint8Array) === 0
+      : value === next.value;
+  return isSame ? [] : ['setbit'];
 }

@@ -4,9 +4,9 @@
  */
 import { definite } from '../base/errors.js';
 import { spendOnCopy } from '../base/work-meter.js';
-import { isCollection } from '../collections/collection.js';
+import { isTypedCollection } from '../collections/collection.js';
 import { type Body, bytesField } from '../wire/body.js';
-import { ABSENT } from './key-view.js';
+import { ABSENT, requireString } from './key-view.js';
 import { SET, type SetArgs } from './keys.js';
 import type { Done, OperationType, StringOperation } from './operation-type.js';
 
@@ -29,8 +29,9 @@ export const COMPARE_AND_DELETE: OperationType<Comparison, Done & { readonly isC
   events: () => [],
   featureLevel: COMPARISONS_LEVEL,
   parse: comparisonIn,
-  apply(comparison, { value }) {
-    if (isCollection(value)) return { result: { done: false, isCollection: true } };
+  apply(comparison, found) {
+    if (isTypedCollection(found.value)) return { result: { done: false, isCollection: true } };
+    const { value } = requireString(found);
     const done = value !== undefined && isMet(comparison, value);
     return { next: done ? ABSENT : undefined, result: { done } };
   },

@@ -1,6 +1,7 @@
 /** The state of a key as operations see it, and a view that applies several operations in order. */
 import { wrongType } from '../base/errors.js';
 import { isCollection, isPaged, type Value } from '../collections/collection.js';
+import { unpaged } from '../collections/string/paged-string.js';
 import {
   hasTransactionFields,
   holdsRoot,
@@ -21,6 +22,8 @@ export interface KeyState extends TransactionFields {
   readonly value: Value | undefined;
   /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
+  /** The same as `value` if an operation has changed a part of that plain string. If it is large, it is then stored as pages. */
+  readonly edited?: Uint8Array | undefined;
 }
 
 export interface FoundKey extends KeyState {
@@ -38,10 +41,11 @@ export interface FoundString extends FoundKey {
   readonly value: Uint8Array | undefined;
 }
 
-/** @throws KvError `WRONG_TYPE` */
+/** It reads a paged string whole. @throws KvError `WRONG_TYPE`, or PagesMissing */
 export function requireString(found: FoundKey): FoundString {
-  if (isCollection(found.value)) throw wrongType();
-  return found as FoundString;
+  if (!isCollection(found.value)) return found as FoundString;
+  if (!found.value.isString) throw wrongType();
+  return { ...found, value: unpaged(found.value) as Uint8Array };
 }
 
 /** The value of an intent or of a transaction record, which is never a collection. */
@@ -52,6 +56,16 @@ export function provisionalBytes({ value }: KeyState): Uint8Array {
 /** The bytes that an operation has copied to produce this state. A collection shares most pages with its predecessor. */
 export function copiedBytesOf(state: KeyState | undefined): number {
   return isCollection(state?.value) ? 0 : (state?.value?.length ?? 0);
+}
+
+/** The string that should become a tree, if the state holds one. */
+export function stringToPage(
+  { value, edited }: KeyState,
+  pages: { readonly plainStringBytesMax: number },
+): Uint8Array | undefined {
+  return edited !== undefined && edited === value && edited.length > pages.plainStringBytesMax
+    ? edited
+    : undefined;
 }
 
 const FRESH_BYTES_MAX = 1024 * 1024;
@@ -122,14 +136,14 @@ export class KeyView {
   /** @param state undefined leaves the key as it is. The kept version {@link UNKNOWN_VERSION} stands for that of this write. */
   write(state: KeyState | undefined): void {
     if (state === undefined) return;
-    const { isProvisional } = state;
+    const { isProvisional, edited } = state;
     const keepsOwnVersion = state.keptVersion === UNKNOWN_VERSION;
     const keptVersion = keepsOwnVersion ? this.#next : state.keptVersion;
     // An intent holds the key's mark in its value.
     const mark = state.mark ?? (isProvisional === true ? undefined : this.found.mark);
     this.found =
       keptVersion === undefined
-        ? { value: state.value, expiryMs: state.expiryMs, version: this.#next, isProvisional, mark }
+        ? { value: state.value, expiryMs: state.expiryMs, version: this.#next, isProvisional, mark, edited }
         : { ...state, version: keptVersion, keptVersion, mark: keepsOwnVersion ? mark : state.mark };
     if (state.endsWithRoot === true) this.found = { ...this.found, endsWithRoot: true };
     this.changed = this.found;

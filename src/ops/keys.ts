@@ -8,10 +8,12 @@ import {
   encodeValue,
   isCollection,
   isPaged,
+  isTypedCollection,
   type Value,
   withoutContents,
 } from '../collections/collection.js';
 import { sliceOf } from '../collections/slice.js';
+import { unpaged } from '../collections/string/paged-string.js';
 import type { Version } from '../version/version.js';
 import { type Body, integerField } from '../wire/body.js';
 import { expiryField, valueField } from './fields.js';
@@ -66,7 +68,7 @@ export const GET: OperationType<
   },
   apply(args, found) {
     const { value, expiryMs } = found;
-    if (args.limit === undefined || !isCollection(value))
+    if (args.limit === undefined || !isTypedCollection(value))
       return { result: { exists: value !== undefined, entry: entryOf(found, args) } };
     const slice = { value: sliceOf(value, args.offset ?? 0, args.limit), expiryMs, version: found.version };
     return { result: { exists: true, entry: entryOf(slice, args), size: value.size } };
@@ -86,7 +88,7 @@ export const DESCRIBE: OperationType<
       exists: value !== undefined,
       length: value?.length ?? 0,
       expiry: expiryMs,
-      ...(isCollection(value) && { type: value.type }),
+      ...(isTypedCollection(value) && { type: value.type }),
     },
   }),
 };
@@ -131,6 +133,7 @@ export function entryOf(
   { anyType, fieldTtls = false, contentsMax = Number.POSITIVE_INFINITY }: AnyType,
 ): Entry | null {
   if (value === undefined) return null;
+  if (isCollection(value) && value.isString) return { value: unpaged(value) as Uint8Array, expiry: expiryMs };
   if (isCollection(value) && anyType !== true) throw wrongType();
   if (isCollection(value) && value.length > contentsMax)
     return { value: encodeValue(withoutContents(value)), expiry: expiryMs, isCollection: true };

@@ -37,7 +37,7 @@ export interface OperationType<Args extends Body, Result extends Body, Found = F
   events?(args: Args, found: KeyState, next: KeyState): readonly KeyEvent[];
 }
 
-/** An operation that the table applies only to strings and absent keys. */
+/** An operation that the table applies only to whole strings and absent keys. One on a part of a string uses `string-value.ts`. */
 export type StringOperation<Args extends Body, Result extends Body> = OperationType<
   Args,
   Result,

@@ -5,17 +5,10 @@ import { VALUE_BYTES_MAX } from '../base/limits.js';
 import { spendOnCopy, spendOnScan } from '../base/work-meter.js';
 import { stringField } from '../wire/body.js';
 import { addDecimals, formatDecimal, parseDecimal } from './decimal.js';
-import {
-  isInt64,
-  NOT_AN_INTEGER,
-  parseInt64,
-  requireInt64,
-  requireInteger,
-  requireValueSize,
-  valueField,
-} from './fields.js';
-import type { FoundString } from './key-view.js';
-import type { Exists, Outcome, StringOperation } from './operation-type.js';
+import { isInt64, NOT_AN_INTEGER, parseInt64, requireInt64, requireInteger, valueField } from './fields.js';
+import type { FoundKey, FoundString } from './key-view.js';
+import type { Exists, OperationType, Outcome, StringOperation } from './operation-type.js';
+import { editString, readString } from './string-value.js';
 
 type Addend = { readonly by: string };
 /** The sum, as it is stored. */
@@ -23,8 +16,6 @@ type Sum = { readonly value: string };
 type Length = { readonly length: number };
 /** Inclusive. Negative positions count from the end. */
 export type Range = { readonly first: number; readonly last: number };
-
-export const EMPTY = new Uint8Array(0);
 
 /** The sum of two such integers is exact without BigInt, whose conversions are slow. */
 const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
@@ -63,32 +54,33 @@ export const ADD: StringOperation<Addend, Sum> = {
   },
 };
 
-export const APPEND: StringOperation<{ readonly value: Uint8Array }, Length> = {
+export const APPEND: OperationType<{ readonly value: Uint8Array }, Length> = {
   access: 'write',
   events: () => ['append'],
   featureLevel: 1,
   parse: (body) => ({ value: valueField(body) }),
-  apply: ({ value }, found) => writeAt(found.value?.length ?? 0, value, found),
+  apply: ({ value }, found) => writeAt(readString(found).length, value, found),
 };
 
 /** Overwrites bytes from an offset on, after padding a shorter value with zeros. */
-export const OVERWRITE: StringOperation<{ readonly offset: number; readonly value: Uint8Array }, Length> = {
+export const OVERWRITE: OperationType<{ readonly offset: number; readonly value: Uint8Array }, Length> = {
   access: 'write',
   events: () => ['setrange'],
   featureLevel: 1,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0, VALUE_BYTES_MAX), value: valueField(body) }),
   apply: ({ offset, value }, found) =>
-    value.length === 0 ? { result: { length: found.value?.length ?? 0 } } : writeAt(offset, value, found),
+    value.length === 0 ? { result: { length: readString(found).length } } : writeAt(offset, value, found),
 };
 
-export const GET_RANGE: StringOperation<Range, Exists & { readonly value: Uint8Array }> = {
+export const GET_RANGE: OperationType<Range, Exists & { readonly value: Uint8Array }> = {
   access: 'read',
   featureLevel: 2,
   parse: (body) => ({ first: requirePosition(body.first), last: requirePosition(body.last) }),
-  apply(range, { value }) {
-    const part = (value ?? EMPTY).subarray(...rangeWithin(range, value?.length ?? 0));
+  apply(range, found) {
+    const string = readString(found);
+    const part = string.read(...rangeWithin(range, string.length));
     spendOnCopy(part.length);
-    return { result: { exists: value !== undefined, value: copyBytes(part) } };
+    return { result: { exists: found.value !== undefined, value: copyBytes(part) } };
   },
 };
 
@@ -100,15 +92,6 @@ export function rangeWithin({ first, last }: Range, length: number): [from: numb
   return from > to || length === 0 ? [0, 0] : [from, to + 1];
 }
 
-/** A copy of the key's value, padded with zeros to at least `length` bytes. @throws KvError `TOO_LARGE` */
-export function grownCopy({ value = EMPTY }: FoundString, length: number): Uint8Array {
-  const bytes = Math.max(value.length, requireValueSize(length));
-  spendOnCopy(bytes);
-  const copy = new Uint8Array(bytes);
-  copy.set(value);
-  return copy;
-}
-
 /**
  * Redis allows 64-bit positions. Those beyond 2^53 are rounded, which is harmless: they are past the end of any value.
  */
@@ -117,10 +100,11 @@ function requirePosition(position: unknown): number {
   throw definite('BAD_REQUEST', NOT_AN_INTEGER);
 }
 
-function writeAt(offset: number, bytes: Uint8Array, found: FoundString): Outcome<Length> {
-  const value = grownCopy(found, offset + bytes.length);
-  value.set(bytes, offset);
-  return { next: { value, expiryMs: found.expiryMs }, result: { length: value.length } };
+function writeAt(offset: number, bytes: Uint8Array, found: FoundKey): Outcome<Length> {
+  return editString(found, offset + bytes.length, (string) => {
+    string.write(offset, bytes);
+    return { length: string.length };
+  });
 }
 
 function numberIn({ value }: FoundString): string {

@@ -6,12 +6,26 @@ import { storedKey } from '../base/databases.js';
 import { definite, KvError, requireKvError } from '../base/errors.js';
 import { swapScratchAccount } from '../base/scratch-memory.js';
 import { currentMeter, spend, spendOnCopy, spendOnScan } from '../base/work-meter.js';
-import { type Collection, isCollection, isPaged, type Value } from '../collections/collection.js';
+import {
+  type Collection,
+  isCollection,
+  isPaged,
+  storedBytesOf,
+  type Value,
+} from '../collections/collection.js';
+import { pageString, unpaged } from '../collections/string/paged-string.js';
 import { type PageSource, PagesMissing } from '../collections/tree/page-source.js';
 import { evaluate } from '../ops/evaluate.js';
 import { requireValueSize } from '../ops/fields.js';
 import { type EventOnKey, eventBytes, type KeyEvent } from '../ops/key-events.js';
-import { ABSENT, copiedBytesOf, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
+import {
+  ABSENT,
+  copiedBytesOf,
+  type FoundKey,
+  type KeyState,
+  stringToPage,
+  UNKNOWN_VERSION,
+} from '../ops/key-view.js';
 import type { Outcome } from '../ops/operation-type.js';
 import { isSparing } from '../ops/sparing-writes.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
@@ -49,6 +63,8 @@ export type ViewWrites = ReadonlyMap<string, FoundKey>;
 export interface ViewPages {
   /** The distinct pages that the run has lacked. */
   readonly missingCount: number;
+  /** A longer string becomes a tree when it is edited. */
+  readonly plainStringBytesMax: number;
   /** @param name a stored key in Latin-1. */
   sourceOf(name: string): PageSource;
   onMissing(missing: PagesMissing): void;
@@ -250,6 +266,14 @@ export class TransactionView {
     return found;
   }
 
+  /** {@link read} that returns the bytes of a paged string. It is a command of its own. @throws KvError */
+  readWhole(key: Uint8Array): FoundKey {
+    return this.command(() => {
+      const found = this.read(key);
+      return isPaged(found.value) ? { ...found, value: unpaged(found.value) } : found;
+    });
+  }
+
   /** {@link read} with only write access, for a command that adds to a key and reveals nothing of it. @throws KvError */
   readForWrite(key: Uint8Array): FoundKey {
     const stored = storedKey(this.database, key);
@@ -426,7 +450,9 @@ export class TransactionView {
     return this.#makingPages(value, () => this.checkLimit(() => value.adopt(source)));
   }
 
-  #pagedIfLarge(name: string, value: Value | undefined): Value | undefined {
+  #pagedIfLarge(name: string, state: KeyState): Value | undefined {
+    const [{ value }, string] = [state, stringToPage(state, this.#options.pages)];
+    if (string !== undefined) return this.#pagedString(name, string);
     if (!isCollection(value) || value.isPaged || value.length <= FLAT_BYTES_MAX) return value;
     const source = this.#options.pages.sourceOf(name);
     if (!source.mayPage) {
@@ -437,9 +463,14 @@ export class TransactionView {
     return this.#makingPages(value, () => value.store(source));
   }
 
+  #pagedString(name: string, bytes: Uint8Array): Collection {
+    spendOnScan(bytes.length);
+    return this.#makingPages(bytes, () => pageString(bytes, this.#options.pages.sourceOf(name)));
+  }
+
   /** Pays first for a tree whose pages are all new. They must fit in the transaction's record. */
-  #makingPages({ length }: Collection, make: () => Collection): Collection {
-    const { limits } = this.#options;
+  #makingPages(from: Value, make: () => Collection): Collection {
+    const [{ limits }, length] = [this.#options, storedBytesOf(from)];
     if (length > limits.writtenBytesMax) this.abort(new LimitError('writtenBytesMax', limits));
     this.keep(length);
     try {
@@ -452,7 +483,7 @@ export class TransactionView {
   #write(name: string, given: KeyState): void {
     if (this.#hidesPaged) return;
     const { expiryMs } = given;
-    const value = this.#pagedIfLarge(name, given.value);
+    const value = this.#pagedIfLarge(name, given);
     const state = value === given.value ? given : { value, expiryMs };
     const before = this.#written.get(name);
     const copiedBytes = copiedBytesOf(state);

@@ -1,5 +1,5 @@
 /** A transaction *yields* to the blocked clients from which it would take something (`src/docs/blocking.md`). Keys are stored keys in Latin-1. */
-import { type Collection, isCollection, type Value } from '../collections/collection.js';
+import { type Collection, isTypedCollection, type Value } from '../collections/collection.js';
 import type { KeyState } from '../ops/key-view.js';
 import type { Deadline } from './deadline.js';
 
@@ -78,5 +78,5 @@ export class Yielding {
 }
 
 function mayServe(value: Value | undefined): value is Collection {
-  return isCollection(value) && value.type !== 'hash' && value.type !== 'set';
+  return isTypedCollection(value) && value.type !== 'hash' && value.type !== 'set';
 }

@@ -27,6 +27,7 @@ import { crc32 } from '../base/crc32.js';
 import { EXPIRY_MS_MAX } from '../base/limits.js';
 import { decodeValue, type Value } from '../collections/collection.js';
 import type { FieldState } from '../collections/hash/layout.js';
+import { STRING_CODE } from '../collections/types.js';
 import { EXPIRED_BIT, VERSION_BYTES, VERSION_TIME_MAX, type Version } from './version.js';
 
 const TIME_OFFSET = 4;
@@ -221,6 +222,11 @@ export function holdsCollection(bytes: Uint8Array, start = 0): boolean {
 
 export function holdsRoot(bytes: Uint8Array, start = 0): boolean {
   return (bytes[start + FLAGS_OFFSET]! & FLAG_ROOT) !== 0;
+}
+
+/** Such a record holds a collection for storage, and a string for clients. */
+export function holdsPagedString(bytes: Uint8Array, start = 0): boolean {
+  return holdsCollection(bytes, start) && bytes[valueStart(bytes, start)] === STRING_CODE;
 }
 
 /** Whether the record is a string or a tombstone, with nothing but an expiry beside it. */

@@ -7,6 +7,7 @@
 import t from 'tap';
 import { inFull, inLong } from '../support/long.js';
 import { fixedSeeds } from '../support/seeds.js';
+import { startWithTinyPages } from './differential/collections/run.js';
 import { withoutUnknownNames } from './differential/intended-differences.js';
 import { runRounds } from './differential/run.js';
 import { SCRIPT_CASES } from './differential/script-cases.js';
@@ -21,13 +22,17 @@ const SEEDS =
   GIVEN === undefined ? fixedSeeds('differential').slice(0, inLong(undefined, 1)) : [Number(GIVEN)];
 const FINDINGS = Number(process.env.QUORAL_DIFFERENTIAL_FINDINGS ?? 3);
 
-for (const seed of SEEDS)
+// With tiny pages, an edited string above 64 bytes is a tree.
+for (const [seed, start] of [
+  ...SEEDS.map((seed) => [seed, startServers] as const),
+  [SEEDS[0]! + 1, startWithTinyPages] as const,
+])
   testWith(
     t,
     ['redis-server'],
     `seed ${seed}: ${ROUNDS} random rounds are answered as Redis answers them`,
     async (t) => {
-      const [redis, quoral] = await Promise.all([startRedis(t), startServers(t)]);
+      const [redis, quoral] = await Promise.all([startRedis(t), start(t)]);
       const result = await runRounds({
         seed,
         rounds: ROUNDS,

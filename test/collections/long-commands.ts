@@ -95,7 +95,12 @@ export class Store {
       pages: (key: string, refs: readonly PageRef[]) => this.#fetch(key, refs),
       hash: () => HASH_LO,
     };
-    const paging = { pageBytes: this.#pageBytes, mayPage: true, serial: [++this.#runs, 0] } as const;
+    const paging = {
+      pageBytes: this.#pageBytes,
+      mayPage: true,
+      plainStringBytesMax: Infinity,
+      serial: [++this.#runs, 0],
+    } as const;
     return new TransactionView({
       states: { get: (name) => this.#states.get(name) ?? { ...ABSENT, version: NO_VERSION }, size: 0 },
       pages: new BlockingPages(questions, { onLeaf() {} }, paging),

@@ -2,6 +2,7 @@
  * Draws which workloads, kinds of fault and limits meet in one run. A few kinds of fault strike often, instead of all kinds rarely
  * (swarm testing), so that a rare order of two or three of them comes up within a run.
  */
+
 import { LATENCY_MS_MAX } from '../../cli/dev/latency.js';
 import type { SeededRandom } from '../../src/base/seeded-random.js';
 import type { NodeOptions } from '../../src/node/options.js';
@@ -9,6 +10,7 @@ import { randomStream } from '../support/random-stream.js';
 import { pick } from './fault.js';
 import { FAULT_NAMES } from './faults.js';
 import type { GivenOptions } from './options.js';
+import { PLAIN_STRING_BYTES_MAX } from './pages/page-watch.js';
 
 /** `dense`: a small cluster with many short faults. `broad`: any cluster, with long faults and more workloads. */
 export const MIXES = ['dense', 'broad'] as const;
@@ -20,6 +22,8 @@ export type Limits = Pick<
   | 'cachedRecordBytesMax'
   | 'cacheGrowthBytes'
   | 'firstScrubMs'
+  | 'pageBytes'
+  | 'plainStringBytesMax'
   | 'reopenDelayMsMax'
   | 'repairKeysMax'
   | 'uncachedSweepMin'
@@ -65,7 +69,7 @@ export function drawMix(seed: number, mix: Mix): GivenOptions {
   const workloads = WORKLOADS.filter(() => chance(share));
   const isBusy = workloads.some((name) => name !== 'colliding');
   const shape = mix === 'dense' ? drawDense(random, isBusy) : drawBroad(random);
-  return {
+  const given: GivenOptions = {
     ...Object.fromEntries(workloads.map((name) => [name, true])),
     ...shape,
     limits: drawLimits(random, shape.faults!.includes('slow-disk')),
@@ -75,6 +79,16 @@ export function drawMix(seed: number, mix: Mix): GivenOptions {
     flushes: chance(share * 2),
     evictions: chance(share * 2),
     ...(chance(0.5) && { groupEntriesMax: pick([0, 2], random) }),
+  };
+  // Without `--pages`, the transaction clients use strings too.
+  if (chance(0.7)) return given;
+  return {
+    ...given,
+    limits: {
+      ...given.limits,
+      plainStringBytesMax: PLAIN_STRING_BYTES_MAX,
+      ...(!isBusy && { pageBytes: 16 }),
+    },
   };
 }
 
@@ -124,7 +138,7 @@ function drawBroad(random: SeededRandom): GivenOptions {
 
 /** Safety must not depend on any of these. Each keeps its default in some runs. */
 function drawLimits(random: SeededRandom, hasSlowDisks: boolean): Limits {
-  const drawn: Record<keyof Limits, number | undefined> = {
+  const drawn: Partial<Record<keyof Limits, number | undefined>> = {
     // A slow disk would commit a few operations per second, which no load can live with.
     batchOpsMax: pick(hasSlowDisks ? [undefined] : [undefined, undefined, 2, 5], random),
     cachedRecordBytesMax: pick([undefined, 16], random),

@@ -162,7 +162,8 @@ class Simulation {
       (name) =>
         this.#flipped.has(name) || CORRUPTING_FAULTS.some((fault) => this.#nemesis!.struck.has(fault)),
     );
-    this.#pages = options.pages && new PageWatch(this.#cluster, this.#keys.lockable);
+    this.#pages =
+      options.pages && new PageWatch(this.#cluster, [...this.#keys.lockable, ...this.#keys.growing]);
     this.#endMs = options.virtualSeconds * 1000;
   }
 

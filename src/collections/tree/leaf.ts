@@ -1,10 +1,12 @@
 /** A node whose items are entries. */
+import { latin1Bytes } from '../../base/bytes.js';
 import { COPIED_BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, spendAfterwards } from '../../base/work-meter.js';
 import type { Entry, Width } from '../section-editor.js';
 import {
   bytesOf,
   commonSuffixAt,
   entryEnd,
+  lengthAt,
   readStrings,
   stringAt,
   stringEnd,
@@ -61,6 +63,15 @@ export class Leaf extends Node<Entry> {
   valueAt(index: number): string {
     const slot = this.slots[index]!;
     return typeof slot === 'number' ? stringAt(this.data, stringEnd(this.data, slot)) : slot[1]!;
+  }
+
+  /** The same as bytes, which may be a view of the page. */
+  valueBytesAt(index: number): Uint8Array {
+    const slot = this.slots[index]!;
+    if (typeof slot !== 'number') return latin1Bytes(slot[1]!);
+    const at = stringEnd(this.data, slot);
+    const end = stringEnd(this.data, at);
+    return this.data.subarray(end - lengthAt(this.data, at), end);
   }
 
   /** Appends the strings of the entries in [from, to) to `strings`. */

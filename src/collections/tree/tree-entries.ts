@@ -102,6 +102,17 @@ export class TreeEntries implements SectionEditor {
     return strings;
   }
 
+  /** {@link slice} for entries of two strings, without a copy of the second. */
+  views(from: number, to: number): [key: string, value: Uint8Array][] {
+    const entries: [string, Uint8Array][] = [];
+    if (from >= to) return entries;
+    spend((to - from) * STEPS_PER_STRING);
+    for (const { node, start } of leavesIn(this.#reader, this.#top, from, to))
+      for (let i = Math.max(0, from - start); i < Math.min(node.size, to - start); i++)
+        entries.push([node.keyAt(i, node.length), node.valueBytesAt(i)]);
+    return entries;
+  }
+
   endWithin(from: number, bytesMax: number): number {
     const path = this.#locate(from);
     const bytes = bytesBefore(path) + Math.max(bytesMax, path.node.bytes);

@@ -30,15 +30,10 @@ export function getAnyType(
 ): void {
   const copy = copyBytes(key.key());
   const readWhole = () =>
-    store.execute(copy, { op: 'get', anyType: true, fieldTtls }, { context, r, timeoutMs }).then(
-      ({ result, version }) => {
-        const record = result.entry === null ? NO_RECORD : flatRecord(result.entry, version);
-        responder.onRead(token, record, 0, record.length);
-      },
-      (error: unknown) => {
-        const { code, message, definite } = requireKvError(error);
-        responder.onError(token, code, message, definite);
-      },
+    respond(
+      store.execute(copy, { op: 'get', anyType: true, fieldTtls }, { context, r, timeoutMs }),
+      responder,
+      token,
     );
   const first: Responder = {
     terms: responder.terms,
@@ -52,6 +47,24 @@ export function getAnyType(
     onElapsed: (...elapsed) => responder.onElapsed?.(...elapsed),
   };
   store.get(key, r, timeoutMs, first, token);
+}
+
+/** Passes the result of a `get` operation on as a record. */
+export function respond(
+  reading: Promise<{ readonly result: { readonly entry: Entry | null }; readonly version: Version }>,
+  responder: Pick<Responder, 'onRead' | 'onError'>,
+  token: number,
+): Promise<void> {
+  return reading.then(
+    ({ result, version }) => {
+      const record = result.entry === null ? NO_RECORD : flatRecord(result.entry, version);
+      responder.onRead(token, record, 0, record.length);
+    },
+    (error: unknown) => {
+      const { code, message, definite } = requireKvError(error);
+      responder.onError(token, code, message, definite);
+    },
+  );
 }
 
 function needsExport(bytes: Uint8Array, start: number): boolean {

@@ -8,9 +8,13 @@ import type { ClientLoad, RequestTotals } from '../../service/load/client-load.j
 import { RequestTrace } from '../../service/load/request-trace.js';
 import type { Sender } from '../../service/load/sender.js';
 import type { Responder } from '../../service/session.js';
+import { holdsPagedString } from '../../version/record.js';
 import type { NativeCall } from './call.js';
 
-export type Results = Pick<Responder, 'onRead' | 'onWritten' | 'onError'>;
+export interface Results extends Pick<Responder, 'onRead' | 'onWritten' | 'onError'> {
+  /** In place of `onRead`. The stored key and the record are valid only during the call. */
+  onPagedString(token: number, call: NativeCall, key: Uint8Array, record: Uint8Array): void;
+}
 
 export class CountedResponder implements Responder {
   readonly terms: RequestTerms;
@@ -18,8 +22,13 @@ export class CountedResponder implements Responder {
   readonly #totals: RequestTotals;
   readonly #sender: Sender;
   readonly #responder: Results;
+  readonly #call: NativeCall;
+  /** That of the next result. */
+  #key: KeyRef | undefined;
 
-  constructor({ host, store, context }: NativeCall, operation: Operation, responder: Results) {
+  constructor(call: NativeCall, operation: Operation, responder: Results) {
+    const { host, store, context } = call;
+    this.#call = call;
     const { load } = host.service;
     this.terms = context.terms;
     this.#load = load;
@@ -29,12 +38,20 @@ export class CountedResponder implements Responder {
   }
 
   onElapsed(elapsedMs: number, operation: Operation, key: KeyRef): void {
+    this.#key = key;
     if (this.#load.time(this.#totals, elapsedMs)) this.#attribute(elapsedMs, operation, key);
   }
 
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
     this.#totals.ok[FROM_FRAME]!++;
-    this.#responder.onRead(token, bytes, start, length);
+    if (length > 0 && holdsPagedString(bytes, start))
+      this.#responder.onPagedString(
+        token,
+        this.#call,
+        this.#key!.key(),
+        bytes.subarray(start, start + length),
+      );
+    else this.#responder.onRead(token, bytes, start, length);
   }
 
   onWritten(token: number, time: number, node: number, existed: boolean): void {

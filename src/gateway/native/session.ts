@@ -9,7 +9,7 @@ import { toBytes } from '../../base/bytes.js';
 import { definite, type ErrorCode, OVERLOADED, requireKvError, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
-import { TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
+import { STRING_CODE, TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
 import type { Clock } from '../../ports/clock.js';
 import { ttlStartMs } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -64,7 +64,8 @@ import {
 import { BLOCK_RPC } from '../../wire/requests/commands.js';
 import { parse } from '../../wire/schema.js';
 import { ConnectionMemory } from '../connection-memory.js';
-import { getAnyType } from './any-type-get.js';
+import { getAnyType, respond } from './any-type-get.js';
+import type { NativeCall } from './call.js';
 import { block, command } from './command.js';
 import type { Results } from './counted-responder.js';
 import { feedFrame } from './monitored.js';
@@ -81,8 +82,9 @@ import { NativeWatches } from './watches.js';
 const IN_FLIGHT_MAX = 4096;
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 
-/** A token is the frame id, plus the flags of a GET times this. */
+/** A token is the frame id, plus the flags of a GET times this, plus its R times the next. */
 const TOKEN_FLAGS_UNIT = 0x100000000;
+const TOKEN_QUORUM_UNIT = 0x100 * TOKEN_FLAGS_UNIT;
 
 const NO_BYTES = new Uint8Array(0);
 const UPGRADE_ADVICE = 'upgrade this client to read hashes, sets, sorted sets and lists';
@@ -418,6 +420,15 @@ export class NativeSession implements FrameConsumer, Results {
     this.#onResponded();
   }
 
+  onPagedString(token: number, { host, context }: NativeCall, key: Uint8Array, record: Uint8Array): void {
+    if ((Math.floor(token / TOKEN_FLAGS_UNIT) & FLAG_NO_VALUE) !== 0)
+      return this.onRead(token, record, 0, record.length);
+    const request = { terms: context.terms, r: Math.floor(token / TOKEN_QUORUM_UNIT), timeoutMs: 0 };
+    respond(host.service.reads.readFrom(key, record, { op: 'get' }, request), this, token).catch(
+      this.#store.faults.onFault,
+    );
+  }
+
   onWritten(token: number, time: number, node: number, existed: boolean): void {
     writeDone(this.channel.outbox, token, time, node, existed ? FLAG_EXISTED : 0);
     this.#onResponded();
@@ -444,9 +455,9 @@ export class NativeSession implements FrameConsumer, Results {
   #onGet(frame: Frame, call: PlainCall): void {
     if (!this.#parseKey(frame, REQUEST_BODY_BYTES, false)) return;
     const flags = frame.flags & (FLAG_NO_VALUE | FLAG_ANY_TYPE);
-    const token = flags === 0 ? frame.id : frame.id + flags * TOKEN_FLAGS_UNIT;
-    this.#inFlight++;
     const r = readQuorumField(frame);
+    const token = (flags | r) === 0 ? frame.id : frame.id + flags * TOKEN_FLAGS_UNIT + r * TOKEN_QUORUM_UNIT;
+    this.#inFlight++;
     const timeoutMs = readTimeoutField(frame);
     if (flags === FLAG_ANY_TYPE)
       getAnyType(call, { key: this.#key, r, timeoutMs, token }, this.#knows, call.gets);
@@ -565,7 +576,8 @@ export class NativeSession implements FrameConsumer, Results {
   }
 }
 
-/** Only its encoding distinguishes a timed hash from an ordinary one. */
+/** Only its encoding distinguishes a timed hash from an ordinary one, and a paged string from a plain one. */
 function typeCodeOf(encodingCode: number): number {
+  if (encodingCode === STRING_CODE) return VALUE_TYPES.indexOf('string');
   return encodingCode === TIMED_HASH_CODE ? VALUE_TYPES.indexOf('hash') : encodingCode;
 }

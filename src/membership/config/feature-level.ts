@@ -87,6 +87,8 @@ export const CONSUMER_TIMES_LEVEL = 10;
 export const SLOT_PARTS_LEVEL = 11;
 /** Members store the progress of a long scrub. */
 export const SCRUB_PROGRESS_LEVEL = 11;
+/** A large string may be stored as pages. An older release could not read it. */
+export const PAGED_STRINGS_LEVEL = 11;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = SLOT_PARTS_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -6,7 +6,7 @@ import { SeededRandom } from '../../base/seeded-random.js';
 import {
   type Collection,
   type CollectionType,
-  isCollection,
+  isTypedCollection,
   typeOf,
   type ValueType,
 } from '../../collections/collection.js';
@@ -98,7 +98,7 @@ export class Workspace {
     if (open === undefined) {
       const before = this.#load(key);
       const { value } = before;
-      if (value !== undefined && !(isCollection(value) && value.type === type)) throw wrongType();
+      if (value !== undefined && !(isTypedCollection(value) && value.type === type)) throw wrongType();
       open = { key, before, editor: new EDITORS[type](value), isReplaced: false };
       this.#keep(open);
     } else if (open.editor.type !== type) throw wrongType();

@@ -4,12 +4,14 @@
  */
 import { assert } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import { SCANNED_BYTES_PER_STEP, spendAfterwards } from '../../base/work-meter.js';
 import { type Collection, isCollection } from '../../collections/collection.js';
+import { pageString } from '../../collections/string/paged-string.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { RECEIPTS_LEVEL, TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { requireCollectionSize } from '../../ops/collections/workspace.js';
-import { type FoundKey, foundIn, type KeyState } from '../../ops/key-view.js';
+import { type FoundKey, foundIn, type KeyState, stringToPage } from '../../ops/key-view.js';
 import { Ticket } from '../../scheduling/work-budget.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
@@ -68,7 +70,7 @@ export class Proposal implements StepPages {
 
   bind<State extends KeyState>(state: State): State {
     const { value } = state;
-    if (!isCollection(value)) return state;
+    if (!isCollection(value)) return this.#withPagedString(state);
     if (!value.isPaged) {
       // A forwarded operation has the size limit of its sender, which may have reached the feature level first.
       if (value.length > VALUE_BYTES_MAX && !this.#context.pages.mayPage)
@@ -77,6 +79,19 @@ export class Proposal implements StepPages {
     }
     const bound = value.bind(this.pages().source);
     return bound === value ? state : { ...state, value: bound };
+  }
+
+  /** A full replica would refuse the conversion. */
+  #withPagedString<State extends KeyState>(state: State): State {
+    const { pages, work } = this.#context;
+    const bytes = stringToPage(state, pages);
+    if (bytes === undefined || hasShortage(this.#request.owners)) return state;
+    let paged = state;
+    work.runAndCharge(new Ticket('write'), () => {
+      spendAfterwards(bytes.length / SCANNED_BYTES_PER_STEP);
+      paged = { ...state, value: pageString(bytes, this.pages().source) };
+    });
+    return paged;
   }
 
   /** Opened on demand, so that strings and small collections pay nothing. */

@@ -5,7 +5,7 @@
 
 import { definite, type KvError } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
-import { isPaged } from '../../collections/collection.js';
+import { isPaged, storedBytesOf } from '../../collections/collection.js';
 import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import type { KeyState } from '../../ops/key-view.js';
 import type { KeyRef } from '../../ring/key-ref.js';
@@ -29,7 +29,7 @@ export function hasShortage(owners: readonly ReplicaPeer[]): boolean {
 export function growthOf(before: KeyState, after: KeyState, beforeBytes?: number): Growth | undefined {
   if (after.value === undefined || before.isProvisional === true) return undefined;
   if (before.value === undefined) return 'key';
-  if (after.value.length <= (beforeBytes ?? before.value.length)) return undefined;
+  if (storedBytesOf(after.value) <= (beforeBytes ?? storedBytesOf(before.value))) return undefined;
   return isPaged(after.value) ? 'key' : 'bytes';
 }
 

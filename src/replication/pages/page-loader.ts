@@ -1,7 +1,9 @@
 /** Supplies the requests of a node with pages: from its cache, its disk, or the key's replicas. It also names new pages. */
+
+import { PLAIN_STRING_PAGES_MAX } from '../../collections/string/paged-string.js';
 import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.js';
 import { pageName } from '../../collections/tree/refs.js';
-import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
+import { PAGED_STRINGS_LEVEL, PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { KeyHasher } from '../../ring/hash.js';
@@ -27,6 +29,7 @@ export interface PageLoaderOptions {
   readonly fetcher: Pick<PageFetcher, 'fetch'>;
   readonly placement: () => Placement;
   readonly pageBytes: number | undefined;
+  readonly plainStringBytesMax?: number | undefined;
 }
 
 interface MergedLoad {
@@ -51,6 +54,12 @@ export class PageLoader implements PageSupply {
 
   get mayPage(): boolean {
     return this.#options.placement().featureLevel >= PAGES_LEVEL;
+  }
+
+  /** A longer string becomes a tree when it is edited. */
+  get plainStringBytesMax(): number {
+    const { placement, plainStringBytesMax = PLAIN_STRING_PAGES_MAX * this.pageBytes } = this.#options;
+    return placement().featureLevel >= PAGED_STRINGS_LEVEL ? plainStringBytesMax : Infinity;
   }
 
   /** Other requests may wait for the scope's memory, so close it before waiting for a client or for a reservation. */

@@ -1,5 +1,5 @@
 /**
- * The paged collections of one backup. A small one becomes an ordinary record. A large one ends its page, and follows as one
+ * The paged collections of one backup. A small one, or a string, becomes an ordinary record. A large one ends its page, and follows as one
  * page per part. Its root is kept meanwhile, because another majority of views might yield another version.
  *
  *     part cursor: 0xfd · u8 section · u32 rank · the collection's engine key
@@ -8,7 +8,7 @@
 import { equalBytes, setU32At, u32At } from '../../base/bytes.js';
 import { definite, KvError } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { Collection, isPaged, isTimedHash } from '../../collections/collection.js';
+import { type Collection, isPaged, isTimedHash } from '../../collections/collection.js';
 import { formatKey } from '../../replication/coordinator/request.js';
 import { inLanes } from '../../replication/pages/batches.js';
 import type { ScanPage } from '../../replication/ranges/by-slot/scan-page.js';
@@ -71,7 +71,9 @@ export class BackupTrees {
     if (!takesFieldTtls && entries.some(({ value }) => isTimedHash(value)))
       throw definite('BAD_REQUEST', 'this kvcli is too old to back up TTLs on hash fields; upgrade kvcli');
     const flatBytesMax = takesParts ? FLAT_PAGES_MAX * context.coordinator.pages.pageBytes : VALUE_BYTES_MAX;
-    const at = entries.findIndex(({ value }) => isPaged(value) && value.length > flatBytesMax);
+    const at = entries.findIndex(
+      ({ value }) => isPaged(value) && !value.isString && value.length > flatBytesMax,
+    );
     const record = entries[at];
     if (record === undefined) return { records: await this.#flatten(entries, payer), cursor };
     if (!takesParts) throw tooOld(record);
@@ -113,7 +115,7 @@ export class BackupTrees {
 
   async #flatRecord(record: BackupRecord): Promise<BackupRecord> {
     try {
-      return { ...record, value: Collection.decode(await this.#pinned(record).encode()) };
+      return { ...record, value: await this.#pinned(record).flatten() };
     } catch (error) {
       const needsParts = !this.#options.takesParts && error instanceof KvError && error.code === 'TOO_LARGE';
       throw needsParts ? tooOld(record) : error;

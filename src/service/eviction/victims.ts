@@ -69,7 +69,7 @@ export class Victims {
     const found = foundByRead(store.bytes, store.start, store.length);
     if (!isEvictable(found)) return undefined;
     const { value, version, expiryMs } = found;
-    const pageBytes = isPaged(value) ? value.length : 0;
+    const pageBytes = isPaged(value) ? value.storedBytes : 0;
     const footprint = footprintOf(key.length + store.length + pageBytes, pageBytes);
     return { key, usedAtMs, version, expiryMs, ...footprint };
   }

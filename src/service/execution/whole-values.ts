@@ -1,6 +1,7 @@
 /** Turns the collections that scans, listings and watches find into values that a client can receive. */
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { Collection, isCollection, type Value, withoutContents } from '../../collections/collection.js';
+import { unpaged } from '../../collections/string/paged-string.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 
 export type WholeValueParts = Pick<Coordinator, 'pages' | 'work'>;
@@ -17,8 +18,13 @@ export function needsFlattening(value: Value | undefined): value is Collection {
   );
 }
 
+/** What may leave the cluster of a bound value. @throws PagesMissing, or KvError */
+export function flatValueOf(bound: Collection, withTtls: boolean): Value {
+  return bound.isString ? unpaged(bound) : Collection.decode(bound.exported(withTtls).encode());
+}
+
 /**
- * The flat form of a collection without its expired fields, or only its type if it exceeds a frame.
+ * The bytes of a paged string, or the flat form of a collection without its expired fields, or only its type if it exceeds a frame.
  * @param key its stored key.
  * @throws KvError, such as `PagesGone`.
  */
@@ -30,6 +36,6 @@ export async function flatten(
   if (sentBytesOf(stored) === 0) return withoutContents(stored);
   return pages.using((scope) => {
     const bound = stored.bind(scope.source(key));
-    return scope.run(() => work.run(() => Collection.decode(bound.exported(true).encode())));
+    return scope.run(() => work.run(() => flatValueOf(bound, true)));
   });
 }

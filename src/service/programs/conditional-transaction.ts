@@ -126,7 +126,10 @@ function loadStep({
 }
 
 function evaluate(view: TransactionView, transaction: ConditionalTransaction): ConditionalOutcome {
-  const failed = transaction.conditions.findIndex(({ key, expected }) => !isMet(expected, view.read(key)));
+  const failed = transaction.conditions.findIndex(
+    ({ key, expected }) =>
+      !isMet(expected, expected instanceof Uint8Array ? view.readWhole(key) : view.read(key)),
+  );
   if (failed >= 0) return { failed };
   const runner = new StepRunner(view);
   const savepoint = view.savepoint();

@@ -1,10 +1,15 @@
 /** Answers readers one after another, while their pages load together. `shared-read.ts` explains why. */
 import type { Responder } from '../../replication/peer.js';
-import { holdsRoot } from '../../version/record.js';
+import { holdsPagedString, holdsRoot } from '../../version/record.js';
 import { OperationRead } from './operation-read.js';
 
+export interface Reader extends Responder {
+  /** For a GET. The result reads a paged string, and replies in place of this reader. It stays the same until the GET is answered. */
+  stringReader?(): OperationRead;
+}
+
 export interface Offer {
-  readonly reader: Responder;
+  readonly reader: Reader;
   /** Empty for a key without a record. It must not change. */
   readonly record: Uint8Array;
 }
@@ -20,11 +25,12 @@ export async function answerInOrder<O extends Offer>(
 ): Promise<O[]> {
   let hasWaited = false;
   for (const [i, { reader, record }] of offers.entries()) {
-    if (!readsTree(reader, record)) {
+    const treeReader = treeReaderOf(reader, record);
+    if (treeReader === undefined) {
       reader.onRead(0, record, 0, record.length);
       continue;
     }
-    const isAnswered = reader.offer(record);
+    const isAnswered = treeReader.offer(record);
     if (isAnswered === undefined) continue;
     if (!hasWaited) for (const later of [...offers.slice(i + 1), ...upcoming]) runAhead(later);
     hasWaited = true;
@@ -34,9 +40,11 @@ export async function answerInOrder<O extends Offer>(
 }
 
 function runAhead({ reader, record }: Offer): void {
-  if (readsTree(reader, record)) reader.runAhead(record);
+  if (reader instanceof OperationRead) treeReaderOf(reader, record)?.runAhead(record);
 }
 
-function readsTree(reader: Responder, record: Uint8Array): reader is OperationRead {
-  return record.length > 0 && holdsRoot(record) && reader instanceof OperationRead;
+function treeReaderOf(reader: Reader, record: Uint8Array): OperationRead | undefined {
+  if (record.length === 0 || !holdsRoot(record)) return undefined;
+  if (reader instanceof OperationRead) return reader;
+  return holdsPagedString(record) ? reader.stringReader?.() : undefined;
 }

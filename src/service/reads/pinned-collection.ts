@@ -4,7 +4,7 @@
  */
 
 import { definite } from '../../base/errors.js';
-import type { Collection } from '../../collections/collection.js';
+import type { Collection, Value } from '../../collections/collection.js';
 import { partCounts, readPart } from '../../collections/parts.js';
 import type { PageName, PageRef } from '../../collections/tree/page-source.js';
 import { rootRefs } from '../../collections/tree/refs.js';
@@ -18,6 +18,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import type { Payer } from '../../scheduling/request-terms.js';
 import { ResultMemory } from '../../scheduling/result-memory.js';
 import type { NewPages } from '../../transactions/protocol/transaction-record.js';
+import { flatValueOf } from '../execution/whole-values.js';
 
 export interface PinnedContext extends Parts<'pages'> {
   readonly coordinator: Coordinator;
@@ -86,9 +87,9 @@ export class PinnedCollection {
     return { part, next: rank + count < entries ? rank + count : null };
   }
 
-  /** The flat encoding. The caller reserves its memory. @throws KvError */
-  encode(): Promise<Uint8Array> {
-    return this.evaluate((bound) => bound.exported(this.#withTtls).encode());
+  /** The flat form, or the bytes of a string. The caller reserves their memory. @throws KvError */
+  flatten(): Promise<Value> {
+    return this.evaluate((bound) => flatValueOf(bound, this.#withTtls));
   }
 
   /** Whether the members store the root's children. A write replaces one of them, so a sweep before the pin is likely to show here. */

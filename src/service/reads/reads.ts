@@ -91,6 +91,19 @@ export class Reads {
     });
   }
 
+  /** {@link read} on the record that a quorum read has just returned. @param key a stored key. It is copied, like the record. */
+  readFrom<O extends Operation>(
+    key: Uint8Array,
+    record: Uint8Array,
+    operation: O,
+    request: ReadRequest,
+  ): Promise<Answer<ResultOf<O>>> {
+    const name = latin1(key);
+    return this.withReader(name, operation, request.terms, (reader) =>
+      this.#sharedRead({ name, request, readers: [reader] }).onRead(0, record, 0, record.length),
+    );
+  }
+
   #openGroups(name: string): void {
     if (this.#groups.size === 0) void Promise.resolve().then(() => this.#startAll());
     this.#groups.set(name, undefined);
@@ -109,7 +122,11 @@ export class Reads {
     for (const group of groups) if (group !== undefined) this.#start(group);
   }
 
-  #start({ name, request, readers }: Group, key = latin1Bytes(name)): void {
+  #start(group: Group, key = latin1Bytes(group.name)): void {
+    this.#quorumRead(key, group.request, this.#sharedRead(group));
+  }
+
+  #sharedRead({ name, request, readers }: Group): SharedRead {
     const read = new SharedRead(this.coordinator, {
       isOrdered: false,
       holdKey: () => (responder) => this.#quorumRead(latin1Bytes(name), request, responder),
@@ -119,7 +136,7 @@ export class Reads {
     });
     read.start(readers[0]!);
     for (let i = 1; i < readers.length; i++) read.share(readers[i]!);
-    this.#quorumRead(key, request, read);
+    return read;
   }
 }
 

@@ -2,7 +2,13 @@
 import { userKey } from '../../base/databases.js';
 import { KvError } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
-import { isCollection, typeOf, type Value, type ValueType } from '../../collections/collection.js';
+import {
+  isCollection,
+  storedBytesOf,
+  typeOf,
+  type Value,
+  type ValueType,
+} from '../../collections/collection.js';
 import type { EntryHead } from '../../ports/entry-sizes.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
@@ -71,7 +77,7 @@ export function sizeOf(entry: EntryHead, nowMs: number): KeySize | undefined {
     if (value === undefined || (expiryMs !== 0 && expiryMs <= nowMs)) return undefined;
     const isPaged = isCollection(value) && value.isPaged;
     const unreadBytes = isPaged ? 0 : entry.valueBytes - head.length;
-    return { key, type: typeOf(value), valueBytes: value.length + unreadBytes, expiryMs, isPaged };
+    return { key, type: typeOf(value), valueBytes: storedBytesOf(value) + unreadBytes, expiryMs, isPaged };
   } catch (error) {
     if (error instanceof KvError) return undefined;
     throw error;

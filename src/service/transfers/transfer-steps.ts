@@ -4,7 +4,7 @@ import { databaseOf, storedLengthProblem } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { COLLECTION_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
-import { copyValue, isCollection } from '../../collections/collection.js';
+import { copyValue, isCollection, isTypedCollection } from '../../collections/collection.js';
 import { PART_HEADER_BYTES } from '../../collections/parts.js';
 import type { PageSource } from '../../collections/tree/page-source.js';
 import { TreeBuilder } from '../../collections/tree-builder.js';
@@ -98,7 +98,7 @@ export class TransferSteps {
     try {
       const { value, version, expiryMs: expiry } = await this.#find(transfer, r, fieldTtls && dueFields);
       if (value === undefined) return { found: null };
-      if (!isCollection(value)) throw definite('WRONG_TYPE', 'the key holds a string, not a collection');
+      if (!isTypedCollection(value)) throw definite('WRONG_TYPE', 'the key holds a string, not a collection');
       const { type, size, length: bytes } = value;
       const { id, tree } = transfer;
       this.#table.keepUpTo(transfer, value.recordValue().length);

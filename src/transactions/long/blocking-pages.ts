@@ -53,6 +53,10 @@ export class BlockingPages implements ViewPages {
     return source;
   }
 
+  get plainStringBytesMax(): number {
+    return this.#paging.plainStringBytesMax;
+  }
+
   onMissing(): void {
     assert(false, 'a long run lacks no page');
   }

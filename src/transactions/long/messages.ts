@@ -41,6 +41,7 @@ export interface RunTask {
   readonly paging: {
     readonly pageBytes: number;
     readonly mayPage: boolean;
+    readonly plainStringBytesMax: number;
     /** New pages count from here. */
     readonly serial: readonly [hi: number, lo: number];
   };

@@ -35,6 +35,10 @@ export class RunPages {
     this.#loader = loader;
   }
 
+  get plainStringBytesMax(): number {
+    return this.#loader.plainStringBytesMax;
+  }
+
   /** @param name a stored key in Latin-1. */
   sourceOf(name: string): PageSource {
     this.#open ??= { scope: this.#loader.open(), keys: new Map(), readAheadBytes: 0 };

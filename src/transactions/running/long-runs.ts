@@ -91,7 +91,12 @@ export class LongRuns<R> implements LongJob {
       mayPeek,
       enabledEvents: this.#parts.enabledEvents(),
       mayGuess: input.states.assumeAbsent !== undefined,
-      paging: { pageBytes: pages.pageBytes, mayPage: pages.mayPage, serial: [random.u32(), random.u32()] },
+      paging: {
+        pageBytes: pages.pageBytes,
+        mayPage: pages.mayPage,
+        plainStringBytesMax: pages.plainStringBytesMax,
+        serial: [random.u32(), random.u32()],
+      },
     };
     const answers = this.#answersFor(input, (index) =>
       plainBlock(blocks[index]!, blockStates[index]!, input.states),

@@ -23,6 +23,17 @@ final class Data {
       other.mergeWith("monday");
       equal(first.getHyperLogLog("tuesday").count(), union);
     });
+    check("Bloom filter for a million elements", () -> {
+      RBloomFilter<String> filter = first.getBloomFilter("seen", text), other = second.getBloomFilter("seen", text);
+      equal(filter.tryInit(1_000_000, 0.01), true);
+      for (int i = 0; i < 1000; i++) filter.add("one" + i);
+      var many = IntStream.range(0, 20000).mapToObj(i -> "many" + i).toList();
+      for (int at = 0; at < many.size(); at += 1000) filter.add(many.subList(at, at + 1000));
+      equal(IntStream.range(0, 1000).allMatch(i -> other.contains("one" + i)), true);
+      equal(other.contains(many.subList(0, 5000)), 5000L);
+      equal(IntStream.range(0, 1000).filter(i -> other.contains("none" + i)).count() < 5, true);
+      equal(Math.abs(other.count() - 21000) < 500, true);
+    });
     check("geo", () -> {
       RGeo<String> map = first.getGeo("cities"), other = second.getGeo("cities");
       map.add(new GeoEntry(2.35, 48.86, "Paris"), new GeoEntry(4.35, 50.85, "Brussels"), new GeoEntry(12.5, 41.9, "Rome"));

@@ -92,7 +92,7 @@ export const NO_INTEGERS: readonly string[] = [
 export function randomIndex(random: Random): string {
   if (oneIn(random, 8)) return pick(random, NO_INTEGERS);
   if (oneIn(random, 8)) return pick(random, ['9223372036854775807', '-9223372036854775808', '4294967296']);
-  return String(random.below(30) - 12);
+  return String(oneIn(random, 5) ? random.below(2000) - 400 : random.below(30) - 12);
 }
 
 const PATTERNS: readonly string[] = [

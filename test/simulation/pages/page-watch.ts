@@ -10,6 +10,8 @@ import { hasDamagedReplica } from '../forgetting-faults.js';
 import type { SimulationOptions } from '../options.js';
 
 const PAGE_BYTES = [16, 64, 128] as const;
+/** The second append to a key makes it a paged string. */
+export const PLAIN_STRING_BYTES_MAX = 12;
 /** The page cache gets half. */
 const CACHE_BYTES_MAX = 32 * 1024;
 /** A collection that spells this many characters is a tree at each of these page sizes. */
@@ -23,7 +25,11 @@ const SCRUB_MS = 480_000;
 
 export function pageOptionsOf({ pages, seed, cacheBytes }: SimulationOptions): Partial<NodeOptions> {
   return pages
-    ? { pageBytes: PAGE_BYTES[seed % PAGE_BYTES.length], cacheBytes: Math.min(cacheBytes, CACHE_BYTES_MAX) }
+    ? {
+        pageBytes: PAGE_BYTES[seed % PAGE_BYTES.length],
+        plainStringBytesMax: PLAIN_STRING_BYTES_MAX,
+        cacheBytes: Math.min(cacheBytes, CACHE_BYTES_MAX),
+      }
     : {};
 }
 

@@ -1,7 +1,7 @@
 /** BITOP: combines values bit by bit, in one transaction. A shorter or missing value is padded with zeros. */
 
 import { spendOnScan } from '../../../base/work-meter.js';
-import { EMPTY } from '../../../ops/strings.js';
+import { EMPTY } from '../../../ops/string-value.js';
 import { READ, WRITE } from '../../../service/access/key-access.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { keywordAt } from '../arguments.js';

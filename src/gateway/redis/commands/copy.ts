@@ -149,8 +149,8 @@ function copyKey(
       // Redis deletes the destination first.
       view.notify(key, 'new');
       if (isCollection(value)) {
-        spendOnCopy(value.length);
-        view.charge(value.length);
+        spendOnCopy(value.storedBytes);
+        view.charge(value.storedBytes);
       }
       return true;
     });

@@ -78,7 +78,7 @@ function merge(context: CommandContext, args: RequestArguments): void {
   context.transact({
     keys,
     run(view) {
-      const { value, expiryMs } = requireString(view.read(keys[0]!));
+      const { value, expiryMs } = requireString(view.readWhole(keys[0]!));
       const sketch = new Sketch(value);
       // The destination is merged too, which verifies all of it.
       sketch.merge(sketchesAt(view, keys));
@@ -90,5 +90,5 @@ function merge(context: CommandContext, args: RequestArguments): void {
 }
 
 function* sketchesAt(view: TransactionView, keys: readonly Uint8Array[]): Generator<Sketch> {
-  for (const key of keys) yield new Sketch(requireString(view.read(key)).value);
+  for (const key of keys) yield new Sketch(requireString(view.readWhole(key)).value);
 }

@@ -4,7 +4,7 @@ import { isCollection } from '../../../collections/collection.js';
 import { badArgument, integer, keyword, syntaxError } from '../../../ops/collections/arguments.js';
 import { mapReply, type Reply } from '../../../ops/collections/reply.js';
 import { commonSubsequence } from '../../../ops/common-subsequence.js';
-import { EMPTY } from '../../../ops/strings.js';
+import { EMPTY } from '../../../ops/string-value.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { Command } from '../execution/command-context.js';
 import { derivingCommand } from './deriving.js';
@@ -23,7 +23,7 @@ export const LCS: Command = {
 };
 
 function stringAt(view: TransactionView, key: string): Uint8Array {
-  const { value = EMPTY } = view.read(latin1Bytes(key));
+  const { value = EMPTY } = view.readWhole(latin1Bytes(key));
   if (isCollection(value)) throw badArgument('The specified keys must contain string values');
   return value;
 }

@@ -3,7 +3,7 @@ import { latin1, latin1Bytes } from '../../../base/bytes.js';
 import { databaseOf, storedKey, storedLengthProblem } from '../../../base/databases.js';
 import { holdScratch, STRING_BYTES } from '../../../base/scratch-memory.js';
 import { spend, spendOnCopy } from '../../../base/work-meter.js';
-import { isCollection } from '../../../collections/collection.js';
+import { isCollection, isTypedCollection } from '../../../collections/collection.js';
 import { HashEditor } from '../../../collections/editors.js';
 import { parseSort, sort, type Values } from '../../../ops/collections/sorting.js';
 import type { TransactionView } from '../../../transactions/view.js';
@@ -90,7 +90,7 @@ function canExist(stored: Uint8Array): boolean {
 }
 
 function stringAt(view: TransactionView, key: Uint8Array): string | undefined {
-  const { value } = view.read(key);
+  const { value } = view.readWhole(key);
   return value === undefined || isCollection(value) ? undefined : latin1(value);
 }
 
@@ -98,6 +98,6 @@ function stringAt(view: TransactionView, key: Uint8Array): string | undefined {
 function fieldAt(view: TransactionView, key: Uint8Array, field: string): string | undefined {
   return view.command(() => {
     const { value } = view.read(key);
-    return isCollection(value) && value.type === 'hash' ? new HashEditor(value).get(field) : undefined;
+    return isTypedCollection(value) && value.type === 'hash' ? new HashEditor(value).get(field) : undefined;
   });
 }

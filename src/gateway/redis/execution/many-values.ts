@@ -3,22 +3,37 @@
  * all have arrived.
  *
  * Independent reads could show half a transaction, but only if one of them returns a record that carries a
- * transaction's mark. Only then are the keys read again, together.
+ * transaction's mark. Only then are the keys read again, together, and also if one holds a paged string.
  */
 
 import { copyRange } from '../../../base/bytes.js';
+import { storedKey } from '../../../base/databases.js';
 import { definite, type ErrorCode, KvError } from '../../../base/errors.js';
 import { KeyWindow } from '../../../base/key-window.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
-import { isCollection, type Value } from '../../../collections/collection.js';
-import { EMPTY } from '../../../ops/strings.js';
+import {
+  type Collection,
+  isCollection,
+  isPaged,
+  isTypedCollection,
+  type Value,
+} from '../../../collections/collection.js';
+import { EMPTY } from '../../../ops/string-value.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import { KeyRef } from '../../../ring/key-ref.js';
 import type { Payer } from '../../../scheduling/request-terms.js';
 import { ResultMemory } from '../../../scheduling/result-memory.js';
 import type { CallContext, CallResponder } from '../../../service/call-context.js';
+import { flatten } from '../../../service/execution/whole-values.js';
+import { shouldReadAgain } from '../../../service/reads/rereads.js';
 import type { TransactionView } from '../../../transactions/view.js';
-import { holdsCollection, isAbsent, recordMark, valueStart } from '../../../version/record.js';
+import {
+  holdsCollection,
+  holdsPagedString,
+  isAbsent,
+  recordMark,
+  valueStart,
+} from '../../../version/record.js';
 import type { Version } from '../../../version/version.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import type { Counters } from '../statistics/statistics.js';
@@ -59,6 +74,7 @@ export class ManyValues implements CallResponder {
   #chunkEnd = 0;
   #answered = 0;
   #replyBytes = 0;
+  #hasPagedString = false;
 
   /** @param args every argument after the command's name is a key. They are copied. */
   constructor(context: CommandContext, args: RequestArguments, wantsValues: boolean) {
@@ -110,18 +126,55 @@ export class ManyValues implements CallResponder {
     }
     // During a long wait for a holder, a tombstone may have been collected, and its mark with it.
     const isStale = clock.monotonicMs() - startMs > REQUEST_TIMEOUT_MS_MAX;
-    if (isStale || this.#distinct.some(({ mark }) => mark !== undefined)) {
+    if (isStale || this.#hasPagedString || this.#distinct.some(({ mark }) => mark !== undefined)) {
       const seenMarks = this.#distinct.map(({ mark }) => mark);
       this.#forget();
-      const found = await this.#context.session.store.readTogether(this.#keys(), { seenMarks, memory }, call);
-      this.#hold(found.map(({ value }) => value));
+      this.#hold(await this.#readTogether(seenMarks, memory, call));
     }
     this.#countLookUps(this.#context.host.statistics);
   }
 
+  async #readTogether(
+    marks: readonly (Version | undefined)[],
+    memory: ResultMemory,
+    call: CallContext,
+  ): Promise<(Value | undefined)[]> {
+    const { session, host } = this.#context;
+    const keys = this.#keys();
+    for (let rereads = 0; ; rereads++) {
+      const found = await session.store.readTogether(
+        keys,
+        { ...(rereads === 0 && { seenMarks: marks }), memory },
+        call,
+      );
+      const values = found.map(({ value }) => value);
+      const paged = [...values.keys()].filter((i) => isPaged(values[i]) && values[i].isString);
+      if (!this.#wantsValues || paged.length === 0) return values;
+      const bytes = values.reduce(
+        (sum, value) => sum + (value === undefined || isTypedCollection(value) ? 0 : value.length),
+        0,
+      );
+      this.#requireSize(bytes);
+      memory.cover(bytes);
+      try {
+        for (const i of paged)
+          values[i] = await flatten(
+            host.service.reads.coordinator,
+            storedKey(call.database, keys[i]!),
+            values[i] as Collection,
+          );
+        return values;
+      } catch (error) {
+        if (!shouldReadAgain(error, rereads)) throw error;
+      }
+    }
+  }
+
   /** The values are valid only during the run. @throws KvError */
   readFrom(view: TransactionView, counters: Counters): void {
-    const values = this.#keys().map((key) => view.read(key).value);
+    const values = this.#keys().map(
+      (key) => (this.#wantsValues ? view.readWhole(key) : view.read(key)).value,
+    );
     view.checkLimit(() => this.#hold(values));
     this.#countLookUps(counters);
   }
@@ -144,6 +197,7 @@ export class ManyValues implements CallResponder {
     for (const wanted of this.#distinct)
       [wanted.chunk, wanted.length, wanted.mark] = [undefined, 0, undefined];
     [this.#chunk, this.#chunkEnd, this.#answered, this.#replyBytes] = [EMPTY, 0, 0, 0];
+    this.#hasPagedString = false;
   }
 
   #keys(): Uint8Array[] {
@@ -185,7 +239,10 @@ export class ManyValues implements CallResponder {
 
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
     const wanted = this.#distinct[token]!;
-    if (length > 0) wanted.mark = recordMark(bytes, start);
+    if (length > 0) {
+      wanted.mark = recordMark(bytes, start);
+      this.#hasPagedString ||= this.#wantsValues && holdsPagedString(bytes, start);
+    }
     if (!isAbsent(bytes, start, length) && !(this.#wantsValues && holdsCollection(bytes, start))) {
       const at = valueStart(bytes, start);
       wanted.length = this.#wantsValues ? start + length - at : 0;

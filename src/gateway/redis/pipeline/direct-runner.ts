@@ -8,26 +8,37 @@ import type { Payer } from '../../../scheduling/request-terms.js';
 import type { Executed } from '../../../service/execution/executor.js';
 import { executeAnyLength } from '../../../service/programs/long-writes.js';
 import type { Message } from '../../../service/pubsub/topics.js';
+import type { Reader } from '../../../service/reads/in-order.js';
+import type { OperationRead } from '../../../service/reads/operation-read.js';
+import type { Answer } from '../../../service/reads/paced-evaluation.js';
+import type { Reads } from '../../../service/reads/reads.js';
 import type { Responder, ServiceSession } from '../../../service/session.js';
-import { holdsCollection, isAbsent, valueStart } from '../../../version/record.js';
+import { holdsCollection, holdsPagedString, isAbsent, valueStart } from '../../../version/record.js';
 import { errorText, WRONG_TYPE } from '../errors.js';
 import type { CommandContext, Session } from '../execution/command-context.js';
 import type { Exchange } from '../execution/invocation.js';
 import { OperationRunner } from '../execution/operation-runner.js';
+import { type Reply, replyEntry } from '../replies.js';
 import type { Role } from './pipeline-rule.js';
 
 export interface OrderedExchange extends Exchange {
   readonly terms: Payer;
   readonly role: Role;
+  readonly copiedKey: Uint8Array;
   readonly invocation: CommandContext;
   /** Performs the single store access of a command whose role is `read`. */
   readInOrder(responder: Responder): void;
 }
 
-export class DirectRunner extends OperationRunner implements Responder {
+const GET = { op: 'get' } as const;
+
+export class DirectRunner extends OperationRunner implements Reader {
   readonly terms: Payer;
   readonly #store: ServiceSession;
   readonly #entry: OrderedExchange;
+  #stringReader: OperationRead | undefined;
+  /** That of a GET which is not read in order. */
+  #r = 0;
 
   constructor(session: Session, entry: OrderedExchange) {
     super(session);
@@ -37,8 +48,12 @@ export class DirectRunner extends OperationRunner implements Responder {
   }
 
   override get(_context: CommandContext, r: number): void {
+    this.#stringReader = undefined;
     if (this.#entry.role === 'read') this.#entry.readInOrder(this);
-    else this.#store.get(this.#entry.key, r, 0, this, 0);
+    else {
+      this.#r = r;
+      this.#store.get(this.#entry.key, r, 0, this, 0);
+    }
   }
 
   override publish(context: CommandContext, message: Message): void {
@@ -67,13 +82,44 @@ export class DirectRunner extends OperationRunner implements Responder {
       return writing as Promise<Executed<ResultOf<O>>>;
     }
     if (this.#entry.role !== 'read') return super.execute(context, key, operation);
-    const { reads } = this.#entry.invocation.host.service;
     const name = latin1(storedKey(this.#store.database, key));
-    return reads.withReader(name, operation, this.terms, (reader) => this.#entry.readInOrder(reader));
+    return this.#reads.withReader(name, operation, this.terms, (reader) => this.#entry.readInOrder(reader));
+  }
+
+  stringReader(): OperationRead {
+    if (this.#stringReader === undefined)
+      this.#replyWith(
+        this.#reads.withReader(latin1(this.#storedKey), GET, this.terms, (reader) => {
+          this.#stringReader = reader;
+        }),
+      );
+    return this.#stringReader!;
+  }
+
+  #replyWith(reading: Promise<Answer<ResultOf<typeof GET>>>): void {
+    const reply = reading.then(({ result: { entry } }): Reply => {
+      this.counters.onLookUp(entry === null);
+      return (writer) => replyEntry(writer, entry);
+    });
+    this.#entry.invocation.replyWith(reply);
+  }
+
+  get #reads(): Reads {
+    return this.#entry.invocation.host.service.reads;
+  }
+
+  get #storedKey(): Uint8Array {
+    return storedKey(this.#store.database, this.#entry.copiedKey);
   }
 
   onRead(_token: number, bytes: Uint8Array, start: number, length: number): void {
     const isMissing = isAbsent(bytes, start, length);
+    if (!isMissing && holdsPagedString(bytes, start)) {
+      const request = { terms: this.terms, r: this.#r, timeoutMs: 0 };
+      return this.#replyWith(
+        this.#reads.readFrom(this.#storedKey, bytes.subarray(start, start + length), GET, request),
+      );
+    }
     this.counters.onLookUp(isMissing);
     if (!isMissing && holdsCollection(bytes, start)) return this.#entry.invocation.fail(WRONG_TYPE);
     if (isMissing) this.#entry.beginReply().nil();
