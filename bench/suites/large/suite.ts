@@ -38,7 +38,7 @@ interface Size {
 
 export const largeSuite = defineSuite({
   name: 'large',
-  summary: 'costs at the density of 200 million keys, and the files of 500 GiB',
+  summary: 'costs on emulated nodes of 200 million keys',
   about: `
 Emulates large nodes on a small machine. The same number of keys fills fewer and fewer slots, until each
 is as full as the slots of the largest node, and sparse files stand for the rest of its data. Reports
