@@ -62,8 +62,8 @@ export function preciseGroupCpuUs(pids: readonly number[]): number | undefined {
   return sum;
 }
 
-/** The bytes written to files and sockets, the calls that read either, and the bytes read from the disk. */
-export type IoField = 'wchar' | 'syscr' | 'read_bytes';
+/** The bytes written to files and sockets, the calls that read either, and the bytes read from and written to the disk. */
+export type IoField = 'wchar' | 'syscr' | 'read_bytes' | 'write_bytes';
 
 /** The sum of a counter of `/proc/PID/io`; undefined if the kernel does not keep it. */
 export function groupIo(pids: readonly (number | string)[], field: IoField): number | undefined {

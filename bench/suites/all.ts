@@ -19,7 +19,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   listing: 'listing',
   'new-keys': 'new-keys',
   tls: `compare tls ${TURNS}`,
-  collections: 'collections --nodes 5 --duration 0.5 --sustain 30',
+  collections: 'types',
   queue: 'queue',
   backlog: 'backlog',
   watch: 'watch',

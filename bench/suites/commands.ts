@@ -29,6 +29,7 @@ import { slowDiskSuite } from './slow-disk/suite.js';
 import { steadySuite } from './steady/suite.js';
 import { measureThroughput } from './throughput/suite.js';
 import { transactionsSuite } from './transactions/suite.js';
+import { typesSuite } from './types/suite.js';
 import { watchSuite } from './watch/suite.js';
 
 const SUITES = [
@@ -48,6 +49,7 @@ const SUITES = [
   regionsSuite,
   listingSuite,
   newKeysSuite,
+  typesSuite,
   collectionsSuite,
   queueSuite,
   burstsSuite,
