@@ -89,6 +89,8 @@ export const SLOT_PARTS_LEVEL = 11;
 export const SCRUB_PROGRESS_LEVEL = 11;
 /** A large string may be stored as pages. An older release could not read it. */
 export const PAGED_STRINGS_LEVEL = 11;
+/** A prepare request may name a version without carrying its record. An older release would take it for a write-back. */
+export const NAMED_RECORDS_LEVEL = 11;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = SLOT_PARTS_LEVEL;
 /** The highest number that is valid as a level, in any version. */

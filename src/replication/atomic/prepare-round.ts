@@ -5,6 +5,7 @@
 import { copyBetween } from '../../base/bytes.js';
 import { type ErrorCode, unreachable } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
+import { NAMED_RECORDS_LEVEL } from '../../membership/config/feature-level.js';
 import { expiredForm, isExpired, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.js';
@@ -31,6 +32,8 @@ import type { LegacyCheck } from '../legacy-hooks.js';
 import type { Reply } from '../reply.js';
 import { COMPUTE, type PromiseDecision, PromiseQuorum } from './promise-quorum.js';
 
+/** A smaller record is cheaper to return than to look up twice. */
+const NAMED_RECORD_BYTES_MIN = 512;
 const CORRUPT_RECORD = 'a record from a replica fails its checksum';
 
 export class PrepareRound {
@@ -45,6 +48,10 @@ export class PrepareRound {
   readonly #objections: Objections;
   readonly #onSize: (bytes: number) => void;
   readonly #states: number[] = [];
+  /** A copy of this node's record, which peers that hold the same version need not return. It is no evidence of anything. */
+  readonly #known = new OwnRecord();
+  /** Its version, if the requests name it. */
+  #knownVersion: Version | undefined;
   #legacy: LegacyCheck | undefined;
   #isReleased = false;
   /** A replica holds or has promised another version that is in the way. */
@@ -100,6 +107,11 @@ export class PrepareRound {
     this.#legacy = undefined;
   }
 
+  releaseMemory(): void {
+    this.base.release();
+    this.#known.release();
+  }
+
   /** Notifies the replicas that nothing was proposed under this ballot, and nothing will be. */
   release(): void {
     const request = this.#request;
@@ -122,7 +134,8 @@ export class PrepareRound {
     if (reply.fence > this.fence) this.fence = reply.fence;
     switch (reply.kind) {
       case 'same':
-        this.#onPromise(replica, this.quorum.sentBase);
+        if (this.#knownVersion === undefined) this.#onPromise(replica, this.quorum.sentBase);
+        else if (this.#onPromise(replica, this.#knownVersion)) this.#keepBase(this.#known);
         break;
       case 'version':
         this.#onPromise(replica, { time: reply.time, node: reply.node });
@@ -234,7 +247,7 @@ export class PrepareRound {
     this.#objections.refuse(code, message);
   }
 
-  #keepBase({ view, start, length }: RecordRef): void {
+  #keepBase({ view, start, length }: Pick<RecordRef, 'view' | 'start' | 'length'>): void {
     this.base.reserve(length);
     copyBetween(this.base.view, this.base.start, view, start, length);
     this.#onSize(length);
@@ -258,6 +271,7 @@ export class PrepareRound {
     this.#hasNonVoter = false;
     this.quorum.restart(owners.length, sentBase);
     resetArray(this.#states, owners.length, IDLE);
+    this.#knownVersion = sentBase.time === 0 ? this.#copyKnownRecord() : undefined;
     let self = -1;
     for (let i = 0; i < owners.length; i++) {
       const { isLive, isSelf } = owners[i]!;
@@ -266,6 +280,16 @@ export class PrepareRound {
     }
     // Last, because it may reply synchronously.
     if (self >= 0) this.#ask(self);
+  }
+
+  #copyKnownRecord(): Version | undefined {
+    const { replica, placement } = this.#context;
+    const record =
+      placement.featureLevel >= NAMED_RECORDS_LEVEL ? replica.acceptor.cached(this.#request.key) : undefined;
+    if (record === undefined || record.length < NAMED_RECORD_BYTES_MIN) return undefined;
+    this.#known.reserve(record.length);
+    this.#known.bytes.set(record, this.#known.start);
+    return recordVersion(record);
   }
 
   #ask(replica: number): void {
@@ -285,7 +309,16 @@ export class PrepareRound {
     } else {
       const prefix = request.messagePrefix();
       peer.replyTimes.onRequest();
-      writeReplicaPromise(peer.outbox, id, prefix, key.bytes, key.length, sentBase, ballot, base);
+      writeReplicaPromise(
+        peer.outbox,
+        id,
+        prefix,
+        key.bytes,
+        key.length,
+        this.#knownVersion ?? sentBase,
+        ballot,
+        base,
+      );
     }
   }
 }

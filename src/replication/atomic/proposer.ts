@@ -433,7 +433,7 @@ export class Proposer extends Request {
     this.#accept.pages = this.#loading = undefined;
     this.#proposal.close();
     this.#prepare.close();
-    this.#prepare.base.release();
+    this.#prepare.releaseMemory();
     this.#legacy?.close();
     this.#legacy = undefined;
     super.finish();

@@ -57,7 +57,8 @@ export class Acceptor {
    * Promises to accept nothing below a ballot, and replies with the held record like a read. Replies `stale` if the
    * ballot is too low. If another proposer has a recent outstanding promise, the request waits briefly for it to end,
    * and is otherwise `barred`. So is a request during the hold of a flush. Afterwards, the reply names the flush's fence.
-   * @param base a record to store first, if it is newer than the one held.
+   * @param base a record to store first, if it is newer than the one held. Without it, the version that the proposer has only saves
+   *   returning that very record.
    */
   promise(
     key: KeyRef,
@@ -101,7 +102,7 @@ export class Acceptor {
         id,
       };
       // A proposer that writes back a base already holds promises from a majority, so it is not starving.
-      if (haveTime !== 0 || !this.#waiting.add(prepare)) this.#replyBlocked(prepare);
+      if (base !== undefined || !this.#waiting.add(prepare)) this.#replyBlocked(prepare);
       return;
     }
     const watermark = gcWatermarks.proposed(slotOf(hashHi));
@@ -126,7 +127,11 @@ export class Acceptor {
     // The record commits in the same batch as the promise, or earlier.
     this.promisedBytes = whole === MISSING ? 0 : this.#parts.store.length;
     const fence = flushFences.onPromise(key, held.time, ballotTime);
-    const reply = replier.held(haveTime, haveNode, false).withWatermark(watermark).withFence(fence);
+    const isCompared = base !== undefined || records.compareToHeld(haveTime, haveNode) === 0;
+    const reply = replier
+      .held(isCompared ? haveTime : 0, isCompared ? haveNode : 0, false)
+      .withWatermark(watermark)
+      .withFence(fence);
     replier.afterCommit.add(seq, client, id, reply.nonVoting(promises.isNonVotingKey(hashHi, key.hashLo)));
   }
 
@@ -192,6 +197,11 @@ export class Acceptor {
     this.#parts.legacyTable.release(ballot);
     this.#waiting.cancel(key, ballot);
     this.resumeWaiting(key);
+  }
+
+  /** The key's record, if it is in the cache and in the log, whether or not the replica votes. Valid until the cache changes. */
+  cached(key: KeyRef): Uint8Array | undefined {
+    return this.#parts.store.peekCommitted(key);
   }
 
   /** The held record, if it has this version, needs no wait for the disk, and can be the base of the fast path. Valid until the next lookup; it may still be queued. */
