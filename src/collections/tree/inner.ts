@@ -27,7 +27,7 @@ export interface Child extends Totals {
   readonly draftBytes: number;
 }
 
-type Children = Pick<Inner, 'size' | 'refs' | 'nameOffsetAt'>;
+type Children = Pick<Inner, 'size' | 'refs' | 'refAt' | 'nameOffsetAt'>;
 
 /** Offsets from the end of the separator. */
 const COUNT_AT = PAGE_NAME_BYTES;
@@ -119,11 +119,14 @@ export class Inner extends Node<Child> {
   }
 
   /** Those of a node without drafts. */
-  refs(from = 0, to = this.size): PageRef[] {
+  refs(): PageRef[] {
     const refs: PageRef[] = [];
-    for (let i = from; i < to; i++)
-      refs.push({ name: this.pageAt(i) as PageName, length: this.lengthAt(i), height: this.height - 1 });
+    for (let i = 0; i < this.size; i++) refs.push(this.refAt(i));
     return refs;
+  }
+
+  refAt(index: number): PageRef {
+    return { name: this.pageAt(index) as PageName, length: this.lengthAt(index), height: this.height - 1 };
   }
 
   /** Where the page of a decoded node has this child's name. */

@@ -6,6 +6,7 @@ import { PAGE_NAME_BYTES, type PageName, type PageRef } from './page-source.js';
 import { topPages } from './root.js';
 
 const CRC_AT = 8;
+const LOOK_AHEAD = 4;
 const nameBytes = new Uint8Array(PAGE_NAME_BYTES);
 
 /** The pages to which a root refers directly. @throws KvError if it is malformed. */
@@ -19,8 +20,8 @@ export function childRefs(page: Uint8Array): PageRef[] {
 }
 
 /**
- * The children of two pages, without those that both have at their start or end. That leaves one each after most writes,
- * and saves building the other names. @throws KvError if a page is malformed.
+ * The children of two pages, without most of those that both have. That leaves one or two each after most writes, and saves building
+ * the other names. @throws KvError if a page is malformed.
  */
 export function differingRefs(
   page: Uint8Array | undefined,
@@ -40,7 +41,18 @@ export function differingRefs(
   let [head, tail] = [0, 0];
   while (head < size && isShared(head, head)) head++;
   while (head + tail < size && isShared(a.size - 1 - tail, b.size - 1 - tail)) tail++;
-  return [a.refs(head, a.size - tail), b.refs(head, b.size - tail)];
+  // Edits at several places leave the children between them in order, so a short look ahead pairs those.
+  const [added, dropped, end]: [PageRef[], PageRef[], number] = [[], [], b.size - tail];
+  let next = head;
+  for (let i = head; i < a.size - tail; i++) {
+    const limit = Math.min(end, next + LOOK_AHEAD);
+    let match = next;
+    while (match < limit && !isShared(i, match)) match++;
+    if (match === limit) added.push(a.refAt(i));
+    else for (next++; next <= match; next++) dropped.push(b.refAt(next - 1));
+  }
+  for (; next < end; next++) dropped.push(b.refAt(next));
+  return [added, dropped];
 }
 
 /** The total size of the pages below a root. @throws KvError if it is malformed. */

@@ -41,9 +41,19 @@ export function differenceAt(
   tree: Frontier,
   bases: Frontier,
 ): { readonly added: readonly PageRef[]; readonly dropped: readonly PageRef[] } {
-  const dropped = new Map(bases.at(height).map((ref) => [ref.name, ref]));
-  const added = tree.at(height).filter(({ name }) => !dropped.delete(name));
+  const [ours, theirs] = [tree.at(height), bases.at(height)];
+  if (ours.length * theirs.length <= COMPARED_PAIRS_MAX)
+    return { added: without(ours, theirs), dropped: without(theirs, ours) };
+  const dropped = new Map(theirs.map((ref) => [ref.name, ref]));
+  const added = ours.filter(({ name }) => !dropped.delete(name));
   return { added, dropped: [...dropped.values()] };
+}
+
+/** A map would hash each name, which costs more than this many comparisons. */
+const COMPARED_PAIRS_MAX = 64;
+
+function without(refs: readonly PageRef[], others: readonly PageRef[]): PageRef[] {
+  return refs.filter(({ name }) => !others.some((other) => other.name === name));
 }
 
 /** Reading a base only saves lookups, so it stops at this many pages of a level beyond those that the tree adds. */
