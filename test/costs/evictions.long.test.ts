@@ -1,5 +1,8 @@
 /** What three nodes send and log for a round of evictions, beside the sets of the same keys. */
 import t from 'tap';
+import { denseKeys } from '../../bench/suites/large/dense-keys.js';
+import { hashedKey } from '../../src/ring/key-ref.js';
+import { indexedBytesOf } from '../../src/service/eviction/footprints.js';
 import { LogBatch } from '../../src/storage/log/log-batch.js';
 import { count, keysOf } from '../simulation/scenario.js';
 import { chooseVictims } from '../support/evictor.js';
@@ -44,3 +47,13 @@ for (const [options, set, eviction] of [
     const costs = await measure(async () => t.strictSame(count(await evict()), { evicted: KEYS }));
     t.strictSame(costs, eviction, 'evictions');
   });
+
+t.test('the size of a string needs no read, although its slot has pages', async (t) => {
+  const [list, ...strings] = denseKeys(9, 3).map((key) => Buffer.from(key, 'latin1'));
+  await redis.run('RPUSH', list!, ...Array(100).fill('e'.repeat(100)));
+  for (const key of strings) await redis.run('SET', key, 'v');
+  const parts = cluster.machine('a').parts!;
+  const isIndexed = (key: Uint8Array) => indexedBytesOf(parts, hashedKey(parts.hasher, key)) !== undefined;
+  await cluster.run(100);
+  t.strictSame([list!, ...strings].map(isIndexed), [false, true, true]);
+});

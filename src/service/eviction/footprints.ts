@@ -18,7 +18,7 @@ export function footprintOf(bytes: number, pageBytes: number): Footprint {
 
 /** The key's size on the disk, if the engine's index has all of it. */
 export function indexedBytesOf({ store, pages }: FootprintParts, key: KeyRef): number | undefined {
-  if (pages.slots.has(slotOf(key.hashHi))) return undefined;
+  if (pages.slots.has(slotOf(key.hashHi)) && store.mayHoldRoot(key)) return undefined;
   return store.diskBytesOf(key.hashHi, key.bytes, key.start, key.length) || undefined;
 }
 

@@ -22,7 +22,7 @@ import type {
 import type { KeyHasher } from '../../ring/hash.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
-import { checkRecord, headerBytes } from '../../version/record.js';
+import { checkRecord, headerBytes, holdsRoot } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import type { RecordWriter } from '../commit/group-committer.js';
 import { EngineKey, engineKey, slotRange } from '../keyspace.js';
@@ -308,6 +308,14 @@ export class RecordStore {
     return cache.recordLength(handle) === 0
       ? undefined
       : cache.bytes.subarray(at, at + cache.recordLength(handle));
+  }
+
+  /** False only if memory shows that the key's record holds no root. Leaves the result of the last lookup in place. */
+  mayHoldRoot(key: KeyRef): boolean {
+    const cache = this.#cache.ringOf(key.hashLo);
+    const handle = cache.find(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
+    if (handle < 0) return this.#versions?.find(key) !== true;
+    return cache.recordLength(handle) > 0 && holdsRoot(cache.bytes, cache.recordStart(handle));
   }
 
   /** Like {@link findCached}, but only if the record has this version. */
