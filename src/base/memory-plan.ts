@@ -18,8 +18,8 @@ const CACHES_SHARE = 2 / 3;
 export const CACHE_BYTES_MIN = 2 * MIB;
 export const CACHE_BYTES_DEFAULT = 64 * MIB;
 /** A cached record's share of the hash index, and its header beyond that of its log entry. */
-const CACHE_OVERHEAD = 1.25;
-/** The pages of large collections have a cache of their own, of this size relative to the record cache. */
+export const CACHE_OVERHEAD = 1.25;
+/** The pages of large collections have a cache of their own, of at least this size relative to the record cache. */
 export const PAGE_CACHE_SHARE = 1 / 2;
 const VERSION_BYTES = 48;
 /** Without a limit, the logged versions may always take this much: enough for about six million keys. */

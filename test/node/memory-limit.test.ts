@@ -177,3 +177,23 @@ t.test('the cache follows a raised container limit', async (t) => {
   memory.limitBytes = 512 * MIB;
   t.equal(await cacheMib(), 2 * before);
 });
+
+t.test('a store of large collections caches all their pages', async (t) => {
+  const options = { replicas: 1, cacheBytes: MIB, cacheGrowthBytes: 256 * MIB };
+  const cluster = new Cluster({ nodes: ['a'], storage: 'log', options });
+  const disk = cluster.disk('a') as LogDisk;
+  disk.limitTo(2 ** 34);
+  await cluster.until(cluster.start('a'));
+  const redis = await RespClient.connect(cluster, 'a');
+  const keys = numberedKeys(8);
+  for (const key of keys) await redis.run('RPUSH', key, ...Array(500).fill('v'.repeat(1500)));
+  const readsOfAll = async () => {
+    const before = disk.fileReads;
+    for (const key of keys) await redis.run('LPOS', key, 'absent');
+    await cluster.run(1000);
+    return disk.fileReads - before;
+  };
+  await readsOfAll();
+  await readsOfAll();
+  t.ok((await readsOfAll()) < 100, 'of 4,000 pages');
+});

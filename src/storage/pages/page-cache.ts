@@ -1,5 +1,5 @@
 /**
- * Caches pages by engine key, in an arena half the size of the record cache. The arena is separate, so that reading a page
+ * Caches pages by engine key, in an arena half the size of the record cache, plus what that leaves unused. The arena is separate, so that reading a page
  * never moves a record that a caller has just found. A node without pages never allocates it.
  */
 
@@ -10,6 +10,8 @@ import { CacheRing } from '../records/cache-ring.js';
 import type { RecordCache } from '../records/record-cache.js';
 
 export class PageCache {
+  /** The room that the record cache does not need, because most of the data is in pages. */
+  extraBytes = 0;
   readonly #records: RecordCache;
   readonly #committer: Commits;
   #arena: CacheRing | undefined;
@@ -35,7 +37,7 @@ export class PageCache {
 
   /** Returns whether the page fits. If so, it stays at least until batch `seq` has committed. */
   put(where: Uint8Array, page: ByteSlice, seq = 0): boolean {
-    this.#arena ??= new CacheRing({ bytes: this.#records.bytesMax * PAGE_CACHE_SHARE });
+    this.#arena ??= new CacheRing({ bytes: this.#records.bytesMax });
     this.fit();
     const arena = this.#arena;
     const hash = hashOf(where);
@@ -46,7 +48,7 @@ export class PageCache {
 
   /** Follows the record cache, which the memory monitor resizes. */
   fit(): void {
-    const limitBytes = this.#records.limitBytes * PAGE_CACHE_SHARE;
+    const limitBytes = this.#records.limitBytes * PAGE_CACHE_SHARE + this.extraBytes;
     if (this.#arena === undefined || limitBytes === this.#limitBytes) return;
     this.#limitBytes = limitBytes;
     this.#arena.resize(limitBytes, this.#committer.committedSeq);

@@ -33,11 +33,11 @@ export class PageStore {
   readonly stored: StoredPages;
   readonly slots: PageSlots;
   readonly ledgers: Ledgers;
+  readonly cache: PageCache;
   /** Called when a stored page is unreadable or fails its checksum, or a sweep misses a page of a record. Copy the key to keep it. */
   onDamaged: (key: KeyRef, ref: PageRef) => void = () => {};
   readonly #options: PageStoreOptions;
   readonly #committer: CommitWriter;
-  readonly #cache: PageCache;
   readonly #snapshots = new Set<SnapshotPins>();
   #damaged = 0;
   #turnBytes = 0;
@@ -50,8 +50,8 @@ export class PageStore {
     const committer = storage.mirror({ forgetMemory: () => this.forgetMemory() });
     this.#committer = committer;
     this.#options = options;
-    this.#cache = new PageCache(cache, committer);
-    this.stored = new StoredPages(engine, committer, this.#cache);
+    this.cache = new PageCache(cache, committer);
+    this.stored = new StoredPages(engine, committer, this.cache);
     this.slots = new PageSlots(engine, committer);
     this.ledgers = new Ledgers(options, this.slots);
   }
@@ -171,7 +171,7 @@ export class PageStore {
       written: this.stored.written,
       freed: this.stored.freed,
       damaged: this.#damaged,
-      cacheBytes: this.#cache.bytes,
+      cacheBytes: this.cache.bytes,
       unsweptKeys: this.ledgers.size,
       unlistedSlots: this.slots.unlistedCount,
     };

@@ -1,10 +1,18 @@
-/** Sizes the record cache and the logged versions as the memory plan says (`src/docs/memory.md`). */
-import { CACHE_BYTES_MIN, type CacheSettings, PAGE_CACHE_SHARE, planCaches } from '../../base/memory-plan.js';
+/** Sizes the caches of records and pages, and the logged versions as the memory plan says (`src/docs/memory.md`). */
+
+import {
+  CACHE_BYTES_MIN,
+  CACHE_OVERHEAD,
+  type CacheSettings,
+  PAGE_CACHE_SHARE,
+  planCaches,
+} from '../../base/memory-plan.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { ProcessMemory } from '../../ports/usage.js';
 import type { Commits } from '../commit/group-committer.js';
+import type { PageCache } from '../pages/page-cache.js';
 import type { LoggedVersions } from './logged-versions.js';
 import type { RecordCache } from './record-cache.js';
 
@@ -19,12 +27,16 @@ const RING_SPREAD = 1.05;
 /** A grown cache shrinks once the live data needs less than this share of it. */
 const NEEDED_SHARE_MIN = 1 / 2;
 
+/** The memory of both caches per planned byte. */
+const BOTH_CACHES = CACHE_OVERHEAD + PAGE_CACHE_SHARE;
+
 export interface CacheSizerOptions extends Omit<CacheSettings, 'limitBytes'> {
-  readonly engine: Pick<StorageEngine, 'use' | 'indexedKeys' | 'indexedPages'>;
+  readonly engine: Pick<StorageEngine, 'use' | 'indexedKeys' | 'pageBytes'>;
   readonly memory: Pick<ProcessMemory, 'machine'>;
   /** If set, `growthBytes` is at most this share of the present limit. */
   readonly growthShare?: number | undefined;
   readonly cache: RecordCache;
+  readonly pages: { readonly cache: Pick<PageCache, 'bytes' | 'extraBytes'> };
   readonly versions: LoggedVersions | undefined;
   readonly committer: Pick<Commits, 'committedSeq'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -33,12 +45,14 @@ export interface CacheSizerOptions extends Omit<CacheSettings, 'limitBytes'> {
 
 export class CacheSizer {
   readonly #options: CacheSizerOptions;
+  /** The size of the record cache in the plan. The page cache gets what the records do not need of it. */
   #cacheBytes: number;
+  #recordBytes: number;
   #yieldsUntilMs = 0;
 
   constructor(options: CacheSizerOptions) {
     this.#options = options;
-    this.#cacheBytes = options.cacheBytes;
+    this.#cacheBytes = this.#recordBytes = options.cacheBytes;
   }
 
   /** The memory that shrinking could free. */
@@ -49,12 +63,13 @@ export class CacheSizer {
 
   /** @param mustYield something that the plan has no room for takes the memory. */
   resize(limitBytes: number, mustYield: boolean): void {
-    const { engine, cache, versions, committer, clock, log, cacheBytes } = this.#options;
+    const { engine, cache, versions, clock, log, cacheBytes } = this.#options;
     if (mustYield) this.#yieldsUntilMs = clock.monotonicMs() + YIELD_MS;
+    const { pageBytes = 0 } = engine;
     const data = {
       keys: engine.indexedKeys ?? 0,
       liveBytes: engine.use?.liveBytes ?? 0,
-      hasPages: (engine.indexedPages ?? 0) > 0,
+      hasPages: pageBytes > 0,
     };
     // A limit of one byte leaves the caches their minimum.
     const roomBytes = clock.monotonicMs() < this.#yieldsUntilMs ? 1 : limitBytes;
@@ -73,7 +88,7 @@ export class CacheSizer {
     if (cause !== undefined && cache.residentBytes > fitting)
       log.info(`shrinking the record cache ${cause}`, { from: cache.limitBytes, to: Math.floor(fitting) });
     if (fitting > this.#cacheBytes || cause !== undefined) this.#cacheBytes = fitting;
-    cache.resize(this.#cacheBytes, committer.committedSeq);
+    this.#divide(data.liveBytes - pageBytes, data.hasPages);
     if (versions === undefined) return;
     const mustGiveBack = machine.level === 'critical' && cache.residentBytes <= cacheBytes;
     if (versions.bytes > (mustGiveBack ? CACHE_BYTES_MIN : most.versionsBytes)) {
@@ -82,6 +97,17 @@ export class CacheSizer {
       versions.clear();
     }
     versions.limitBytes = Math.min(aim.versionsBytes, machine.level === 'enough' ? Infinity : versions.bytes);
+  }
+
+  /** A cache that shrinks is emptied, so the records' part changes only by factors of two. */
+  #divide(liveRecordBytes: number, hasPages: boolean): void {
+    const { cache, pages, committer, cacheBytes } = this.#options;
+    const neededBytes = Math.max(cacheBytes, liveRecordBytes * CACHE_OVERHEAD);
+    while (this.#recordBytes < neededBytes) this.#recordBytes = 2 * this.#recordBytes || neededBytes;
+    if (this.#recordBytes > neededBytes * 4) this.#recordBytes /= 2;
+    const recordBytes = Math.min(this.#cacheBytes, hasPages ? this.#recordBytes : Infinity);
+    cache.resize(recordBytes, committer.committedSeq);
+    pages.cache.extraBytes = (this.#cacheBytes - recordBytes) * BOTH_CACHES;
   }
 
   #growthBytes(limitBytes: number): number | undefined {
@@ -95,17 +121,21 @@ export class CacheSizer {
    * It takes half of the spare memory at a time, because other nodes may do the same.
    */
   #machineRoom(hasPages: boolean): { level: 'enough' | 'low' | 'critical'; cacheBytes: number } {
-    const { memory, cache, cacheBytes, growthBytes } = this.#options;
+    const { memory, cache, pages, cacheBytes, growthBytes } = this.#options;
     if (growthBytes === undefined) return { level: 'enough', cacheBytes: Infinity };
     const { availableBytes, totalBytes } = memory.machine();
-    const spareBytes = (availableBytes - totalBytes * AVAILABLE.low) / (hasPages ? 1 + PAGE_CACHE_SHARE : 1);
+    const spareBytes = (availableBytes - totalBytes * AVAILABLE.low) / (hasPages ? BOTH_CACHES : 1);
     const level =
       spareBytes >= 0 ? 'enough' : availableBytes >= totalBytes * AVAILABLE.critical ? 'low' : 'critical';
-    const keptBytes = Math.min(this.#cacheBytes, cache.residentBytes * RING_SPREAD);
+    const residentBytes = Math.max(
+      cache.residentBytes,
+      (cache.residentBytes * CACHE_OVERHEAD + pages.cache.bytes) / BOTH_CACHES,
+    );
+    const keptBytes = Math.min(this.#cacheBytes, residentBytes * RING_SPREAD);
     const bytes = {
       enough: keptBytes + spareBytes / 2,
       low: keptBytes,
-      critical: FILL * (cache.residentBytes + spareBytes),
+      critical: FILL * (residentBytes + spareBytes),
     }[level];
     return { level, cacheBytes: Math.max(cacheBytes, bytes) };
   }
