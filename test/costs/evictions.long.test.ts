@@ -1,7 +1,6 @@
 /** What three nodes send and log for a round of evictions, beside the sets of the same keys. */
 import t from 'tap';
 import { denseKeys } from '../../bench/suites/large/dense-keys.js';
-import { hashedKey } from '../../src/ring/key-ref.js';
 import { indexedBytesOf } from '../../src/service/eviction/footprints.js';
 import { LogBatch } from '../../src/storage/log/log-batch.js';
 import { count, keysOf } from '../simulation/scenario.js';
@@ -53,7 +52,9 @@ t.test('the size of a string needs no read, although its slot has pages', async 
   await redis.run('RPUSH', list!, ...Array(100).fill('e'.repeat(100)));
   for (const key of strings) await redis.run('SET', key, 'v');
   const parts = cluster.machine('a').parts!;
-  const isIndexed = (key: Uint8Array) => indexedBytesOf(parts, hashedKey(parts.hasher, key)) !== undefined;
+  const isIndexed = (key: Uint8Array) =>
+    indexedBytesOf({ ...parts, engine: parts.storage.engine }, parts.coordinator.pages.keyRef(key)) !==
+    undefined;
   await cluster.run(100);
   t.strictSame([list!, ...strings].map(isIndexed), [false, true, true]);
 });
