@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap';
 import { PeerLink } from '../../src/links/peer-link.js';
 import { COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/tombstones/rpcs.js';
+import { Generation } from '../../src/storage/generation.js';
 import { RecordStore } from '../../src/storage/records/record-store.js';
 import type { PeerRpc, RequestOf } from '../../src/wire/peer-rpc.js';
 import { Cluster } from '../support/cluster.js';
@@ -34,8 +35,9 @@ function stored(cluster: Cluster, names: readonly string[]): number {
 
 /** Counts the range reads of all nodes from now on. */
 function rangeReads(t: Test): () => number {
-  const calls = t.capture(RecordStore.prototype, 'iterate', RecordStore.prototype.iterate);
-  return () => calls.calls.length;
+  const iterations = t.capture(RecordStore.prototype, 'iterate', RecordStore.prototype.iterate);
+  const scans = t.capture(Generation.prototype, 'scan', Generation.prototype.scan);
+  return () => iterations.calls.length + scans.calls.length;
 }
 
 t.test('deleted and expired keys are removed without reading any slot', async (t) => {
