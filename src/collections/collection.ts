@@ -2,7 +2,7 @@
  * A hash, set, sorted set, list or stream, as an immutable value. It is *flat*, with all its entries in one encoding, or *paged*: a tree
  * whose root refers to separately stored pages. `FORMAT.md` describes both.
  *
- * The tree of a paged string is one too (`string/paged-string.ts`). It has no flat form and no {@link Collection.type}.
+ * The tree of a paged string is one too (`paged-string.ts`). It has no flat form and no {@link Collection.type}.
  *
  * A collection is decoded only on demand, and a series of edits is encoded once, at the end.
  */

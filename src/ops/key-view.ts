@@ -1,7 +1,7 @@
 /** The state of a key as operations see it, and a view that applies several operations in order. */
 import { wrongType } from '../base/errors.js';
 import { isCollection, isPaged, type Value } from '../collections/collection.js';
-import { unpaged } from '../collections/string/paged-string.js';
+import { unpaged } from '../collections/paged-string.js';
 import {
   hasTransactionFields,
   holdsRoot,

@@ -12,8 +12,8 @@ import {
   type Value,
   withoutContents,
 } from '../collections/collection.js';
+import { unpaged } from '../collections/paged-string.js';
 import { sliceOf } from '../collections/slice.js';
-import { unpaged } from '../collections/string/paged-string.js';
 import type { Version } from '../version/version.js';
 import { type Body, integerField } from '../wire/body.js';
 import { expiryField, valueField } from './fields.js';

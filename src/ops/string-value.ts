@@ -2,7 +2,7 @@
 import { wrongType } from '../base/errors.js';
 import { spendOnCopy } from '../base/work-meter.js';
 import { isCollection } from '../collections/collection.js';
-import { type ByteRange, PagedString } from '../collections/string/paged-string.js';
+import { type ByteRange, PagedString } from '../collections/paged-string.js';
 import { requireValueSize } from './fields.js';
 import type { KeyState } from './key-view.js';
 

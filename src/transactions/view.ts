@@ -13,7 +13,7 @@ import {
   storedBytesOf,
   type Value,
 } from '../collections/collection.js';
-import { pageString, unpaged } from '../collections/string/paged-string.js';
+import { pageString, unpaged } from '../collections/paged-string.js';
 import { type PageSource, PagesMissing } from '../collections/tree/page-source.js';
 import { evaluate } from '../ops/evaluate.js';
 import { requireValueSize } from '../ops/fields.js';

@@ -28,7 +28,7 @@ export interface CoordinatorRig {
   /** The replicas of every key. */
   readonly peers: readonly Peer[];
   readonly placement: Placement;
-  /** The coordinator's own replica: empty until a test gives it the methods it needs. */
+  /** The coordinator's own replica: it caches nothing, and a test gives it any other methods that it needs. */
   readonly replica: Partial<Replica>;
   /** What the replicas have been sent since the last call. */
   sent(): readonly SeenFrame[];
@@ -67,7 +67,8 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
     featureLevel: FEATURE_LEVEL_MAX,
     previousOwners: () => (isCatchingUp ? peers : undefined),
   };
-  const replica: Partial<Replica> = {};
+  const acceptor: Partial<Replica['acceptor']> = { cached: () => undefined };
+  const replica: Partial<Replica> = { acceptor: acceptor as Replica['acceptor'] };
   const coordinator = new Coordinator({
     flushFences: new FlushFences(clock, 0),
     roundTrips: new RoundTrips(),

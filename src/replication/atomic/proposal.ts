@@ -6,7 +6,7 @@ import { assert } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { SCANNED_BYTES_PER_STEP, spendAfterwards } from '../../base/work-meter.js';
 import { type Collection, isCollection } from '../../collections/collection.js';
-import { pageString } from '../../collections/string/paged-string.js';
+import { pageString } from '../../collections/paged-string.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { RECEIPTS_LEVEL, TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';

@@ -1,6 +1,6 @@
 /** Supplies the requests of a node with pages: from its cache, its disk, or the key's replicas. It also names new pages. */
 
-import { PLAIN_STRING_PAGES_MAX } from '../../collections/string/paged-string.js';
+import { PLAIN_STRING_PAGES_MAX } from '../../collections/paged-string.js';
 import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.js';
 import { pageName } from '../../collections/tree/refs.js';
 import { PAGED_STRINGS_LEVEL, PAGES_LEVEL } from '../../membership/config/feature-level.js';

@@ -20,8 +20,8 @@ import { ResultMemory } from '../../scheduling/result-memory.js';
 import { after, engineKey } from '../../storage/keyspace.js';
 import type { NewPages } from '../../transactions/protocol/transaction-record.js';
 import { type BackupRecord, isStreamOrPart } from '../../wire/backup-records.js';
-import { needsFlattening } from '../execution/whole-values.js';
 import { PinnedCollection, type PinnedContext } from '../reads/pinned-collection.js';
+import { needsFlattening } from '../reads/whole-values.js';
 
 export interface BackupTreesOptions {
   readonly context: PinnedContext;

@@ -18,7 +18,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import type { Payer } from '../../scheduling/request-terms.js';
 import { ResultMemory } from '../../scheduling/result-memory.js';
 import type { NewPages } from '../../transactions/protocol/transaction-record.js';
-import { flatValueOf } from '../execution/whole-values.js';
+import { flatValueOf } from './whole-values.js';
 
 export interface PinnedContext extends Parts<'pages'> {
   readonly coordinator: Coordinator;

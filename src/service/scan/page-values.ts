@@ -8,8 +8,8 @@ import { allOf } from '../../base/key-window.js';
 import type { ScanPage, ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
 import type { Payer } from '../../scheduling/request-terms.js';
 import { ResultMemory } from '../../scheduling/result-memory.js';
-import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../execution/whole-values.js';
 import { shouldReadAgain } from '../reads/rereads.js';
+import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../reads/whole-values.js';
 
 export class PageValues {
   readonly #parts: WholeValueParts;

@@ -21,7 +21,7 @@ import type { Subscriptions, TargetListener } from '../../replication/watch/subs
 import type { Target } from '../../replication/watch/target-index.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import { isAbove, NO_VERSION, type Version } from '../../version/version.js';
-import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../execution/whole-values.js';
+import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../reads/whole-values.js';
 import type { Expiries } from './expiries.js';
 import { type KeyReader, KeyReads, type ReadState, type ReadTurns } from './key-reads.js';
 import { FAILING_MS_MAX, FEED_BYTES, type WatchLimits } from './limits.js';

@@ -12,7 +12,6 @@ import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { ProcessMemory } from '../../ports/usage.js';
 import type { Commits } from '../commit/group-committer.js';
-import type { PageCache } from '../pages/page-cache.js';
 import type { LoggedVersions } from './logged-versions.js';
 import type { RecordCache } from './record-cache.js';
 
@@ -36,7 +35,7 @@ export interface CacheSizerOptions extends Omit<CacheSettings, 'limitBytes'> {
   /** If set, `growthBytes` is at most this share of the present limit. */
   readonly growthShare?: number | undefined;
   readonly cache: RecordCache;
-  readonly pages: { readonly cache: Pick<PageCache, 'bytes' | 'extraBytes'> };
+  readonly pages: { readonly cache: { readonly bytes: number; extraBytes: number } };
   readonly versions: LoggedVersions | undefined;
   readonly committer: Pick<Commits, 'committedSeq'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;

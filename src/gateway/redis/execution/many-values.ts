@@ -24,8 +24,8 @@ import { KeyRef } from '../../../ring/key-ref.js';
 import type { Payer } from '../../../scheduling/request-terms.js';
 import { ResultMemory } from '../../../scheduling/result-memory.js';
 import type { CallContext, CallResponder } from '../../../service/call-context.js';
-import { flatten } from '../../../service/execution/whole-values.js';
 import { shouldReadAgain } from '../../../service/reads/rereads.js';
+import { flatten } from '../../../service/reads/whole-values.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import {
   holdsCollection,

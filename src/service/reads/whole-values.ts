@@ -1,7 +1,7 @@
 /** Turns the collections that scans, listings and watches find into values that a client can receive. */
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { Collection, isCollection, type Value, withoutContents } from '../../collections/collection.js';
-import { unpaged } from '../../collections/string/paged-string.js';
+import { unpaged } from '../../collections/paged-string.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 
 export type WholeValueParts = Pick<Coordinator, 'pages' | 'work'>;

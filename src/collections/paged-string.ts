@@ -2,14 +2,20 @@
  * A large string that is changed in place, as a tree of chunks. Storage and replication treat it as a paged collection. It never leaves
  * the cluster in that form: clients, backups and scripts see its bytes.
  */
-import { latin1 } from '../../base/bytes.js';
-import { holdScratch } from '../../base/scratch-memory.js';
-import { spendOnCopy } from '../../base/work-meter.js';
-import { Collection, isCollection, type Value } from '../collection.js';
-import { bytesOf, varintBytes, writeLength, writeStrings } from '../strings.js';
-import type { PageSource } from '../tree/page-source.js';
-import type { TreeEntries } from '../tree/tree-entries.js';
-import { chunkIndex, chunkKey, decodeStringState, encodeStringState, STRING_SECTION } from './layout.js';
+import { latin1 } from '../base/bytes.js';
+import { holdScratch } from '../base/scratch-memory.js';
+import { spendOnCopy } from '../base/work-meter.js';
+import { Collection, isCollection, type Value } from './collection.js';
+import {
+  chunkIndex,
+  chunkKey,
+  decodeStringState,
+  encodeStringState,
+  STRING_SECTION,
+} from './string/layout.js';
+import { bytesOf, varintBytes, writeLength, writeStrings } from './strings.js';
+import type { PageSource } from './tree/page-source.js';
+import type { TreeEntries } from './tree/tree-entries.js';
 
 /** In pages: 8 KiB by default. Smaller chunks make a GET slower, and larger ones a write. */
 const CHUNK_PAGES = 4;
