@@ -18,7 +18,7 @@ import type { ListingQuery } from './listings/listing.js';
 import { type JobStep, type LastStep, mustLockSingleKey, nextRun, RUN, type StartOver } from './next-run.js';
 import { heldBytesOf } from './pages/sizes.js';
 import { ReadingScripts } from './reading-scripts.js';
-import { type NoSnapshot, OVERTAKES_WAITERS, type RunEnd, WATCH_CHANGED } from './run-end.js';
+import { type NoSnapshot, OVERTAKES_WAITERS, publishes, type RunEnd, WATCH_CHANGED } from './run-end.js';
 import type { SettledUpdates } from './settled-updates.js';
 import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
 import type { Writer } from './writer.js';
@@ -245,7 +245,8 @@ export class JobLoop {
         if (watch !== undefined && !isUnchanged(found, watch)) return { result: WATCH_CHANGED };
         const end = job.runner.runUnlocked(new Map([[name, found]]), nowMs);
         if (job.mustYield(end, () => found)) return { result: OVERTAKES_WAITERS };
-        return { next: end.kind === 'finished' ? end.writes.get(name) : undefined, result: end };
+        const counts = end.kind === 'finished' && !publishes(end);
+        return { next: counts ? end.writes.get(name) : undefined, result: end };
       },
       {
         waitsForIntents: true,

@@ -3,6 +3,7 @@
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { assert } from '../base/errors.js';
 import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
+import type { EventOnKey } from '../ops/key-events.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { RequestTerms } from '../scheduling/request-terms.js';
 import type { ResultMemory } from '../scheduling/result-memory.js';
@@ -13,8 +14,8 @@ import { JobListings } from './job-listings.js';
 import type { AttemptKind, JobChange, JobState, Room } from './job-state.js';
 import type { SizeLimits, TransactionLimits } from './limits.js';
 import type { Lister } from './listings/listing.js';
-import type { InputSize, Program, Sender, TransactionRequest } from './request.js';
-import { isRun, type RunEnd } from './run-end.js';
+import type { InputSize, Program, Publisher, Sender, TransactionRequest } from './request.js';
+import { type Finished, isRun, type RunEnd } from './run-end.js';
 import { Runner, type RunnerParts } from './running/runner.js';
 import type { ViewAccess, ViewStates } from './view.js';
 import { type Waiters, Yielding } from './yielding.js';
@@ -29,6 +30,7 @@ const SCRIPT_STEPS = 4000;
 
 export interface JobParts extends RunnerParts {
   readonly limits: TransactionLimits;
+  readonly publishEvents: (events: readonly EventOnKey[]) => void;
 }
 
 export interface JobCaller {
@@ -60,6 +62,7 @@ export class Job<R> implements JobState {
   readonly inputSize: InputSize;
   readonly memory: ResultMemory | undefined;
   readonly sender: Sender | undefined;
+  readonly publisher: Pick<Publisher<R>, 'isNext'> | undefined;
   /** These two name it in reports. */
   readonly client: TransactionClient | undefined;
   readonly script: string | undefined;
@@ -85,7 +88,9 @@ export class Job<R> implements JobState {
   #pageLosses = 0;
   #mispredictions = 0;
   #hasDroppedKeys = false;
-  #alwaysLocks = false;
+  #alwaysLocks: boolean;
+  #hasPublished = false;
+  #delivered: Promise<unknown> | undefined;
 
   constructor(
     number: number,
@@ -96,6 +101,8 @@ export class Job<R> implements JobState {
   ) {
     this.number = number;
     this.sender = request.sender;
+    this.publisher = request.publisher;
+    this.#alwaysLocks = request.publishes === true;
     this.client = client;
     this.script = request.script?.functionName ?? request.script?.sha;
     this.hasProgram = request.program !== undefined;
@@ -130,7 +137,7 @@ export class Job<R> implements JobState {
     return this.#attemptKind;
   }
 
-  /** It takes no snapshot, even if it only reads. */
+  /** It runs neither on a snapshot nor as an atomic operation. */
   get alwaysLocks(): boolean {
     return this.#alwaysLocks;
   }
@@ -318,6 +325,15 @@ export class Job<R> implements JobState {
     this.#lastDecision = decided;
     if (this.#attemptKind === 'large') this.#cleanUps.push(released);
     else this.#smallCleanUp = released;
+  }
+
+  /** Publishes the events and then the messages of the run that counts, at the first call. @returns the delivery of any messages. */
+  publish({ events, publication }: Finished): Promise<unknown> | undefined {
+    if (this.#hasPublished) return this.#delivered;
+    this.#hasPublished = true;
+    if (events !== undefined) this.#parts.publishEvents(events);
+    this.#delivered = publication?.();
+    return this.#delivered;
   }
 
   onConflict(): void {

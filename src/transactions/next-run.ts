@@ -32,6 +32,7 @@ import {
   type LacksKeys,
   type NoSnapshot,
   overLimit,
+  publishes,
   type Run,
   type RunEnd,
   type Setback,
@@ -172,6 +173,8 @@ function onSnapshot(job: JobState, end: RunEnd): NextSteps['on snapshot'] {
 }
 
 function withoutLocks(job: JobState, end: RunEnd): JobStep | typeof LOAD_PAGES {
+  // Only an attempt orders its messages among the others on its keys.
+  if (publishes(end) && job.keys.size > 0) return startOver(job, 'always lock');
   switch (end.kind) {
     case 'finished':
     case 'over limit':

@@ -5,7 +5,7 @@ import type { TransactionOutcome, TransactionRequest } from './request.js';
 export const PROGRAM_BYTES_MAX = 256 * 1024;
 
 /** All of a forwarded request but its function. The keys are stored keys. */
-export type Envelope = Omit<TransactionRequest<Uint8Array>, 'run' | 'program'>;
+export type Envelope = Omit<TransactionRequest<Uint8Array>, 'run' | 'program' | 'publisher'>;
 
 /**
  * Runs `{ ...envelope, run }` for the program's caller, where `run` returns the encoded result.

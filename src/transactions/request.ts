@@ -39,6 +39,10 @@ export interface TransactionRequest<R> {
   readonly program?: Program<R> | undefined;
   /** Its first script, for reports. */
   readonly script?: { readonly sha: string; readonly functionName?: string | undefined } | undefined;
+  /** Set if a run may have messages to publish. */
+  readonly publisher?: Publisher<R> | undefined;
+  /** It is known to publish, so it needs an attempt even for one key. */
+  readonly publishes?: boolean | undefined;
   /** Set if another member has forwarded it. */
   readonly sender?: Sender | undefined;
   /**
@@ -46,6 +50,16 @@ export interface TransactionRequest<R> {
    * must not refer to values of the view.
    */
   run(view: TransactionView): R;
+}
+
+/** Sends a run's messages. Resolves when the subscribers' nodes have confirmed them, or have failed to. Never rejects. */
+export type Publication = () => Promise<unknown>;
+
+export interface Publisher<R> {
+  /** Whether its messages need not wait for others of its client. Only then may the arbiter publish them. */
+  isNext(): boolean;
+  /** Called directly after each run. If it throws, the run counts as one that has thrown. @returns undefined if there are no messages. */
+  publicationOf(result: R): Publication | undefined;
 }
 
 export interface InputSize {
@@ -98,6 +112,8 @@ export interface WorkerProgram<R> {
 /** The member that has forwarded a transaction. */
 export interface Sender {
   readonly name: string;
+  /** Whether this node may publish the transaction's messages. */
+  readonly mayPublish: boolean;
   /** The transaction shares a key with transactions from these members. */
   onMet(sources: ReadonlySet<string | undefined>): void;
   /** Whether the sender agrees that this round of this attempt commits the outcome. Never rejects. */

@@ -4,7 +4,7 @@ import type { EventOnKey } from '../ops/key-events.js';
 import { LimitError, type SizeLimits } from './limits.js';
 import type { ListingQuery } from './listings/listing.js';
 import type { Holder } from './protocol/steps.js';
-import type { TransactionOutcome } from './request.js';
+import type { Publication, TransactionOutcome } from './request.js';
 import type { ViewWrites } from './view.js';
 
 /** The function has returned or thrown. */
@@ -12,6 +12,7 @@ export interface Finished<R = unknown> {
   readonly kind: 'finished';
   readonly writes: ViewWrites;
   readonly events?: readonly EventOnKey[] | undefined;
+  readonly publication?: Publication | undefined;
   /** The keys from whose waiters it may have taken something. Undefined if that may be any that it wrote. */
   readonly taken?: ReadonlySet<string> | undefined;
   /** @throws what the function threw. */
@@ -123,6 +124,10 @@ export const WATCH_CHANGED: Finished<never> = {
 
 export function isRun(end: RunEnd): end is Run {
   return end.kind === 'finished' || end.kind === 'over limit' || end.kind === 'lacks listings';
+}
+
+export function publishes(end: RunEnd): boolean {
+  return end.kind === 'finished' && end.publication !== undefined;
 }
 
 export function overLimit(limit: keyof SizeLimits): OverLimit {

@@ -139,6 +139,7 @@ export class Transactions {
       roundTrips,
       limits: this.limits,
       enabledEvents: () => coordinator.events?.enabled,
+      publishEvents: (events) => coordinator.events?.publish(events),
     };
     this.#clock = clock;
     this.#coordinator = coordinator;
@@ -195,7 +196,8 @@ export class Transactions {
       job.runner.end();
     }
     meter.onAtomic(origin, startMs, undefined);
-    if (run.events !== undefined) this.#coordinator.events?.publish(run.events);
+    const delivered = job.publish(run);
+    if (delivered !== undefined) await delivered;
     if (job.isSplittableDelete) await this.deleteReleases.beforeReply(job);
     return run.outcome();
   }

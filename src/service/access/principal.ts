@@ -1,5 +1,6 @@
 /** The identity on whose behalf requests run. */
 import type { Origin } from '../../base/origin.js';
+import type { Message } from '../pubsub/topics.js';
 import { Grants } from './grants.js';
 import { STATUS } from './permission.js';
 import { FULL_ACCESS } from './rules.js';
@@ -17,8 +18,15 @@ export interface Caller {
   readonly origin: Origin;
   /** The client's `host:port`. */
   readonly address: string;
-  /** Set for a client of another node. A run that needs that node's denial log or scan handles says so, and is repeated there. */
-  readonly forwarded?: { needsSender: boolean };
+  /** Set for a client of another node. */
+  readonly forwarded?: ForwardedRun;
+}
+
+/** What a run of a forwarded program reports beside its result. */
+export interface ForwardedRun {
+  /** It needs its sender's denial log or scan handles, and is repeated there. */
+  needsSender: boolean;
+  messages: readonly Message[];
 }
 
 /** The user of the password file. It always has every permission. */

@@ -1,4 +1,4 @@
-/** Runs the programs of other nodes. Apart from its writes, all effects of a program are left to its sender. */
+/** Runs the programs of other nodes. Apart from its writes and messages, all effects of a program are left to its sender. */
 
 import { definite, FatalError, KvError, messageOf } from '../../base/errors.js';
 import type { Consumer } from '../../scheduling/memory/account.js';
@@ -7,7 +7,7 @@ import type { TransactionView } from '../../transactions/view.js';
 import { decodeBody } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 import { Grants } from '../access/grants.js';
-import type { Caller } from '../access/principal.js';
+import type { Caller, ForwardedRun } from '../access/principal.js';
 import type { Service } from '../service.js';
 import { encodeWithinLimit, PROGRAM, PROGRAM_RESULT, type ProgramKind } from './encoding.js';
 
@@ -49,7 +49,7 @@ export function programHost(service: Service, loaders: readonly Loader<Caller>[]
     const program = bytes.length <= PROGRAM_BYTES_MAX ? s.parse(PROGRAM, decodeBody(bytes)) : undefined;
     const loader = loaders.find(({ name }) => name === program?.kind);
     if (program === undefined || loader === undefined) throw malformedProgram();
-    const forwarded = { needsSender: false };
+    const forwarded: ForwardedRun = { needsSender: false, messages: [] };
     const principal = { name: program.user, grants: new Grants(program.rules) };
     const caller = { principal, origin: program.origin, address: SENDER.remote, forwarded };
     const store = service.open(caller);
@@ -58,11 +58,19 @@ export function programHost(service: Service, loaders: readonly Loader<Caller>[]
     try {
       const loaded = await (async () => loader.load(program.input, caller))().catch(refuse);
       const run = (view: TransactionView): Uint8Array => {
+        forwarded.messages = [];
         const result = view.inDatabase(program.database, () => resultOf(loaded, view));
-        if (forwarded.needsSender) throw definite('PERMISSION_DENIED', 'only its sender may run the program');
+        // A run that writes nothing gets no offer, so its sender could run it again, and publish a second time.
+        const mayPublish = envelope.sender?.mayPublish === true && view.writes.size > 0;
+        if (forwarded.needsSender || (forwarded.messages.length > 0 && !mayPublish && !view.isVoid))
+          throw definite('PERMISSION_DENIED', 'only its sender may run the program');
         return view.isVoid ? NO_RESULT : encodeResult(result, view);
       };
-      return await store.transact({ ...envelope, run });
+      const publisher = {
+        isNext: () => true,
+        publicationOf: () => service.pubsub.publicationOf(forwarded.messages),
+      };
+      return await store.transact({ ...envelope, run, publisher });
     } finally {
       store.account.close();
     }

@@ -48,7 +48,7 @@ export function messageOfEvent(event: MessageEvent): Message {
 }
 
 /** Stands for a message's framing and bookkeeping, so that a limit in bytes also bounds the number of messages. */
-const MESSAGE_OVERHEAD_BYTES = 64;
+export const MESSAGE_OVERHEAD_BYTES = 64;
 
 /** The size with which a message counts against a buffer's limit. */
 export function sizeOf({ channel, payload }: Message): number {

@@ -6,7 +6,12 @@ import { majority, quorumOf } from '../../membership/config/cluster-config.js';
 import { accessOf, type Operation } from '../../ops/table.js';
 import type { Placement, Responder } from '../../replication/peer.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import type { Program, TransactionOutcome, TransactionRequest } from '../../transactions/request.js';
+import type {
+  Program,
+  Publisher,
+  TransactionOutcome,
+  TransactionRequest,
+} from '../../transactions/request.js';
 import { recordKeptVersion, recordVersion } from '../../version/record.js';
 import { NO_VERSION, type Version } from '../../version/version.js';
 import type { Executed, Execution } from '../execution/executor.js';
@@ -113,6 +118,7 @@ export async function observedTransaction<R>(
     // The operations of one atomic step share a version. In a shared attempt, an earlier write leaves it unknown.
     returnsVersions: (wantsReads && mayBeAtomicStep(request)) || request.returnsVersions,
     program: request.program && programOfRuns(request.program, wantsReads),
+    publisher: request.publisher && publisherOfRuns(request.publisher),
     run(view) {
       if (wantsReads) view.readVersions = new Map();
       const result = request.run(view);
@@ -146,6 +152,13 @@ function programOfRuns<R>(program: Program<R>, staysHere: boolean): Program<Run<
       const long = program.forWorker();
       return { ...long, resultOf: (result) => ({ result: long.resultOf(result) }) };
     },
+  };
+}
+
+function publisherOfRuns<R>(publisher: Publisher<R>): Publisher<Run<R>> {
+  return {
+    isNext: () => publisher.isNext(),
+    publicationOf: ({ result }) => publisher.publicationOf(result),
   };
 }
 

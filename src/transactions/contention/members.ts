@@ -58,6 +58,15 @@ export class Members {
     return best !== undefined && (best.name < this.ownName || this.#options.isSlow()) ? best : undefined;
   }
 
+  /** {@link arbiter} for publishing turns. It does not avoid a member that only lags, so all members agree on it while none fails. */
+  get steadyArbiter(): RemotePeer | undefined {
+    const { patienceMs } = this;
+    let best: RemotePeer | undefined;
+    for (const peer of this.live)
+      if (peer.replyTimes.unansweredMs < patienceMs && peer.name < (best?.name ?? this.ownName)) best = peer;
+    return best;
+  }
+
   /**
    * The patience runs from the member's first unanswered request, so a series of calls does not wait for it again and again.
    * @returns undefined if the member did not answer in time.

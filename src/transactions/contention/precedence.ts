@@ -10,6 +10,9 @@ import type { TakenTurn } from './turns.js';
 /** A claim that has not helped in this many tries is replaced, so that the writes that it holds back get through. */
 const TRIES_PER_CLAIM = 3;
 
+/** Added to a key's hash, so that a publishing turn never waits for an ordinary one, whose holder may be waiting for its intents. */
+const PUBLISHING_OFFSET = 2 ** 32;
+
 interface OwnClaim {
   readonly id: string;
   readonly peers: Set<RemotePeer>;
@@ -58,6 +61,17 @@ export class Precedence {
     this.#turn = { ...turn, isInCluster, keyCount: hashes.length };
     if (turn.renew !== undefined) this.#renewLater();
     if (scope === 'cluster' || (isInCluster && turn.hasWaited)) contention.noteContended(hashes);
+  }
+
+  /** Replaces any present turn with a publishing turn (`../sharing/publishing.ts`). @throws KvError at the deadline. */
+  async takePublishingTurn(keys: readonly Uint8Array[]): Promise<void> {
+    const contention = this.#contention;
+    const hashes = this.#hashesOf(keys).map((hash) => hash + PUBLISHING_OFFSET);
+    this.end();
+    const request = { id: contention.nextId(), hashes, isBrief: false };
+    const turn = await contention.turns.takeInCluster(request, this.#deadline, 'steady');
+    this.#turn = { ...turn, isInCluster: true, keyCount: hashes.length };
+    if (turn.renew !== undefined) this.#renewLater();
   }
 
   /**

@@ -54,8 +54,8 @@ export class Turns {
   }
 
   /** Orders the caller among the transactions of all members. It goes ahead if the arbiter does not answer. */
-  takeInCluster(request: TurnRequest, deadline: Deadline): Promise<TakenTurn> {
-    const { arbiter } = this.#members;
+  takeInCluster(request: TurnRequest, deadline: Deadline, choice?: 'steady'): Promise<TakenTurn> {
+    const arbiter = choice === 'steady' ? this.#members.steadyArbiter : this.#members.arbiter;
     return arbiter === undefined
       ? this.takeHere(request, deadline)
       : this.#takeFrom(arbiter, request, deadline);

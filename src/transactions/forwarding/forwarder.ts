@@ -149,6 +149,7 @@ export class Forwarder {
       keys,
       watched: Array.from(job.watched, ([name, watch]) => [latin1Bytes(name), watch] as const),
       returnsVersions: job.returnsVersions,
+      mayPublish: job.publisher?.isNext(),
       timeoutMs: Math.max(1, Math.ceil(job.deadline.remainingMs)),
     };
     assert(!this.#calls.has(request.call), 'an offer belongs to one call');

@@ -32,7 +32,7 @@ export class Receiver {
     if (host === undefined || this.isClosed) return { step: 'returned' };
     const { call, program, keys, returnsVersions, timeoutMs } = request;
     const watched = new Map(request.watched.map(([key, watch]) => [latin1(key), watch]));
-    const sender = new RemoteSender(this, member, call);
+    const sender = new RemoteSender(this, member, call, request.mayPublish === true);
     try {
       const outcome = await host(program, { keys, watched, returnsVersions, timeoutMs, sender });
       const contended = sender.hasMetOthers;
@@ -50,13 +50,15 @@ export class Receiver {
 
 class RemoteSender implements Sender {
   readonly name: string;
+  readonly mayPublish: boolean;
   hasMetOthers = false;
   readonly #receiver: Receiver;
   readonly #call: string;
   /** An unanswered offer may still arrive, and must not replace a later one. */
   #mayOffer = true;
 
-  constructor(receiver: Receiver, name: string, call: string) {
+  constructor(receiver: Receiver, name: string, call: string, mayPublish: boolean) {
+    this.mayPublish = mayPublish;
     this.#receiver = receiver;
     this.name = name;
     this.#call = call;

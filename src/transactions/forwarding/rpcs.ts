@@ -24,6 +24,7 @@ export const FORWARD = peerRpc('FORWARD', 0x7e, {
     keys: s.array(s.bytes, TRANSACTION_KEYS_MAX),
     watched: s.array(s.tuple(s.bytes, watch), TRANSACTION_KEYS_MAX),
     returnsVersions: s.flag,
+    mayPublish: s.flag,
     timeoutMs: s.integer(1),
     ticket: s.optional(ticketSchema),
   }),

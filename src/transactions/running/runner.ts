@@ -11,9 +11,10 @@ import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/w
 import { hasRepeatedTooOften } from '../next-run.js';
 import { RunPages } from '../pages/run-pages.js';
 import { heldBytesOf } from '../pages/sizes.js';
-import type { TransactionRequest } from '../request.js';
+import { resultOf, type TransactionOutcome, type TransactionRequest } from '../request.js';
 import { RunClock } from '../run-clock.js';
 import {
+  type Finished,
   failedRun,
   LACKS_PAGES,
   lacksListings,
@@ -110,7 +111,7 @@ export class Runner<R> {
     try {
       const end = await this.#long.run(input, this.#poorRuns >= PEEK_AFTER);
       this.#onEnd(end.kind === 'lacks keys' || this.#job.keys.size > keyCount, keyCount);
-      return end;
+      return end.kind === 'finished' ? this.#withPublication(end) : end;
     } catch (error) {
       return this.#requirePagesLost(error);
     }
@@ -196,7 +197,25 @@ export class Runner<R> {
     job.addKeys(view.missing);
     if (run === POSTPONED) return { kind: 'postponed', isBrief: this.#ticket.state === 'short' };
     this.#onEnd(view.isVoid, keyCount);
-    return view.isVoid ? { kind: 'lacks keys', writes: view.writes } : run;
+    if (view.isVoid) return { kind: 'lacks keys', writes: view.writes };
+    return run.kind === 'finished' ? this.#withPublication(run) : run;
+  }
+
+  #withPublication(run: Finished<R>): Run<R> {
+    const { publisher } = this.#request;
+    if (publisher === undefined) return run;
+    let outcome: TransactionOutcome<R>;
+    try {
+      outcome = run.outcome();
+    } catch {
+      return run;
+    }
+    try {
+      const publication = publisher.publicationOf(resultOf(outcome));
+      return { ...run, publication, outcome: () => outcome };
+    } catch (error) {
+      return failedRun(error);
+    }
   }
 
   #onEnd(isVoid: boolean, keyCountBefore: number): void {

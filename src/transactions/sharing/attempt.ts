@@ -13,6 +13,7 @@ import { RunClock } from '../run-clock.js';
 import { ALONE, CONFLICT, type Setback, type Unknown, WATCH_CHANGED } from '../run-end.js';
 import type { Batch } from './batch.js';
 import { type LockParts, Locks } from './locks.js';
+import { Publishing } from './publishing.js';
 import { Series } from './series.js';
 import { SpeculativeSeries, type Speculator } from './speculation.js';
 
@@ -41,6 +42,10 @@ export class Attempt {
   /** The latest series, unless that could not predict. */
   #speculation: SpeculativeSeries | undefined;
   #hasOffered = false;
+  /** Set from the validation of a series that publishes. */
+  #publishing: Publishing | undefined;
+  /** The delivery of its messages, if the releases must wait for it. */
+  #beforeRelease: Promise<void> | undefined;
   /** The committed writes. Undefined if the commit is undecided. */
   #committed: Writes | undefined = NO_WRITES;
 
@@ -53,8 +58,17 @@ export class Attempt {
     this.#runClock = new RunClock(parts.roundTrips);
   }
 
-  /** Runs all steps up to the commit. Never throws. Call {@link cleanUp} and {@link announce} afterwards. */
+  /** Runs all steps up to the commit, and sends any messages. Never throws. Call {@link cleanUp} and {@link announce} afterwards. */
   async decide(): Promise<Decision> {
+    const decision = await this.#decide();
+    const publishing = this.#publishing;
+    if (decision.kind !== 'committed') publishing?.end();
+    else if (publishing?.coversAllKeys === false) this.#beforeRelease = publishing.send();
+    else void publishing?.send();
+    return decision;
+  }
+
+  async #decide(): Promise<Decision> {
     assert(this.round === 0, 'an attempt is decided once');
     let series: Series | undefined;
     try {
@@ -131,6 +145,8 @@ export class Attempt {
   /** Validates the keys, while the senders of forwarded transactions accept their results. @throws KvError */
   async confirm(series: Series): Promise<boolean> {
     const { locks } = this;
+    this.#publishing = Publishing.of(series.runs, this.#parts.contention, this.batch.deadline);
+    if (this.#publishing !== undefined) await this.#publishing.takeTurn();
     for (const [participant, { writes }] of series.runs) {
       participant.bind();
       if (participant.job.room !== 'unneeded') continue;
@@ -138,7 +154,10 @@ export class Attempt {
       this.steps.registers.requireRoom(locks.states, writes);
     }
     const [isValid] = await Promise.all([locks.validate(), this.offer(series)]);
-    return isValid && series.isIntact;
+    if (isValid && series.isIntact) return true;
+    // The next round may wait for keys whose holder needs this turn.
+    this.#publishing?.end();
+    return false;
   }
 
   /** A participant leaves unless its sender accepts. One that writes nothing needs no offer, because it may run twice. */
@@ -211,6 +230,7 @@ export class Attempt {
    */
   async cleanUp(): Promise<boolean> {
     const writes = this.#committed;
+    if (this.#beforeRelease !== undefined) await this.#beforeRelease;
     return writes !== undefined && ((await this.locks.release(writes)) || writes.size === 0);
   }
 

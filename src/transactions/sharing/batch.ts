@@ -46,7 +46,7 @@ export class Batch {
 
   /** Whether some participant could not have run as an atomic operation. */
   get needsLocks(): boolean {
-    return this.#participants.some(({ job }) => job.keys.size > 1 || job.sender !== undefined);
+    return this.#participants.some(({ job }) => job.keys.size > 1 || job.isForwarded || job.alwaysLocks);
   }
 
   hasRoomFor(job: Job<unknown>): boolean {

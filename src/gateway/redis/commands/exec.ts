@@ -3,8 +3,8 @@
  * forwarded while the key is contended. Otherwise, or if the sequence reaches a limit, they run on the view of a transaction.
  *
  * The other commands run once, outside the transaction. Those that read the whole keyspace, such as KEYS, run before
- * it, or on its view if it writes. The rest run after the commit. Beside a script, PUBLISH runs on the view too, so
- * that its message keeps its place among the script's (`execution/run-messages.ts`).
+ * it, or on its view if it writes. The rest run after the commit. Beside a write or a script, PUBLISH runs on the view too, so
+ * that its message keeps its place among the script's, and follows the order of commits (`transactions/sharing/publishing.ts`).
  *
  * A limit of the whole transaction discards it before the commit. After the commit, no limit keeps a command from running.
  *
@@ -23,6 +23,7 @@ import type { MemoryAccount } from '../../../scheduling/memory/account.js';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
 import { SELECT } from '../../../service/access/permission.js';
 import type { CallContext } from '../../../service/call-context.js';
+import { MESSAGE_OVERHEAD_BYTES } from '../../../service/pubsub/topics.js';
 import type { ServiceSession } from '../../../service/session.js';
 import { LimitError } from '../../../transactions/limits.js';
 import type { InputSize } from '../../../transactions/request.js';
@@ -41,11 +42,13 @@ import { CLOSED, errorText, ReplyError } from '../errors.js';
 import { BufferedExchange, type BufferedReply } from '../execution/buffered-exchange.js';
 import type { CommandContext, Session } from '../execution/command-context.js';
 import { runList } from '../execution/command-list.js';
+import { transactCounted } from '../execution/counted-transaction.js';
 import { KeySequence } from '../execution/key-sequence.js';
 import { KeylessWork } from '../execution/keyless-work.js';
 import { listProgram } from '../execution/list-program.js';
-import { OperationRunner, transactCounted } from '../execution/operation-runner.js';
+import { OperationRunner } from '../execution/operation-runner.js';
 import type { Prepared } from '../execution/preparation.js';
+import { RUN_BYTES_MAX } from '../execution/run-messages.js';
 import type { Reply } from '../replies.js';
 
 /** Redis's reply when a watched key has changed. */
@@ -110,10 +113,11 @@ async function executeInto(
   }
   const scripts = commands.filter(({ command }) => command.group === 'scripting' && command.needsView).length;
   const writes = commands.some((queued) => queued.command.keys !== undefined && !isRead(queued));
+  const publishesOnView = scripts > 0 || (writes && mayPublishOnView(commands));
   const onKeys = commands.filter(
     (queued) =>
       queued.command.keys !== undefined ||
-      (scripts > 0 && queued.command.order === 'publish') ||
+      (publishesOnView && queued.command.order === 'publish') ||
       (writes && readsAllKeys(queued)),
   );
   const scans = writes ? [] : commands.filter(readsAllKeys);
@@ -273,6 +277,16 @@ function readsAllKeys(queued: PlacedCommand): boolean {
   return queued.command.keys === undefined && isRead(queued);
 }
 
+/** Not if the messages would exceed the limit of a run, or overtake a command such as SUBSCRIBE. */
+function mayPublishOnView(commands: readonly PlacedCommand[]): boolean {
+  let bytes = 0;
+  for (const { command, args } of commands) {
+    if (command.order === 'publish') bytes += MESSAGE_OVERHEAD_BYTES + args.size;
+    else if (command.group === 'pubsub') return false;
+  }
+  return bytes <= RUN_BYTES_MAX;
+}
+
 function areAllRead(watched: WatchedKeys): watched is Watches {
   return ![...watched.values()].includes(undefined);
 }
@@ -369,12 +383,14 @@ async function runTransaction(
   const checked: PlacedCommand[] = [];
   const names = new Set<string>();
   let isReadOnly = true;
+  let publishes = false;
   let script: Prepared['script'];
   await session.host.service.work.forEachOfMany(commands, (queued) => {
     const refusal = refusalNow(session, queued);
     checked.push(refusal === undefined ? queued : { ...queued, refusal });
     if (refusal !== undefined) return;
     isReadOnly &&= isRead(queued);
+    publishes ||= queued.command.order === 'publish';
     script ??= (queued.command.begin as Prepared).script;
     for (const name of queued.keys) names.add(name);
   });
@@ -394,6 +410,7 @@ async function runTransaction(
         keyNames: areMany ? names : undefined,
         watched,
         isReadOnly,
+        publishes,
         inputSize,
         script,
         run: runAll,

@@ -14,7 +14,7 @@ import { COMMANDS } from '../commands/all.js';
 import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.js';
 import { type ListedCommand, runList } from '../execution/command-list.js';
 import { EARLIER_LIST_NAMES, isForwardable, LIST_PROGRAM, libraryOf } from '../execution/list-program.js';
-import { MessageOrder } from '../execution/run-messages.js';
+import { MessageOrder } from '../execution/message-order.js';
 import { type RunStatistics, runCounted } from '../execution/run-statistics.js';
 import type { RedisHost } from '../host.js';
 
@@ -55,7 +55,9 @@ function listLoader(host: RedisHost): Loader<Caller> {
     return (view) => {
       // Scripts may guess. If wrong guesses exceed a limit, the sender runs the transaction again.
       view.onGuess = () => {};
-      return runCounted(session, () => runList(session, view, list));
+      const counted = runCounted(session, () => runList(session, view, list));
+      caller.forwarded!.messages = counted.statistics.messages.list.splice(0);
+      return counted;
     };
   });
 }

@@ -20,7 +20,7 @@ import { COMMANDS } from '../commands/all.js';
 import { SENTINEL_PORT_COMMANDS } from '../commands/sentinel-port.js';
 import { errorTextOf, wrongArguments } from '../errors.js';
 import type { CommandContext, RunnableCommand } from '../execution/command-context.js';
-import { MessageOrder } from '../execution/run-messages.js';
+import { MessageOrder } from '../execution/message-order.js';
 import type { RunStatistics } from '../execution/run-statistics.js';
 import type { RedisHost } from '../host.js';
 import { Pipeline, type PipelineSession } from '../pipeline/pipeline.js';

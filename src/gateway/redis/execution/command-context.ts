@@ -22,7 +22,7 @@ import type { Transaction } from '../clients/transaction.js';
 import type { RedisHost } from '../host.js';
 import type { Reply } from '../replies.js';
 import type { KeyWrite } from './key-writes.js';
-import type { MessageOrder } from './run-messages.js';
+import type { MessageOrder } from './message-order.js';
 import type { RunStatistics } from './run-statistics.js';
 
 export type Command = Definition<CommandContext>;

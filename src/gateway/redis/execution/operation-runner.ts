@@ -2,14 +2,13 @@
 
 import { assert, isHeldError } from '../../../base/errors.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { CallContext } from '../../../service/call-context.js';
 import type { Executed } from '../../../service/execution/executor.js';
 import type { Message } from '../../../service/pubsub/topics.js';
-import type { TransactionRequest } from '../../../transactions/request.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { OK, type Reply } from '../replies.js';
 import type { Counters } from '../statistics/statistics.js';
 import type { CommandContext, Session, ViewRequest } from './command-context.js';
+import { transactCounted } from './counted-transaction.js';
 import {
   asTransaction,
   type Keys,
@@ -21,9 +20,7 @@ import {
 import { commandProgram, scriptProgram } from './list-program.js';
 import type { ManyValues } from './many-values.js';
 import { isRefusal } from './refusal.js';
-import { type Counted, runCounted } from './run-statistics.js';
 import { countLookUp, getByOperation, type Runner } from './runner.js';
-import { transactGuessing } from './script-guesses.js';
 
 export class OperationRunner implements Runner {
   readonly counters: Counters;
@@ -143,27 +140,4 @@ export class OperationRunner implements Runner {
     if (this.#keys !== store) return this.#keys.execute(key, operation);
     return store.execute(key, operation, { context: context.callContext() });
   }
-}
-
-/**
- * Runs a transaction for a connection, and counts the commands and sends the messages of its last run.
- * @returns undefined if a watched key has changed.
- * @throws KvError, or what `run` throws.
- */
-export async function transactCounted<R>(
-  session: Session,
-  request: ViewRequest<R> &
-    Pick<TransactionRequest<Counted<R>>, 'watched' | 'program' | 'staysSmall' | 'inputSize' | 'keyNames'>,
-  context: CallContext,
-): Promise<R | undefined> {
-  const run: TransactionRequest<Counted<R>>['run'] = (view) => runCounted(session, () => request.run(view));
-  const running = transactGuessing(session, { ...request, run }, context);
-  const messages = running.then((outcome) =>
-    outcome.isCommitted ? outcome.result.statistics.messages.list : [],
-  );
-  await session.messageOrder.publish(session.host.service.pubsub, messages);
-  const outcome = await running;
-  if (!outcome.isCommitted) return undefined;
-  outcome.result.statistics.addTo(session.host.statistics);
-  return outcome.result.value;
 }

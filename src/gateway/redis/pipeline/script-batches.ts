@@ -5,14 +5,15 @@
  * in the parser. No other command starts until every script that was held has ended.
  *
  * A script with one declared key is held only behind one with the same key, because a long run of others is faster in parallel.
+ * Scripts that publish cannot run in parallel, so they are held on any key.
  */
 import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../../../base/limits.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { type BufferedReply, replyOfBuffered } from '../execution/buffered-exchange.js';
 import type { Session } from '../execution/command-context.js';
 import { PIPELINED_BYTES_MAX, runList } from '../execution/command-list.js';
+import { transactCounted } from '../execution/counted-transaction.js';
 import { listProgram } from '../execution/list-program.js';
-import { transactCounted } from '../execution/operation-runner.js';
 import type { Prepared } from '../execution/preparation.js';
 import { isRefusal } from '../execution/refusal.js';
 import { type HeldCommands, requestBytesOf, windowAfter } from './held-commands.js';
@@ -42,7 +43,7 @@ export class ScriptBatches implements BatchRule {
     const isWanted =
       entry.command!.batching === 'script' &&
       this.#order.running === this.line.length &&
-      (!entry.hasKey || (last.hasKey && last.hasKeyOf(entry))) &&
+      (this.#joinsOnAnyKey(entry) || (last.hasKey && last.hasKeyOf(entry))) &&
       this.#held.hasRoomFor(entry);
     if (isWanted) return this.#order.admitBehindAll(entry);
     return this.#hasMembers ? 'wait' : this.#order.admit(entry);
@@ -116,10 +117,14 @@ export class ScriptBatches implements BatchRule {
     return this.line.at(-1)?.member !== undefined;
   }
 
+  #joinsOnAnyKey({ hasKey }: PipelineEntry): boolean {
+    return !hasKey || this.#session.messageOrder.wasPublishing;
+  }
+
   /** Whether a request that may join the script has arrived. */
   #shouldLead(entry: PipelineEntry, args: RequestArguments): boolean {
     if (entry.endOffset >= entry.receivedOffset || !this.#held.hasRoomFor(entry)) return false;
-    return !entry.hasKey || this.#held.isFollowedOnKey(args, entry.command!.keys!.first);
+    return this.#joinsOnAnyKey(entry) || this.#held.isFollowedOnKey(args, entry.command!.keys!.first);
   }
 
   /** @returns `pending` while the script is being fetched or compiled. */

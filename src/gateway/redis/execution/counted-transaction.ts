@@ -1,0 +1,55 @@
+/** Runs a transaction for a connection. Only the commands of its last run are counted, and only that run's messages are sent. */
+import type { CallContext } from '../../../service/call-context.js';
+import type { Publisher, TransactionRequest } from '../../../transactions/request.js';
+import type { Session, ViewRequest } from './command-context.js';
+import { type Counted, runCounted } from './run-statistics.js';
+import { transactGuessing } from './script-guesses.js';
+
+/** Ends a run that publishes while an earlier transaction of its connection is running. */
+const TOO_EARLY = Symbol('too early');
+
+type Options = 'watched' | 'program' | 'staysSmall' | 'inputSize' | 'keyNames' | 'publishes';
+
+/**
+ * @returns undefined if a watched key has changed.
+ * @throws KvError, or what `run` throws.
+ */
+export async function transactCounted<R>(
+  session: Session,
+  request: ViewRequest<R> & Pick<TransactionRequest<Counted<R>>, Options>,
+  context: CallContext,
+): Promise<R | undefined> {
+  const { messageOrder: order, host } = session;
+  const place = order.enter();
+  const publisher: Publisher<Counted<R>> = {
+    isNext: () => order.isFirst(place),
+    publicationOf({ statistics: { messages } }) {
+      if (messages.list.length === 0) return undefined;
+      if (!order.isFirst(place)) throw TOO_EARLY;
+      messages.hasPublication = true;
+      return host.service.pubsub.publicationOf(messages.list);
+    },
+  };
+  const run: TransactionRequest<Counted<R>>['run'] = (view) => runCounted(session, () => request.run(view));
+  const counted = { ...request, run, publisher };
+  try {
+    const outcome = await transactGuessing(session, counted, context).catch(async (error: unknown) => {
+      if (error !== TOO_EARLY) throw error;
+      // It holds nothing meanwhile, because the earlier ones may need its keys, or the node's place for a large transaction.
+      await order.reach(place);
+      return transactGuessing(session, { ...counted, publishes: true }, context);
+    });
+    if (!outcome.isCommitted) return undefined;
+    const { statistics, value } = outcome.result;
+    order.wasPublishing = statistics.messages.list.length > 0;
+    // An arbiter of an older release returns the messages instead of publishing them.
+    if (order.wasPublishing && !statistics.messages.hasPublication) {
+      await order.reach(place);
+      await host.service.pubsub.publicationOf(statistics.messages.list)!();
+    }
+    statistics.addTo(host.statistics);
+    return value;
+  } finally {
+    order.leave(place);
+  }
+}
