@@ -110,6 +110,8 @@ const queues: Checker = { name: 'queues', check: ({ wrongQueues }) => [...wrongQ
 
 const flushes: Checker = { name: 'flushes', check: ({ wrongFlushes }) => [...wrongFlushes] };
 
+const messages: Checker = { name: 'messages', check: ({ wrongMessages }) => [...wrongMessages] };
+
 const outages: Checker = { name: 'outages', check: ({ wrongOutages }) => [...wrongOutages] };
 
 const backups: Checker = {
@@ -195,6 +197,7 @@ export const ALL_CHECKERS: readonly Checker[] = [
   queues,
   fields,
   flushes,
+  messages,
   outages,
   replicas,
   repairs,

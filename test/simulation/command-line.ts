@@ -23,6 +23,7 @@ export const USAGE = `npm run sim -- [options]
   --pages                 like --transactions, on collections with tiny pages
   --queues                with blocking pops and streams, for 30 virtual seconds by default; --pages makes their pages tiny
   --fields                with TTLs on hash fields, for 30 virtual seconds by default; --pages makes their pages tiny
+  --pubsub                with transactions that publish, and subscribers
   --large                 with thresholds so low that most transactions are large or long; alone, it implies --transactions
   --outages               with members that stay away until tombstones are collected without them
   --colliding             with four keys that have the same hash
@@ -86,6 +87,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       large: { type: 'boolean', default: false },
       queues: { type: 'boolean', default: false },
       fields: { type: 'boolean', default: false },
+      pubsub: { type: 'boolean', default: false },
       outages: { type: 'boolean', default: false },
       colliding: { type: 'boolean', default: false },
       latency: { type: 'string' },
@@ -119,7 +121,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   };
   const { scenario, explore, name, list, messages } = values;
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
-  for (const mode of ['queues', 'fields', 'outages', 'mix'] as const)
+  for (const mode of ['queues', 'fields', 'pubsub', 'outages', 'mix'] as const)
     if (values[mode] && explore) throw new Error(`--${mode} does not combine with --explore`);
   const hasOthers = Object.keys(given).some((option) => option !== 'nodes' && option !== 'engine');
   if (beyond && (hasOthers || explore || messages))

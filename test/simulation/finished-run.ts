@@ -76,6 +76,8 @@ export interface FinishedRun extends Circumstances {
   readonly opaqueKeys: readonly string[];
   /** The keys of `flushes.ts` whose histories are not linearizable, a sentence each. */
   readonly wrongFlushes: readonly string[];
+  /** Messages that were repeated, invented, lost or out of order, a sentence each. */
+  readonly wrongMessages: readonly string[];
   /** Absence marks that stayed, or outages that tested nothing, a sentence each. */
   readonly wrongOutages: readonly string[];
   /** Backups that were read completely. */

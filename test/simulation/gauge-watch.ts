@@ -11,6 +11,7 @@ import type { Keys } from './keys.js';
 import { LIST_CLIENTS } from './list-client.js';
 import { LISTING_CLIENTS } from './listings/workload.js';
 import type { SimulationOptions } from './options.js';
+import { PUBSUB_CLIENTS } from './publishers.js';
 import { QUEUE_CLIENTS } from './queues/workload.js';
 import { GROUPS } from './transactions/groups.js';
 import { TRANSACTION_CLIENTS } from './transactions/workload.js';
@@ -99,6 +100,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     (options.flushes ? FLUSH_CLIENTS : 0) +
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
     (options.queues ? QUEUE_CLIENTS : 0) +
+    (options.pubsub ? PUBSUB_CLIENTS : 0) +
     (options.fields ? FIELD_CLIENTS : 0) +
     (options.ordered ? LISTING_CLIENTS : 0) +
     (options.watch ? WATCHERS + LIST_CLIENTS : 0);

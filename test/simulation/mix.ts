@@ -38,6 +38,7 @@ export const WORKLOADS = [
   'pages',
   'queues',
   'fields',
+  'pubsub',
   'large',
   'outages',
   'colliding',

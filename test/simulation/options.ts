@@ -76,6 +76,8 @@ export interface SimulationOptions {
   readonly queues?: true;
   /** Adds the clients of `fields/`, and leaves fewer ordinary ones. */
   readonly fields?: true;
+  /** Adds the clients of `publishers.ts`. */
+  readonly pubsub?: true;
   /** Tiny pages (`pages/`), and collections in the keys of transactions. Without `queues` or `fields`, it implies `transactions`. */
   readonly pages?: true;
   /** Tiny thresholds (`transactions/large.ts`). Without `queues` or `fields`, it implies `transactions`. */
@@ -222,7 +224,7 @@ export function drawOptions(seed: number, asked: GivenOptions = {}): SimulationO
     ...(given.pages || given.large ? { backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
     // The other workloads need features of later levels.
     ...(given.ordered
-      ? { upgrade: seed % 4 === 0 && !hasTransactions && !hasCollections && !given.flushes }
+      ? { upgrade: seed % 4 === 0 && !hasTransactions && !hasCollections && !given.flushes && !given.pubsub }
       : {}),
     ...(given.latencyMs === undefined ? {} : acrossRegions(drawn)),
     ...(given.outages && withOutages(drawn, given.nodes ?? nodes)),

@@ -42,6 +42,7 @@ import {
 } from './options.js';
 import { OutageWorkload } from './outages/workload.js';
 import { PageWatch } from './pages/page-watch.js';
+import { Publishers } from './publishers.js';
 import { QueueWorkload } from './queues/workload.js';
 import type { SimulationResult } from './result.js';
 import { Retirements } from './retirements.js';
@@ -234,6 +235,7 @@ class Simulation {
     if (queues !== undefined) await cluster.until(queues.open());
     const fields = this.#options.fields && new FieldWorkload(context, this.#values);
     const flushes = this.#options.flushes ? new Flushes(context, this.#values) : undefined;
+    const publishers = this.#options.pubsub && new Publishers(context);
     const evictions = this.#options.evictions ? new Evictions(context) : undefined;
     const retirements = this.#keys.retired.length > 0 ? new Retirements(context, this.#values) : undefined;
     await this.#trouble(
@@ -246,6 +248,7 @@ class Simulation {
         queues,
         fields,
         flushes,
+        publishers,
         evictions,
         retirements,
         ...lists,
@@ -282,6 +285,8 @@ class Simulation {
     const wrongFields =
       fields === undefined ? [] : await cluster.until(fields.finish(hasClockSkew), RECOVERY_MS * 10);
     const wrongFlushes = flushes === undefined ? [] : await cluster.until(flushes.finish());
+    const wrongMessages =
+      publishers === undefined ? [] : await cluster.until(publishers.finish(), RECOVERY_MS * 10);
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
@@ -328,6 +333,7 @@ class Simulation {
       wrongFields,
       opaqueKeys: this.#keys.opaque,
       wrongFlushes,
+      wrongMessages,
       wrongOutages,
       backups: backups.taken,
       watches: watches?.recorded ?? [],

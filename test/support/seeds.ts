@@ -12,6 +12,7 @@ export type SeedFile =
   | 'pages'
   | 'queues'
   | 'fields'
+  | 'pubsub'
   | 'large'
   | 'outages'
   | 'regions'

@@ -1,0 +1,36 @@
+/** Rules that make messages follow the order of their commits. */
+import { MessageOrder } from '../../../src/gateway/redis/execution/message-order.js';
+import { Publishing } from '../../../src/transactions/sharing/publishing.js';
+import { simulated } from './finders.js';
+import { type PlantedBug, patch } from './planted-bug.js';
+
+const CALM = simulated({
+  pubsub: true,
+  nodes: 5,
+  replicas: 3,
+  weights: [1, 1, 1, 1, 1],
+  clients: 1,
+  engine: 'level',
+  delayMs: [0.1, 60],
+  fsync: 'never',
+  requestsMax: 100_000,
+  repairEveryMs: 0,
+  changeEveryMs: 0,
+  virtualSeconds: 1,
+  faults: [],
+});
+
+export const MESSAGE_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'messages: a transaction publishes after its release, without a turn',
+    run: CALM,
+    violation: /^messages: .* against the order of the commits/,
+    plant: () => patch(Publishing.prototype, { async takeTurn() {}, async send() {} }),
+  },
+  {
+    name: 'messages: a pipelined script publishes before an earlier one has ended',
+    run: CALM,
+    violation: /^messages: .* against the order of connection/,
+    plant: () => patch(MessageOrder.prototype, { isFirst: () => true }),
+  },
+];

@@ -1,0 +1,10 @@
+/** Runs of the simulator with transactions that publish: the seeds of `pubsub.txt`. */
+import t from 'tap';
+import { fixedSeeds } from '../support/seeds.js';
+import { FAULT_NAMES } from './faults.js';
+import { runAll } from './seed-runs.js';
+
+t.test('a message arrives at most once under all faults, and in order after them', async (t) => {
+  const given = { pubsub: true, nodes: 3, clients: 1, virtualSeconds: 10, faults: FAULT_NAMES } as const;
+  await runAll(t, fixedSeeds('pubsub'), given);
+});
