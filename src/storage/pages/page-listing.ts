@@ -16,6 +16,7 @@ import { TRACKED_KEYS_MAX } from './ledgers.js';
 import type { PageStore } from './page-store.js';
 
 const PASS_MS = 24 * 3_600_000;
+const RETRY_MS = 60_000;
 /** Once a tick's slots have added this many ledgers, the sweeper gets time to retire them. */
 const LEDGERS_PER_TICK = 256;
 
@@ -30,7 +31,10 @@ export interface PageListingOptions {
 
 export class PageListing {
   readonly #options: PageListingOptions;
+  /** The slots whose last listing failed, or skipped an entry. A read error may pass. */
+  readonly #incomplete = new Set<Slot>();
   #nextPassMs: number;
+  #nextRetryMs = 0;
   #running: Promise<void> | undefined;
   #isStopped = false;
 
@@ -45,7 +49,12 @@ export class PageListing {
       this.#nextPassMs = nowMs + PASS_MS;
       pages.slots.requestAllListings();
     }
-    if (this.#running !== undefined || pages.slots.unlistedCount === 0) return;
+    if (this.#running !== undefined) return;
+    if (nowMs >= this.#nextRetryMs) {
+      this.#nextRetryMs = nowMs + RETRY_MS;
+      for (const slot of this.#incomplete) pages.slots.requestListing(slot);
+    }
+    if (pages.slots.unlistedCount === 0) return;
     this.#running = this.#listSome()
       .catch((error) => log.debug("could not list a slot's pages", { error: messageOf(error) }))
       .finally(() => {
@@ -72,12 +81,14 @@ export class PageListing {
 
   async #list(slot: Slot): Promise<void> {
     const { storage, scheduler } = this.#options;
-    // A failure requests the listing again.
-    await storage.generation.scan({ ...pageRange(slot), isKeysOnly: true }, async (entries, { read }) => {
+    this.#incomplete.add(slot);
+    const range = { ...pageRange(slot), isKeysOnly: true };
+    const { nameless } = await storage.generation.scan(range, async (entries, { read }) => {
       for (const [engineKey] of entries) this.#add(engineKey);
       await scheduler.turn('scrub', { read: read + 1, bytes: read * TYPICAL_PAGE_BYTES });
       return this.#isStopped && 'stop';
     });
+    if (nameless.length === 0) this.#incomplete.delete(slot);
   }
 
   #add(engineKey: Uint8Array): void {

@@ -161,6 +161,20 @@ t.test('the daily listing finds a page that no ledger knows', async (t) => {
   t.strictSame(await rig.compare(tree), EXACT);
 });
 
+t.test('a listing that meets a read error is repeated', async (t) => {
+  const { rig, tree } = await settled();
+  for (const page of tree.changed(1).pages) rig.committer.put(tree.engineKeyOf(page), page.bytes);
+  const { iterate } = rig.engine;
+  rig.engine.iterate = () => {
+    throw new Error('EIO');
+  };
+  rig.pages.slots.requestAllListings();
+  await rig.run();
+  rig.engine.iterate = iterate;
+  await rig.run(70_000);
+  t.strictSame(await rig.compare(tree), EXACT);
+});
+
 t.test('on a busy node, garbage is bounded by the writes of two grace periods', async (t) => {
   const { rig, tree: first } = await settled();
   rig.isBusy = true;
