@@ -216,7 +216,8 @@ t.test('a definite timeout fails only the first command of a batch', async (t) =
 });
 
 t.test('limits split a batch instead of failing it', async (t) => {
-  const { run } = await formed({}, ['a']);
+  // Each APPEND copies a plain string.
+  const { run } = await formed({ plainStringBytesMax: Infinity }, ['a']);
   const size = 3 * 1024 * 1024;
   await run([`SETRANGE big ${size - 1} x`]);
   const copies = await run(times(100, () => 'APPEND big x'));
