@@ -173,6 +173,10 @@ export const CLIENT_MEMORY_COUNTERS = {
     'client_memory_dropped_total',
     'Waiting requests that timed out, or whose client disconnected.',
   ),
+  abandoned: counter(
+    'requests_abandoned_total',
+    'Requests that waited for another transaction, and were dropped because their client had disconnected.',
+  ),
   disconnects: counter('client_memory_disconnects_total', 'Clients that were disconnected to free memory.'),
   streams: counter(
     'streamed_replies_total',

@@ -11,9 +11,14 @@ const GRACE_MS = 1000;
 export class Presence {
   /** Tells the gateway when the first long wait begins, and when the last one ends. */
   onWaiting: ((isWaiting: boolean) => void) | undefined;
-  #waits: Set<{ readonly drop: (error: KvError) => void }> | undefined;
+  readonly #onDropped: () => void;
+  #waits: Set<{ readonly onLeft: () => void }> | undefined;
   #hasLeft = false;
   #hasDropped = false;
+
+  constructor(onDropped: () => void) {
+    this.#onDropped = onDropped;
+  }
 
   get hasLeft(): boolean {
     return this.#hasLeft;
@@ -28,21 +33,30 @@ export class Presence {
   leave(): void {
     if (this.#hasLeft) return;
     this.#hasLeft = true;
-    for (const { drop } of [...(this.#waits ?? [])]) drop(droppedError());
+    for (const { onLeft } of [...(this.#waits ?? [])]) onLeft();
+  }
+
+  /** Counts a request as dropped. @returns its error. */
+  drop(): KvError {
+    this.#onDropped();
+    return definite(
+      'CONNECTION_LOST',
+      'the request had to wait, and was dropped because its client has closed the connection',
+    );
   }
 
   /**
    * Begins a long wait.
-   * @param drop called when the client leaves, or at once if it has.
+   * @param onLeft called when the client leaves, or at once if it has.
    * @returns a function that ends the wait. Call it in either case.
    */
-  beginWait(drop: (error: KvError) => void): () => void {
+  beginWait(onLeft: () => void): () => void {
     if (this.#hasLeft) {
-      drop(droppedError());
+      onLeft();
       return () => {};
     }
     this.#waits ??= new Set();
-    const [waits, wait] = [this.#waits, { drop }];
+    const [waits, wait] = [this.#waits, { onLeft }];
     if (waits.add(wait).size === 1) this.onWaiting?.(true);
     return () => {
       if (waits.delete(wait) && waits.size === 0) this.onWaiting?.(false);
@@ -53,10 +67,10 @@ export class Presence {
   continueWait(clock: Clock, waitedMs: number, drop: (error: KvError) => void): () => void {
     const graceEndMs = clock.monotonicMs() + GRACE_MS - waitedMs;
     let timer: Timer | undefined;
-    const end = this.beginWait((error) => {
+    const end = this.beginWait(() => {
       const dropNow = (): void => {
         this.#hasDropped = true;
-        drop(error);
+        drop(this.drop());
       };
       const leftMs = graceEndMs - clock.monotonicMs();
       if (leftMs > 0) timer = clock.setTimer(leftMs, dropNow);
@@ -70,21 +84,14 @@ export class Presence {
 
   /** For a request that has reached the head of a queue. @returns the error with which to drop it, if any. */
   problemAfter(waitedMs: number): KvError | undefined {
-    return this.#hasLeft && waitedMs >= GRACE_MS ? droppedError() : undefined;
+    return this.#hasLeft && waitedMs >= GRACE_MS ? this.drop() : undefined;
   }
 
   /** Settles like the promise. @throws KvError, definite, if the client leaves first. */
   wait<T>(pending: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const end = this.beginWait(reject);
+      const end = this.beginWait(() => reject(this.drop()));
       pending.then(resolve, reject).finally(end);
     });
   }
-}
-
-export function droppedError(): KvError {
-  return definite(
-    'CONNECTION_LOST',
-    'the request had to wait, and was dropped because its client has closed the connection',
-  );
 }

@@ -57,6 +57,8 @@ export interface Arbiter {
   waitToReceive(account: MemoryAccount, resume: () => void, isFirst?: boolean): void;
   onReceived(account: MemoryAccount): void;
   makeRoomForEvent(): void;
+  /** A request that waited for something other than memory was dropped, because its client had left. */
+  onAbandoned(): void;
 }
 
 /** Why a reservation must wait: for the client's own earlier replies, for the load window, or for memory that others hold. */
@@ -104,7 +106,7 @@ export class MemoryAccount {
     this.arbiter = arbiter;
     this.#ledger = arbiter.ledger;
     this.consumer = options.consumer;
-    this.presence = options.presence ?? new Presence();
+    this.presence = options.presence ?? new Presence(() => arbiter.onAbandoned());
     this.#unsentBytesMax = options.unsentBytesMax ?? UNSENT_BYTES_MAX_DEFAULT;
   }
 

@@ -119,6 +119,10 @@ export class MemoryBudget implements Arbiter {
     if (this.#timer !== undefined || ledger.hasTooManyReplies) this.#schedule();
   }
 
+  onAbandoned(): void {
+    this.counters.abandoned++;
+  }
+
   onWait(account: MemoryAccount): void {
     this.#queue.add(account);
     this.#onWaiting();

@@ -8,7 +8,7 @@ import { assert, heldError, stoppingError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
 import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import { droppedError, type Presence } from '../../scheduling/presence.js';
+import type { Presence } from '../../scheduling/presence.js';
 import type { RequestTerms } from '../../scheduling/request-terms.js';
 import type { Deadline } from '../deadline.js';
 import { WaitGraph } from './wait-graph.js';
@@ -70,7 +70,7 @@ export class HolderWaits {
   ): Promise<void> {
     const { clock } = this.#options;
     const waits = this.#waitsFor(pending);
-    if (terms.account?.presence.hasDropped === true) throw droppedError();
+    if (terms.account?.presence.hasDropped === true) throw terms.account.presence.drop();
     const undo: (() => unknown)[] = [];
     let isOver = false;
     try {

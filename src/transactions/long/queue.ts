@@ -71,7 +71,8 @@ export class LongQueue {
     });
     if (this.#entries.push(entry) === 1) void this.#serve();
     // An admitted transaction has begun, and ends even if its client leaves.
-    else if (job.owner.attemptKind !== 'large') entry.endWait = memory?.presence.beginWait(interrupt);
+    else if (job.owner.attemptKind !== 'large')
+      entry.endWait = memory?.presence.beginWait(() => interrupt(memory.presence.drop()));
     const cancel = deadline.whenPassed(() => interrupt(deadline.error));
     try {
       return await report;

@@ -212,6 +212,20 @@ t.test('a client that has only closed its side gets the reply to a request that 
   t.strictSame(client.replies, [':11']);
 });
 
+t.test('a write that has waited a second is dropped with its client, and counted', async (t) => {
+  const cluster = await formed();
+  const abandoned = async () => ((await cluster.status('b')).clientMemory as { abandoned: number }).abandoned;
+  const resume = await leavePending(cluster, HELD);
+  const client = await send(cluster, 'b', ['INCR', 'k0']);
+  await cluster.run(500);
+  client.end();
+  t.equal(await abandoned(), 0);
+  await cluster.run(1000);
+  t.equal(await abandoned(), 1);
+  resume();
+  t.equal(await (await RespClient.connect(cluster, 'b')).run('GET', 'k0'), '"10"');
+});
+
 /** A budget with room for this many charged waits. */
 const CHARGED = 20;
 const BUDGET_BYTES = 8 * CHARGED * WAIT_BYTES;
