@@ -102,7 +102,7 @@ function isSameDelivery(a: Pending, b: Pending): boolean {
   return a.consumer === b.consumer && a.deliveredMs === b.deliveredMs && a.deliveries === b.deliveries;
 }
 
-/** Quoral, like Redis 7.0, lets XSETID move the last id below the highest deleted one. Later servers refuse that state. */
+/** Redis 7.0 and Quoral before 0.8.0 let XSETID move the last id below the highest deleted one. Later servers refuse that state. */
 function countersOf({ lastId, maxDeletedId, entriesAdded }: StreamState): string[] {
   const deletedId = maxDeletedId < lastId ? maxDeletedId : lastId;
   return ['ENTRIESADDED', `${entriesAdded}`, 'MAXDELETEDID', formatId(deletedId)];

@@ -166,6 +166,8 @@ function setId(args: readonly string[], keys: Workspace): Reply {
   const stream = keys.open(args[0]!, 'stream');
   if (!stream.exists) throw badArgument('no such key');
   const { entriesAdded = stream.state.entriesAdded, maxDeletedId = stream.state.maxDeletedId } = given;
+  if (lastId < stream.state.maxDeletedId)
+    throw badArgument('The ID specified in XSETID is smaller than current max_deleted_entry_id');
   if (stream.countBelow(justAfter(lastId)) < stream.size)
     throw badArgument('The ID specified in XSETID is smaller than the target stream top item');
   if (entriesAdded < stream.size)

@@ -88,6 +88,10 @@ export class BlockedCommand {
     return this.#caller.account.isClosed;
   }
 
+  get recordsPolls(): boolean {
+    return this.wait.poll !== undefined && this.#invocation.settings.hasConsumerTimes === true;
+  }
+
   timeoutReply(): Uint8Array {
     return encodeReply(NIL_ARRAY, this.#invocation.settings.protocol);
   }
@@ -128,10 +132,8 @@ export class BlockedCommand {
   }
 
   /** Call it once the command has found nothing. Most polls only read, and a later one makes up for one that fails. @throws KvError */
-  async recordPoll(): Promise<void> {
+  async recordPoll(isWanted: () => boolean): Promise<void> {
     const { command, wait, settings } = this.#invocation;
-    const { poll } = wait;
-    if (poll === undefined || settings.hasConsumerTimes !== true) return;
     const request = (isReadOnly: boolean): TransactionRequest<boolean> => ({
       keys: wait.sources.map(({ key }) => latin1Bytes(key)),
       isReadOnly,
@@ -143,7 +145,7 @@ export class BlockedCommand {
           view.nowMs,
           view.listsEvents,
         );
-        poll(keys);
+        if (isWanted()) wait.poll!(keys);
         const changes = keys.changes();
         if (!isReadOnly) writeBack(view, { keys, changes, commandName: command.name });
         return changes.length > 0;

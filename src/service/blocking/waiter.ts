@@ -56,6 +56,7 @@ export class Waiter implements Blocked, LineMember {
   #proposal: Proposal | undefined;
   #timer: Timer | undefined;
   #isOverdue = false;
+  #isPolling = false;
   #lastFailure: KvError | undefined;
   #cancelled: 'timeout' | KvError | undefined;
   #isEnded = false;
@@ -104,10 +105,7 @@ export class Waiter implements Blocked, LineMember {
   }
 
   onFoundEmpty(): void {
-    if (this.#hasWaited)
-      this.#command.recordPoll().catch((error: unknown) => {
-        if (!(error instanceof KvError)) this.#fail(error);
-      });
+    if (this.#hasWaited && this.#command.recordsPolls) void this.#recordPoll();
     this.#endIfDue();
   }
 
@@ -172,6 +170,18 @@ export class Waiter implements Blocked, LineMember {
     this.#state = 'resting';
     if (this.#isEnded) this.#parts.onReleased(this);
     else if (!hasFailed) this.#resume();
+  }
+
+  /** The timeout waits for it, and a later run does nothing. Otherwise it could bring back a consumer that the client deletes next. */
+  async #recordPoll(): Promise<void> {
+    this.#isPolling = true;
+    try {
+      await this.#command.recordPoll(() => !this.#isEnded);
+    } catch (error) {
+      if (!(error instanceof KvError)) this.#fail(error);
+    }
+    this.#isPolling = false;
+    this.#endIfDue();
   }
 
   async #pin(): Promise<void> {
@@ -240,7 +250,8 @@ export class Waiter implements Blocked, LineMember {
 
   #endIfDue(): void {
     if (this.#isEnded || this.#proposal !== undefined) return;
-    const reason = this.#cancelled ?? (this.#isOverdue ? this.#timeoutOutcome() : undefined);
+    const reason =
+      this.#cancelled ?? (this.#isOverdue && !this.#isPolling ? this.#timeoutOutcome() : undefined);
     if (reason === 'timeout') this.#succeed(this.#command.timeoutReply());
     else if (reason !== undefined)
       this.#fail(reason.definite ? reason : definite(reason.code, reason.message, reason));

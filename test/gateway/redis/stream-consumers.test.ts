@@ -118,3 +118,29 @@ t.test('a blocked XREADGROUP ends with the error that a new one would get', asyn
     t.equal(show((await cluster.until(reply))!), error, change);
   }
 });
+
+t.test('a consumer that is deleted after its read has ended stays deleted', async (t) => {
+  const cluster = await Cluster.formed({ delayMs: [1, 5] });
+  const [client, other] = [await RespClient.connect(cluster, 'a'), await RespClient.connect(cluster, 'b')];
+  for (const peer of ['b', 'c']) cluster.network.setDelay('a', peer, [20, 20]);
+  await client.run('XGROUP', 'CREATE', 's', 'g', '$', 'MKSTREAM');
+  const remove = 'XGROUP DELCONSUMER s g c';
+  await client.lines('XREADGROUP GROUP g c BLOCK 1 STREAMS s >');
+  t.strictSame(Object.keys(await timesOf(other)), ['c'], 'the timeout follows its creation');
+  await client.lines(remove);
+  for (let round = 0; round < 5; round++) {
+    await client.lines('XREADGROUP GROUP g c BLOCK 1 STREAMS s >', remove);
+    await cluster.run(500);
+    t.strictSame(await timesOf(other), {});
+  }
+});
+
+t.test('XSETID cannot make XADD reuse the id of a deleted entry', async (t) => {
+  const client = await RespClient.connect(await Cluster.formed(), 'a');
+  await client.lines('XADD x 1-1 a 1', 'XADD x 1-2 a 1', 'XADD x 1-3 a 1', 'XDEL x 1-2 1-3');
+  t.strictSame(await client.lines('XSETID x 1-1', 'XSETID x 1-3', 'XADD x 1-* a 1'), [
+    '-ERR The ID specified in XSETID is smaller than current max_deleted_entry_id',
+    '+OK',
+    '"1-4"',
+  ]);
+});

@@ -10,6 +10,7 @@
  * - A score cannot be a hexadecimal fraction, such as `0x1.8p1`.
  * - OBJECT ENCODING follows from the contents, while Redis never converts a value back to a compact encoding.
  * - Trimming a stream with `~` leaves another length, unless it removes all entries or none.
+ * - XSETID refuses an id below that of a deleted entry, as Redis 7.4 does. `gateway/redis/stream-consumers.test.ts` covers that.
  * - Blocking commands return at once in a script, where Redis 7.0 refuses most of them.
  * - A read or claim that finds nothing creates its consumer. `pair.ts` therefore creates it beforehand.
  * - The options of later versions, which `gateway/redis/later-options.test.ts` covers: WITHSCORE, NOVALUES, and XREAD with `+`.

@@ -16,7 +16,7 @@ const FREQUENT = cases(`
 const RARE = cases(`
   xadd X ?nomkstream maxlen long next a v, xadd X id a v, xtrim X maxlen long|long|n, xtrim X minid id, xlen X, xpending X G
   xrange X from to ?count_n, xrevrange X to from ?count_n, xread ?count_n streams X X id id|$, xinfo stream X, xinfo consumers X G
-  xsetid X next|id ?entriesadded_long ?maxdeletedid_id, xgroup setid X G 0|$|id ?entriesread_n, xgroup destroy X G
+  xsetid X next ?entriesadded_long ?maxdeletedid_id, xgroup setid X G 0|$|id ?entriesread_n, xgroup destroy X G
   xgroup createconsumer X G C, xgroup delconsumer X G C, xinfo stream X full ?count_n, copy X X replace`);
 const GROUP_NAMES = ['g', 'g\0', 'aaa'];
 const RECENT_IDS = 150;

@@ -50,7 +50,7 @@ const ENTRIES = `
   xrange @e 1 1, xrange @e 3 2, xrange @e (1 (3, xrange @e - + count, xrange @e - + x 1, xrange @e - + count 1 COUNT 2, xrange @t x +
   xrevrange @e + - count 2, xrevrange @e (5-5 (1-1, xrange @e0 - +, xrange @e0 - + count 0, xdel @e 1-1 1-1 9, xdel @e 5-5 2; xadd @e 5-5 a 1
   xdel @e 1-1 1-2 2 3 5-5; type @e; xinfo stream @e, xdel @t x, xsetid @x 1, xsetid @e 9 entriesadded 7 maxdeletedid 4, xsetid @e 9 x
-  xsetid @e 9 entriesadded, xdel @e 5-5; xsetid @e 4, xdel @e 3; xsetid @e 9 maxdeletedid 0, xdel @e 3; xsetid @e 9 maxdeletedid 1
+  xsetid @e 9 entriesadded, xtrim @e maxlen 0; xsetid @e 4, xdel @e 3; xsetid @e 9 maxdeletedid 0, xdel @e 3; xsetid @e 9 maxdeletedid 1
   xread streams @e @x @g 3 0 2, xread streams @e @e 3 2, xread count 1 streams @e @g 0 0, xread streams @e @g 0, xread streams @e @t 0 0
   xread count 1 streams, xread count 1 count 2, xread x streams @e 0, xread noack streams @e 0, xread group g c streams @g >
   xread streams @e0 0, xdel @e 5-5; xread streams @e 3, xread streams @t x`;
