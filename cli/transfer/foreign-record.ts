@@ -12,6 +12,9 @@ export type OtherField = readonly [name: string, content: unknown];
 // `..` finds the records in an array, in JSON lines and in a whole response.
 const ETCD_TO_DUMP = `jq -c '{kvs: [.. | select(.key?)]}'`;
 const CONSUL_TO_RECORDS = `jq -c '.. | objects | {key: (.key // .Key), valueBase64: (.value // .Value // "")}'`;
+const REDIS_DUMP_TO_RECORDS =
+  `jq -c 'if .ttl >= 0 then .expiresAt = ((now + .ttl) * 1000 | floor) else . end | del(.ttl) ` +
+  `| if .type == "zset" and (.value | type) == "array" then .value |= (map({(.[0]): .[1]}) | add) else . end'`;
 
 const REDIS_TYPE = /^(list|set|zset|sorted[ _]?set|hash|stream|rejson-rl)$/;
 const WHOLE_NUMBER = /^\d+$/;
@@ -26,14 +29,18 @@ interface Other {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Why the record may not be stored as its record `fields` describe it; undefined if it may. */
-export function objectionToRecord(fields: Fields, otherFields: readonly OtherField[]): string | undefined {
+/** Why the record may not be stored as its record `fields` describe it; undefined if it may. @param given all fields of a JSON record. */
+export function objectionToRecord(
+  fields: Fields,
+  otherFields: readonly OtherField[],
+  given: Fields = {},
+): string | undefined {
   const others = otherFields.map(([name, content]) => ({
     name,
     letters: lettersOf(name),
     text: typeof content === 'object' ? '' : String(content).trim().toLowerCase(),
   }));
-  return redisObjection(others) ?? base64Objection(fields, others);
+  return redisObjection(others) ?? redisDumpObjection(given) ?? base64Objection(fields, others);
 }
 
 function redisObjection(others: readonly Other[]): string | undefined {
@@ -52,6 +59,15 @@ function redisObjection(others: readonly Other[]): string | undefined {
   return (
     `looks like a key of Redis database ${Number(db)}, which could overwrite the same key of another database; ` +
     'in JSON, give "type":"string" and a "db" from 1 to 15; or remove "db", and choose the database with --db'
+  );
+}
+
+/** Its TTL counts from the time of the dump, which the file does not give. */
+function redisDumpObjection({ db, type, ttl }: Fields): string | undefined {
+  if (typeof db !== 'number' || typeof type !== 'string' || typeof ttl !== 'number') return undefined;
+  return (
+    'looks like a record of a Redis dump tool, whose "ttl" counts seconds from the time of the dump; import from the running Redis ' +
+    `with "kvcli import redis://HOST", or start the TTLs now by converting the JSON with ${REDIS_DUMP_TO_RECORDS}`
   );
 }
 

@@ -145,7 +145,8 @@ function parseFields(given: Fields, onIgnored?: OnIgnored, isPart = false): Reco
   if (ignored.length === 0) return recordOf(fields, typing, isPart);
   const others = ignored.map((name): OtherField => [name, given[name]]);
   const objection =
-    objectionToRecord(fields, others) ?? ignored.map((name) => objectionTo(name, 'field')).find(Boolean);
+    objectionToRecord(fields, others, given) ??
+    ignored.map((name) => objectionTo(name, 'field')).find(Boolean);
   if (objection !== undefined) throw new MalformedLine(objection);
   if (fields.key === undefined && fields.keyBase64 === undefined)
     throw new MalformedLine(

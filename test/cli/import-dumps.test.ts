@@ -1,6 +1,8 @@
 /** `kvcli import` refuses dumps of other stores whose keys or values are not what they seem, and says what to do. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { test } from 'tap';
+import { parseRecord } from '../../cli/transfer/record-line.js';
+import { typeOf } from '../../src/collections/collection.js';
 import { skip } from '../support/skip.js';
 import { kvcli } from './kvcli-run.js';
 
@@ -128,4 +130,35 @@ test('similar fields that change nothing are ignored', async (t) => {
       t.strictSame([stored, exitCode], [{ a: 'Ada' }, 0], input);
     }
   }
+});
+
+test('the JSON of Redis dump tools is refused, and its advice imports it', async (t) => {
+  if (spawnSync('jq', ['--version']).error !== undefined) return skip(t, 'jq is not installed');
+  const input = [
+    { db: 0, key: 'plain', ttl: -1, type: 'string', value: 'Ada', size: 3 },
+    { db: 0, key: 'brief', ttl: 600, type: 'string', value: 'x', size: 1 },
+    { db: 0, key: 'hash', ttl: -1, type: 'hash', value: { a: '1' }, size: 2 },
+    { db: 0, key: 'list', ttl: -1, type: 'list', value: ['a', 'b'], size: 2 },
+    { db: 0, key: 'set', ttl: -1, type: 'set', value: ['a'], size: 1 },
+    { db: 1, key: 'zset', ttl: -1, type: 'zset', value: [['a', 1.5]], size: 4 },
+  ]
+    .map((record) => JSON.stringify(record))
+    .join('\n');
+  const refused = await imported(input);
+  t.strictSame([refused.stored, refused.exitCode], [{}, 2]);
+  const filter = /Redis dump tool.*jq -c '([^']+)'/.exec(refused.notes)![1]!;
+  const lines = execFileSync('jq', ['-c', filter], { input }).toString().trim().split('\n');
+  const records = lines.map((line) => parseRecord(Buffer.from(line)));
+  t.strictSame(
+    records.map(({ value, db, expiresAtMs }) => [typeOf(value), db, expiresAtMs !== null]),
+    [
+      ['string', undefined, false],
+      ['string', undefined, true],
+      ['hash', 0, false],
+      ['list', 0, false],
+      ['set', 0, false],
+      ['zset', 1, false],
+    ],
+  );
+  t.ok(Math.abs(records[1]!.expiresAtMs! - Date.now() - 600_000) < 60_000, 'the TTL starts now');
 });
