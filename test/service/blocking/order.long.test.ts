@@ -107,6 +107,14 @@ t.test('barriers alone give the order, and each case fails without them', async 
   }
 });
 
+t.test('a moved element is in its destination once the writer has read the source', async (t) => {
+  const { play } = await start();
+  for (let i = 0; i < 5; i++) {
+    const moving: Case = [`BLMOVE K to${i} LEFT LEFT 1`, [PUSH, 'LLEN K', `LLEN to${i}`], ':1'];
+    t.strictSame(await play(moving, `k${i}`, undefined, false), [true, ':1']);
+  }
+});
+
 t.test('the consumers of a group on all nodes are served before the stream is deleted', async (t) => {
   const { cluster, connect, send } = await start();
   await send(['XGROUP CREATE K g $ MKSTREAM']);
