@@ -56,7 +56,7 @@ export interface TransactionRequest<R> {
 export type Publication = () => Promise<unknown>;
 
 export interface Publisher<R> {
-  /** Whether its messages need not wait for others of its client. Only then may the arbiter publish them. */
+  /** Whether its messages need not wait for anything else of its client. Only then may the arbiter publish them. */
   isNext(): boolean;
   /** Called directly after each run. If it throws, the run counts as one that has thrown. @returns undefined if there are no messages. */
   publicationOf(result: R): Publication | undefined;

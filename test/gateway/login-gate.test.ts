@@ -59,3 +59,19 @@ t.test('large requests may be pipelined behind a successful native login', async
     ['CONNECTION_LOST?', 'CONNECTION_LOST?', 'done'],
   );
 });
+
+t.test('a Redis request that announces too much is refused at once, unless a login is pending', async (t) => {
+  const replies = async (login: string, announcement: string) => {
+    const client = await RespClient.connect(cluster, 'a');
+    client.send(login + announcement);
+    await cluster.run(1000);
+    client.close();
+    return client.replies.map((reply) => /[A-Z]+/.exec(reply)?.[0]);
+  };
+  for (const announcement of ['*100\r\n', '*2\r\n$3\r\nGET\r\n$100000\r\n', '*1\r\n$400000000\r\n']) {
+    t.strictSame(await replies('', announcement), ['NOAUTH'], JSON.stringify(announcement));
+    t.strictSame(await replies('AUTH app wrong\r\n', announcement), ['WRONGPASS', 'NOAUTH']);
+    t.strictSame(await replies('AUTH app one\r\n', announcement), ['OK']);
+  }
+  t.strictSame(await replies('', '*7\r\n$5\r\nHELLO\r\n'), []);
+});

@@ -68,7 +68,10 @@ export function programHost(service: Service, loaders: readonly Loader<Caller>[]
       };
       const publisher = {
         isNext: () => true,
-        publicationOf: () => service.pubsub.publicationOf(forwarded.messages),
+        publicationOf() {
+          const { messages } = forwarded;
+          return messages.length === 0 ? undefined : () => service.pubsub.publishAll(messages);
+        },
       };
       return await store.transact({ ...envelope, run, publisher });
     } finally {

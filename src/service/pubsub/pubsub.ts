@@ -141,10 +141,9 @@ export class PubSub {
     return this.#deliveries.add(sizeOf(message), this.#deliverAndForward(message));
   }
 
-  /** {@link publish} for the messages of a transaction, as a function to call after its commit. Undefined if there are none. */
-  publicationOf(messages: readonly Message[]): (() => Promise<unknown>) | undefined {
-    if (messages.length === 0) return undefined;
-    return () => Promise.all(messages.map((message) => this.publish(message)));
+  /** {@link publish} for the messages of a transaction. */
+  publishAll(messages: readonly Message[]): Promise<unknown> {
+    return Promise.all(messages.map((message) => this.publish(message)));
   }
 
   /**

@@ -101,6 +101,13 @@ export class RequestParser {
     return !this.#isPaused && (this.#buffer.length > 0 || this.#oversized !== undefined);
   }
 
+  /** Whether an incomplete request has announced more arguments than that, or a larger one. False while the handler runs. */
+  announcesMoreThan(argumentsMax: number, bulkBytesMax: number): boolean {
+    if (this.#isBusy || this.#isStopped || !this.hasPartialRequest) return false;
+    if (this.#oversized !== undefined) return true;
+    return this.#args.count + this.#missing > argumentsMax || this.#bulkLength > bulkBytesMax;
+  }
+
   /** Bytes buffered until {@link resume}. 0 unless paused. */
   get heldBytes(): number {
     return this.#isPaused ? this.#buffer.length : 0;

@@ -107,3 +107,23 @@ longTest('a transaction with more keys than a turn covers keeps its place', asyn
     await cluster.run(5000);
   }
 });
+
+t.test('in RESP3, a connection gets its own message after the reply', async (t) => {
+  const cluster = await formCluster();
+  cluster.network.pieceBytesMax = 0;
+  const other = await subscriber(cluster, 'b', 'SUBSCRIBE news');
+  const client = await subscriber(cluster, 'a', 'HELLO 3');
+  await client.lines('SUBSCRIBE news');
+  for (const [commands, expected] of [
+    [['PUBLISH news x', 'PUBLISH news y'], ':2 x :2 y'],
+    [['MULTI', 'PUBLISH news x', 'EXEC'], '+OK +QUEUED [:2] x'],
+    [['MULTI', 'INCR n', 'PUBLISH news x', 'EXEC'], '+OK +QUEUED +QUEUED [:1, :2] x'],
+    [[['EVAL', `${BODY}; return 7`, '1', 'k', 'x']], ':7 x'],
+  ] as const) {
+    client.replies.length = 0;
+    sendAll(client, commands);
+    await cluster.run(200);
+    t.equal(takePayloads(client).join(' '), expected);
+  }
+  t.equal(other.replies.length, 5);
+});

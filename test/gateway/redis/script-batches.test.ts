@@ -1,4 +1,5 @@
 /** Pipelined scripts on simulated nodes: how many transactions they take, and that each behaves as it would alone. */
+import { createHash } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { definite, indefinite, type KvError } from '../../../src/base/errors.js';
 import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
@@ -6,9 +7,10 @@ import type { CallContext } from '../../../src/service/call-context.js';
 import { Service } from '../../../src/service/service.js';
 import { ServiceSession } from '../../../src/service/session.js';
 import type { TransactionRequest } from '../../../src/transactions/request.js';
+import { Cluster } from '../../support/cluster.js';
 import { longTest } from '../../support/long-test.js';
 import { hostPrograms } from '../../support/programs.js';
-import { encodeCommand, type RespClient } from '../../support/resp-client.js';
+import { encodeCommand, RespClient } from '../../support/resp-client.js';
 import { holdKey } from '../../transactions/held-key.js';
 import { SecuredRig } from './secured-rig.js';
 
@@ -232,4 +234,28 @@ longTest('a batch is one program, which ends early rather than outgrow its resul
   t.strictSame([programs.length, refusals], [2, []]);
   await cluster.run(100);
   t.equal(subscriber.replies.map((reply) => reply.at(-3)).join(''), '123456');
+});
+
+t.test('pipelined calls of a missing script share a lookup, and later ones make their own', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.network.pieceBytesMax = 0;
+  const [client, other] = [await RespClient.connect(cluster, 'a'), await RespClient.connect(cluster, 'b')];
+  for (const peer of ['b', 'c']) cluster.network.setDelay('a', peer, [10, 10]);
+  const source = 'return 7';
+  const sha = createHash('sha1').update(source).digest('hex');
+  for (const keysOf of [
+    () => ['0'],
+    () => ['1', 'k'],
+    (i: number) => ['1', `k${i}`],
+    () => ['2', 'k', 'l'],
+  ]) {
+    const calls = Array.from({ length: 200 }, (_, i) => ['EVALSHA', sha, ...keysOf(i)]);
+    const startMs = cluster.clock.monotonicMs();
+    const replies = await cluster.until(client.pipeline(calls));
+    t.ok(replies.every((reply) => reply?.kind === 'error' && reply.text.startsWith('NOSCRIPT')));
+    t.ok(cluster.clock.monotonicMs() - startMs < 60, 'they take one round trip between the nodes');
+  }
+  // EVAL leaves the script only on its own node.
+  await other.run('EVAL', source, '0');
+  t.equal(await client.run('EVALSHA', sha, '0'), ':7');
 });

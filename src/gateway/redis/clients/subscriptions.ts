@@ -3,7 +3,7 @@
  *
  * A message goes straight to the outbox, where it falls between two whole replies. The commands that change
  * subscriptions run alone, so their replies do too. No message therefore follows the confirmation of UNSUBSCRIBE, and
- * messages are held back until SUBSCRIBE has been confirmed.
+ * messages are held back until SUBSCRIBE has been confirmed. They also wait for the reply to the connection's own PUBLISH, as in Redis 7.4.
  */
 
 import { latin1Bytes } from '../../../base/bytes.js';
@@ -53,8 +53,9 @@ export class Subscriptions implements Subscriber {
   readonly #session: SubscribingClient;
   readonly #names = byKind(() => new Set<string>());
   readonly #writer: ReplyWriter;
-  /** Defined while SUBSCRIBE waits for the peers. */
-  #held: [message: Message, pattern: string | undefined][] | undefined;
+  /** The index of the reply for which new messages wait: 0 for none, and Infinity while SUBSCRIBE waits for the peers. */
+  #awaitedReply = 0;
+  readonly #held: [message: Message, pattern: string | undefined, awaitedReply: number][] = [];
   #heldBytes = 0;
   /** The rules that last allowed all subscriptions. */
   #checkedGrants: Grants | undefined;
@@ -105,19 +106,25 @@ export class Subscriptions implements Subscriber {
     });
     // The caller has checked the new names against the current rules only.
     if (this.#checkedGrants !== this.#session.store.access.principal.grants) this.#checkedGrants = undefined;
-    this.#held = [];
+    this.holdUntil(Infinity);
     this.#session.memory.account.setSubscriber(true);
     announced.then(() => confirm(confirmations)).catch(this.#session.faults.onFault);
   }
 
-  /** Sends the messages that arrived during {@link add}. Call it right after writing the confirmations. */
-  release(): void {
-    for (const [message, pattern] of this.#held ?? []) {
+  holdUntil(replyIndex: number): void {
+    this.#awaitedReply = Math.max(this.#awaitedReply, replyIndex);
+  }
+
+  /** Sends the messages that have waited for this reply. After {@link add}, call it right after writing the confirmations. */
+  release(replyIndex = Infinity): void {
+    if (this.#awaitedReply === 0) return;
+    if (replyIndex >= this.#awaitedReply) this.#awaitedReply = 0;
+    const count = this.#held.findLastIndex(([, , awaitedReply]) => awaitedReply <= replyIndex) + 1;
+    for (const [message, pattern] of this.#held.splice(0, count)) {
       this.#write(message, pattern);
+      this.#heldBytes -= sizeOf(message);
       this.#session.memory.account.share(message.payload, -1);
     }
-    this.#held = undefined;
-    this.#heldBytes = 0;
   }
 
   /** Without names, it removes all of the kind. Resolves once the peers know. */
@@ -195,9 +202,9 @@ export class Subscriptions implements Subscriber {
       this.#session.kill();
       return false;
     }
-    if (this.#held === undefined) this.#write(message, pattern);
+    if (this.#awaitedReply === 0) this.#write(message, pattern);
     else {
-      this.#held.push([message, pattern]);
+      this.#held.push([message, pattern, this.#awaitedReply]);
       this.#heldBytes += sizeOf(message);
       this.#session.memory.account.share(message.payload, 1);
     }

@@ -112,7 +112,7 @@ function prepareEval(
   if (isSha && args.length(SCRIPT_INDEX) !== SHA_LENGTH) throw new MissingScript();
   const parsed = parseArguments(args, isReadOnly);
   const script = isSha
-    ? scripts.fromSha(shaAt(args, SCRIPT_INDEX))
+    ? scripts.fromSha(shaAt(args, SCRIPT_INDEX), session.scriptLookups)
     : scripts.fromSource(args.view(SCRIPT_INDEX));
   return script instanceof Promise
     ? script.then((found) => preparedScript(session, found, parsed))

@@ -11,6 +11,7 @@ import type { FaultBoundary } from '../../../service/fault-boundary.js';
 import type { Flusher } from '../../../wire/outbox.js';
 import { looksLikeHttp } from '../../../wire/resp/http.js';
 import type { RequestArguments, RequestHandler } from '../../../wire/resp/request-parser.js';
+import { LOGIN_BYTES_MAX } from '../../login-gate.js';
 import { refusalOf } from '../catalog/authorization.js';
 import { takesArguments } from '../catalog/command.js';
 import { unknownCommand, unknownSubcommand } from '../catalog/unknown-commands.js';
@@ -25,9 +26,13 @@ import type { RunStatistics } from '../execution/run-statistics.js';
 import type { RedisHost } from '../host.js';
 import { Pipeline, type PipelineSession } from '../pipeline/pipeline.js';
 import type { Reply } from '../replies.js';
+import { ScriptLookups } from '../scripts/script-lookups.js';
 import { cacheWeight } from './cache-weight.js';
 import { RequestInput } from './request-input.js';
 import { StuckCheck } from './stuck-check.js';
+
+/** As in Redis. */
+const LOGIN_ARGUMENTS_MAX = 10;
 
 export class RedisSession extends Client implements PipelineSession, ConnectionHandler, RequestHandler {
   readonly host: RedisHost;
@@ -35,6 +40,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   commands = COMMANDS;
   readonly transaction: Transaction<CommandContext>;
   readonly messageOrder = new MessageOrder();
+  readonly scriptLookups = new ScriptLookups();
   runStatistics: RunStatistics | undefined;
   multiKeyMode: MultiKeyMode;
   /** Whether the node has received bytes that it has not passed to {@link onData} yet. */
@@ -94,10 +100,16 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.commands = SENTINEL_PORT_COMMANDS;
   }
 
+  holdMessages(): void {
+    this.subscriptions?.holdUntil(this.#pipeline.replies.lastIndex);
+  }
+
   onData(bytes: Uint8Array): void {
     if (this.#input.isStopped) return;
     this.#stuckCheck.onProgress(bytes.length);
+    this.scriptLookups.onInput();
     this.#input.push(bytes);
+    this.#limitBeforeLogin();
     if (this.#input.isSocketPaused) this.#pipeline.streamed.wake();
   }
 
@@ -167,6 +179,18 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     if (this.#input.isStopped && this.#pipeline.replies.count === 0) this.#endConnection();
     else if (this.#input.isWaiting) this.resumeRequests();
     this.#endIfDone();
+    this.#limitBeforeLogin();
+  }
+
+  /** Refuses a large request without waiting for its rest. Any command in flight may be a login. */
+  #limitBeforeLogin(): void {
+    if (this.store.access.isLoggedIn || this.#pipeline.replies.count > 0) return;
+    const { parser } = this.#input;
+    if (!parser.announcesMoreThan(LOGIN_ARGUMENTS_MAX, LOGIN_BYTES_MAX)) return;
+    parser.stop();
+    this.closeWithError(
+      `NOAUTH log in before sending more than ${LOGIN_ARGUMENTS_MAX} arguments or ${LOGIN_BYTES_MAX} bytes`,
+    );
   }
 
   #endIfDone(): void {

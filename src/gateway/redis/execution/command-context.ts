@@ -21,6 +21,7 @@ import type { Client } from '../clients/client.js';
 import type { Transaction } from '../clients/transaction.js';
 import type { RedisHost } from '../host.js';
 import type { Reply } from '../replies.js';
+import type { ScriptLookups } from '../scripts/script-lookups.js';
 import type { KeyWrite } from './key-writes.js';
 import type { MessageOrder } from './message-order.js';
 import type { RunStatistics } from './run-statistics.js';
@@ -34,6 +35,9 @@ export interface Session extends Client {
   readonly commands: CommandTable<RunnableCommand>;
   readonly transaction: Transaction<CommandContext>;
   readonly messageOrder: MessageOrder;
+  readonly scriptLookups?: ScriptLookups;
+  /** Call it before publishing. The connection's own messages then follow the replies to the commands that have begun. */
+  holdMessages?(): void;
   /** Set while one of its transactions runs on its view. */
   runStatistics: RunStatistics | undefined;
   pipelineMode: PipelineMode;

@@ -1,5 +1,6 @@
 /** Runs a transaction for a connection. Only the commands of its last run are counted, and only that run's messages are sent. */
 import type { CallContext } from '../../../service/call-context.js';
+import type { Message } from '../../../service/pubsub/topics.js';
 import type { Publisher, TransactionRequest } from '../../../transactions/request.js';
 import type { Session, ViewRequest } from './command-context.js';
 import { type Counted, runCounted } from './run-statistics.js';
@@ -22,12 +23,13 @@ export async function transactCounted<R>(
   const { messageOrder: order, host } = session;
   const place = order.enter();
   const publisher: Publisher<Counted<R>> = {
-    isNext: () => order.isFirst(place),
+    // The arbiter's messages would reach a subscribed connection before its reply.
+    isNext: () => order.isFirst(place) && session.subscriptions?.isActive !== true,
     publicationOf({ statistics: { messages } }) {
       if (messages.list.length === 0) return undefined;
       if (!order.isFirst(place)) throw TOO_EARLY;
       messages.hasPublication = true;
-      return host.service.pubsub.publicationOf(messages.list);
+      return () => publish(session, messages.list);
     },
   };
   const run: TransactionRequest<Counted<R>>['run'] = (view) => runCounted(session, () => request.run(view));
@@ -45,11 +47,16 @@ export async function transactCounted<R>(
     // An arbiter of an older release returns the messages instead of publishing them.
     if (order.wasPublishing && !statistics.messages.hasPublication) {
       await order.reach(place);
-      await host.service.pubsub.publicationOf(statistics.messages.list)!();
+      await publish(session, statistics.messages.list);
     }
     statistics.addTo(host.statistics);
     return value;
   } finally {
     order.leave(place);
   }
+}
+
+function publish(session: Session, messages: readonly Message[]): Promise<unknown> {
+  session.holdMessages?.();
+  return session.host.service.pubsub.publishAll(messages);
 }

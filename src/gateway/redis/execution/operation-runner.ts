@@ -124,6 +124,7 @@ export class OperationRunner implements Runner {
   }
 
   publish(context: CommandContext, message: Message): void {
+    this.#session.holdMessages?.();
     context.host.service.pubsub
       .publish(message)
       .then((count) => context.reply((reply) => reply.integer(count)))

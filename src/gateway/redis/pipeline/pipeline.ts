@@ -58,6 +58,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   readonly #onDequeued = (entry: PipelineEntry) => {
     this.#session.tracker?.onReplied(entry.terms.replyIndex, entry.command);
     this.#session.invalidations?.flush();
+    this.#session.subscriptions?.release(entry.terms.replyIndex);
     if (entry.unknownOutcome !== undefined) {
       entry.unknownOutcome.untilOffset = this.#input.receivedOffset;
       entry.unknownOutcome = undefined;

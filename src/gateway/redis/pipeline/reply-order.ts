@@ -44,6 +44,11 @@ export class ReplyOrder {
     return this.#count;
   }
 
+  /** The reply index of the latest command. */
+  get lastIndex(): number {
+    return this.#lastIndex;
+  }
+
   /** Commands that have no reply yet. */
   get running(): number {
     return this.#running;

@@ -12,6 +12,7 @@ import { type CachedScript, SCRIPT_BYTES_MAX } from '../../../service/scripts/sc
 import { SharedScripts, type SharedScriptsOptions } from '../../../service/scripts/shared-scripts.js';
 import { ReplyError } from '../errors.js';
 import { LuaSteps } from './lua-steps.js';
+import type { ScriptLookups } from './script-lookups.js';
 
 const TOO_LARGE = `ERR the script is over the limit of ${SCRIPT_BYTES_MAX} bytes; pass its data as arguments`;
 /** The cost of preparing the interpreter for a compilation, and of keeping its result. */
@@ -54,10 +55,10 @@ export class Scripts {
   }
 
   /** @param sha in lower case. @throws ReplyError */
-  fromSha(sha: string): Script | Promise<Script> {
+  fromSha(sha: string, lookups?: ScriptLookups): Script | Promise<Script> {
     const cached = this.shared.cache.get(sha);
     if (cached !== undefined) return this.#compiled(cached);
-    return this.shared.find(sha).then((found) => {
+    return (lookups?.find(this.shared, sha) ?? this.shared.find(sha)).then((found) => {
       if (found === undefined) throw new MissingScript();
       return this.#compiled(found);
     });
