@@ -22,6 +22,7 @@ const APPLICATIONS = new Map<string, Toolchain>([
   ['redis-py', PYTHON],
   ['bull', NODE],
   ['rueidis', GO],
+  ['centrifuge', GO],
   ['symfony', PHP],
   ['rails', RUBY],
 ]);

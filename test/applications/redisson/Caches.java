@@ -79,6 +79,23 @@ final class Caches {
       map.clearLocalCache();
       equal(other.getCachedMap().size(), 0);
     });
+    check("local cached map: with UPDATE, concurrent writers leave a reader's cache right", () -> {
+      var options = LocalCachedMapOptions.<String, String>name("updated").syncStrategy(LocalCachedMapOptions.SyncStrategy.UPDATE);
+      RLocalCachedMap<String, String> map = first.getLocalCachedMap(options), other = second.getLocalCachedMap(options);
+      var reader = Redisson.create(new Config(second.getConfig()));
+      // A writer ignores its own messages, so only a third instance follows the order of all writes.
+      RLocalCachedMap<String, String> cache = reader.getLocalCachedMap(options);
+      for (int i = 0; i < 200; i++) {
+        var writes = new CompletableFuture<?>[] {
+          map.fastPutAsync("key" + i, "one").toCompletableFuture(), other.fastPutAsync("key" + i, "two").toCompletableFuture()
+        };
+        CompletableFuture.allOf(writes).get(1, MINUTES);
+      }
+      Map<String, String> stored = first.<String, String>getMap("updated").readAllMap();
+      equal(stored.size(), 200);
+      becomes(() -> Map.copyOf(cache.getCachedMap()), stored);
+      reader.shutdown();
+    });
     check("client-side caching over RESP3", () -> {
       var client = Redisson.create(new Config(second.getConfig()).setProtocol(Protocol.RESP3));
       var cached = client.getClientSideCaching(ClientSideCachingOptions.defaults()).getBucket("tracked");

@@ -24,7 +24,7 @@ final class Data {
       equal(first.getHyperLogLog("tuesday").count(), union);
     });
     check("Bloom filter for a million elements", () -> {
-      RBloomFilter<String> filter = first.getBloomFilter("seen", text), other = second.getBloomFilter("seen", text);
+      RBloomFilter<String> filter = first.getBloomFilter("million", text), other = second.getBloomFilter("million", text);
       equal(filter.tryInit(1_000_000, 0.01), true);
       for (int i = 0; i < 1000; i++) filter.add("one" + i);
       var many = IntStream.range(0, 20000).mapToObj(i -> "many" + i).toList();
