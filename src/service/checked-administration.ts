@@ -1,5 +1,5 @@
 /** The administrative interfaces as one caller sees them: each action is authorized, and logged if it changes anything. */
-import type { LogFields } from '../ports/log.js';
+import { LOG_LEVELS, type LogFields } from '../ports/log.js';
 import type { Body } from '../wire/body.js';
 import type { CallerAccess } from './access/caller-access.js';
 import { READ } from './access/key-access.js';
@@ -28,7 +28,11 @@ export function checkedAdministration(
     },
     logLevel: async (level) => {
       if (level === undefined) begin(permissions.GET_CONFIG);
-      else begin(permissions.SET_CONFIG, { logLevel: level });
+      else
+        begin(
+          permissions.SET_CONFIG,
+          LOG_LEVELS.some((known) => known === level) ? { logLevel: level } : undefined,
+        );
       return administration.logLevel(level);
     },
     requestStop: () => {

@@ -2,7 +2,7 @@
 
 import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { userKey } from '../../base/databases.js';
-import { definite, type KvError } from '../../base/errors.js';
+import { definite, KvError } from '../../base/errors.js';
 import type { Log, LogFields } from '../../ports/log.js';
 import type { TopicKind } from '../pubsub/topics.js';
 import type { Authenticator } from './authenticator.js';
@@ -152,6 +152,27 @@ export class CallerAccess {
       user: this.principal.name,
       from: this.address,
     });
+  }
+
+  /**
+   * Logs a change that took effect, or may have. The arguments of a refused one may include a misplaced password.
+   * @param fieldsOf gets the result, unless the outcome is unknown. It returns undefined if nothing has changed.
+   */
+  async audited<T>(
+    action: string,
+    change: Promise<T>,
+    fieldsOf: (result?: T) => LogFields | undefined,
+  ): Promise<T> {
+    try {
+      const result = await change;
+      const fields = fieldsOf(result);
+      if (fields !== undefined) this.audit(action, fields);
+      return result;
+    } catch (error) {
+      if (error instanceof KvError && !error.definite)
+        this.audit(action, { ...fieldsOf(), outcome: 'indeterminate' });
+      throw error;
+    }
   }
 
   /** Adds an entry to the denial log. */

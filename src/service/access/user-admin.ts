@@ -78,16 +78,16 @@ export class UserAdmin {
     );
   }
 
-  /** @returns how many of the users existed. @throws KvError */
-  async remove(names: readonly string[]): Promise<number> {
+  /** @returns the names of those that existed. @throws KvError */
+  async remove(names: readonly string[]): Promise<string[]> {
     for (const name of names) requireChangeable(name);
-    let count = 0;
+    let removed: string[] = [];
     await this.#authenticator.directory.update(async (users) => {
       const rest = new Map(users);
-      count = names.filter((name) => rest.delete(name)).length;
-      return count === 0 ? users : rest;
+      removed = names.filter((name) => rest.delete(name));
+      return removed.length === 0 ? users : rest;
     });
-    return count;
+    return removed;
   }
 
   /**

@@ -1,7 +1,6 @@
 /** ACL: manages the cluster's users, and explains what they may do. */
 
 import { latin1Bytes } from '../../../base/bytes.js';
-import { KvError } from '../../../base/errors.js';
 import { Grants } from '../../../service/access/grants.js';
 import { CATEGORIES, OWN_PERMISSIONS, type Permission } from '../../../service/access/permission.js';
 import {
@@ -154,7 +153,7 @@ async function setUser(context: CommandContext, args: RequestArguments): Promise
   const rules = Array.from({ length: args.count - AFTER_NAME }, (_, i) => args.text(AFTER_NAME + i));
   const known = new Set(permissionsOf(context).map((permission) => permission.name));
   const change = context.session.store.users().set(name, rules, (permission) => known.has(permission));
-  await audited(context, change, () => ({
+  await context.session.store.access.audited('acl|setuser', change, () => ({
     name,
     rules: rules.map(withoutPassword).join(' ').slice(0, AUDITED_BYTES_MAX),
   }));
@@ -168,25 +167,10 @@ function withoutPassword(rule: string): string {
 async function deleteUsers(context: CommandContext, args: RequestArguments): Promise<Reply> {
   const names = Array.from({ length: args.count - 2 }, (_, i) => userNameAt(args, 2 + i));
   const change = context.session.store.users().remove(names);
-  return replyOf(
-    await audited(context, change, () => ({ names: names.join(' ').slice(0, AUDITED_BYTES_MAX) })),
+  const removed = await context.session.store.access.audited('acl|deluser', change, (done = names) =>
+    done.length === 0 ? undefined : { names: done.join(' ').slice(0, AUDITED_BYTES_MAX) },
   );
-}
-
-/** Logs a change that took effect, or may have. The arguments of a rejected one may include a misplaced password. */
-async function audited<T>(
-  context: CommandContext,
-  change: Promise<T>,
-  fields: () => Record<string, string>,
-): Promise<T> {
-  try {
-    const result = await change;
-    context.audit(fields());
-    return result;
-  } catch (error) {
-    if (error instanceof KvError && !error.definite) context.audit({ ...fields(), outcome: 'indeterminate' });
-    throw error;
-  }
+  return replyOf(removed.length);
 }
 
 async function findUser(context: CommandContext, name: string): Promise<User | undefined> {

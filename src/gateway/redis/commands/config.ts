@@ -104,22 +104,27 @@ function set(context: CommandContext, args: RequestArguments): void {
   const settings = new Map<string, string>();
   for (const { parameter, value } of changes)
     if (parameter.change?.stored !== undefined) settings.set(parameter.name, parameter.change.stored(value));
-  const problemWith = (present: Pick<Settings, 'get'>) =>
-    accessProblem(session.store.access, present, settings);
-  // This node's copy keeps a denied request out of the audit log. It may be outdated, so the update checks again.
+  const { access } = session.store;
+  const problemWith = (present: Pick<Settings, 'get'>) => accessProblem(access, present, settings);
+  // This node's copy may be outdated, so the update checks again.
   const denial = problemWith(host.service.settings);
   if (denial !== undefined) return context.failWith(denial);
-  // Logged first, because a change may raise the log level.
-  context.audit({ parameters: changes.map(({ parameter, value }) => `${parameter.name}=${latin1(value)}`) });
+  const fields = { parameters: changes.map(({ parameter, value }) => `${parameter.name}=${latin1(value)}`) };
+  // Runs after the audit, because a change may raise the log level.
   const applyHere = () => {
     for (const { parameter, value } of changes) parameter.change?.apply?.(host, value);
     return OK;
   };
   const configured = changes.find(({ parameter }) => parameter.change?.configure !== undefined);
-  if (configured !== undefined)
-    context.replyWith(configured.parameter.change!.configure!(host, configured.value).then(applyHere));
-  else if (settings.size === 0) context.reply(applyHere());
-  else context.replyWith(host.service.settings.set(settings, problemWith).then(applyHere));
+  if (configured === undefined && settings.size === 0) {
+    context.audit(fields);
+    return context.reply(applyHere());
+  }
+  const change =
+    configured === undefined
+      ? host.service.settings.set(settings, problemWith)
+      : configured.parameter.change!.configure!(host, configured.value);
+  context.replyWith(access.audited('config|set', change, () => fields).then(applyHere));
 }
 
 function accessProblem(

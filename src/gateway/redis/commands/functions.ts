@@ -129,14 +129,16 @@ async function load({ host, store }: Session, args: RequestArguments): Promise<P
     if (keywordAt(args, i) !== 'REPLACE')
       throw new ReplyError(`ERR Unknown option given: ${shownAt(args, i)}`);
   const library = await host.scripts.libraryOf(args.view(last), redisVersionAt(host.service.featureLevel));
-  store.access.audit('function|load', { library: library.name });
-  await host.service.functions.add(library, last > 2);
+  const change = host.service.functions.add(library, last > 2);
+  await store.access.audited('function|load', change, () => ({ library: library.name }));
   return replying((reply) => reply.text(library.name));
 }
 
 async function remove({ host, store }: Session, args: RequestArguments): Promise<Prepared> {
-  store.access.audit('function|delete', { library: shownAt(args, 2) });
-  await host.service.functions.delete(args.text(2));
+  const library = shownAt(args, 2);
+  await store.access.audited('function|delete', host.service.functions.delete(args.text(2)), () => ({
+    library,
+  }));
   return replying(OK);
 }
 
@@ -147,8 +149,7 @@ async function flush({ host, store }: Session, args: RequestArguments): Promise<
     );
   if (args.count === 3 && !['SYNC', 'ASYNC'].includes(keywordAt(args, 2)))
     throw new ReplyError('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
-  store.access.audit('function|flush');
-  await host.service.functions.flush();
+  await store.access.audited('function|flush', host.service.functions.flush(), () => ({}));
   return replying(OK);
 }
 
