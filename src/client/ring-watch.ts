@@ -63,12 +63,12 @@ export class RingWatch implements RingObserver {
     if (inUse) this.onUse(nowMs);
   }
 
-  #adopt({ config, live, roundTripMs: reportedMs }: RingReply): void {
+  #adopt({ config, live, failed, roundTripMs: reportedMs }: RingReply): void {
     const { timeouts } = this.#dispatcher;
     // A node that is cut off no longer measures the distant members.
     const isCutOff = live.length < majority(config.members.length);
     const roundTripMs = isCutOff ? Math.max(reportedMs, timeouts.roundTripMs) : reportedMs;
-    if (this.#pool.adopt(config, live, roundTripMs > 0)) timeouts.adopt(roundTripMs);
+    if (this.#pool.adopt(config, live, roundTripMs > 0, failed)) timeouts.adopt(roundTripMs);
   }
 
   #refresh(): void {

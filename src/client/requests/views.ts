@@ -65,6 +65,8 @@ export interface RingReply {
   readonly config: ClusterConfig;
   /** The members that the node considers up. */
   readonly live: readonly string[];
+  /** The members whose storage has failed. */
+  readonly failed: readonly string[];
   readonly self: string;
   /** From the node to the farthest member; 0 on a LAN. */
   readonly roundTripMs: number;
@@ -72,11 +74,13 @@ export interface RingReply {
 
 /** Undefined if the configuration in `body` is invalid. */
 export function ringOf(
-  { live, self, roundTripMs = 0 }: ReplyOf<typeof RING_RPC>,
+  { live, failed = [], self, roundTripMs = 0 }: ReplyOf<typeof RING_RPC>,
   body: Body,
 ): RingReply | undefined {
   const config = parseConfig(body);
-  return config && config.members.length <= MEMBERS_MAX ? { config, live, self, roundTripMs } : undefined;
+  return config && config.members.length <= MEMBERS_MAX
+    ? { config, live, failed, self, roundTripMs }
+    : undefined;
 }
 
 export function ringView({ config, live, self }: RingReply): RingView {

@@ -50,6 +50,8 @@ export class ClientNode implements RouteNode, ConnectionOwner {
   /** The shortest recent round trip, since queues and pauses only lengthen a sample. Infinite until measured. */
   roundTripMs = Number.POSITIVE_INFINITY;
   isLive = true;
+  /** It still coordinates reads, but soon refuses writes. */
+  hasFailedStorage = false;
   /** Not a ring member. Used only when no member is reachable. */
   isStandby = false;
   /** Why the last connection failed or closed. */
@@ -81,7 +83,8 @@ export class ClientNode implements RouteNode, ConnectionOwner {
   }
 
   get health(): NodeHealth {
-    for (let i = 0; i < this.#up.length; i++) if (!this.#up[i]!.isSuspect) return 'ready';
+    if (!this.hasFailedStorage)
+      for (let i = 0; i < this.#up.length; i++) if (!this.#up[i]!.isSuspect) return 'ready';
     return this.#up.length > 0 ? 'suspect' : 'down';
   }
 

@@ -237,10 +237,15 @@ export class NodePool {
   }
 
   /**
-   * Applies a ring reported by a node, unless a newer one is known or it is of another cluster. `live` lists member names.
+   * Applies a ring reported by a node, unless a newer one is known or it is of another cluster. `live` and `failed` list member names.
    * @returns whether it was applied.
    */
-  adopt(config: ClusterConfig, live: readonly string[], isDispersed: boolean): boolean {
+  adopt(
+    config: ClusterConfig,
+    live: readonly string[],
+    isDispersed: boolean,
+    failed: readonly string[] = [],
+  ): boolean {
     const known = this.#config;
     if (this.#isClosed || (known !== undefined && known.epoch > config.epoch)) return false;
     // A founder that lost its disk starts a cluster of one, and may then rejoin its original cluster.
@@ -248,6 +253,7 @@ export class NodePool {
     if (known === undefined || known.epoch < config.epoch) this.#rebuild(config);
     this.#members.forEach((node, i) => {
       node.isLive = live.includes(config.members[i]!.name);
+      node.hasFailedStorage = failed.includes(config.members[i]!.name);
       node.zone = config.members[i]!.zone;
     });
     this.proximity.onRing(this.#members, isDispersed, this.#settings.io.clock.monotonicMs());

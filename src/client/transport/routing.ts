@@ -11,7 +11,7 @@
 
 /**
  * - `ready`: connected and responding.
- * - `suspect`: connected, but silent for too long. Used as a last resort.
+ * - `suspect`: connected, but silent for too long, or without storage. Used as a last resort.
  * - `down`: not connected.
  */
 export type NodeHealth = 'ready' | 'suspect' | 'down';

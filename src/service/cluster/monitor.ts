@@ -109,10 +109,13 @@ export class Monitor {
     const peers = [...parts.peers.links()].filter((link) => link.isHeard);
     const running = [{ name, address: address() }, ...peers.map(({ name, address }) => ({ name, address }))];
     const roundTripMs = parts.coordinator.roundTrips.farthestMs;
+    const failed = [...parts.peers.links()].filter((link) => link.hasFailedStorage).map((link) => link.name);
+    if (parts.committer.isFailed) failed.push(name);
     return {
       ...config,
       members,
       live,
+      ...(failed.length > 0 && { failed }),
       self: name,
       run: this.#options.run,
       running,

@@ -60,6 +60,8 @@ export const RING_RPC = {
   request: ring,
   reply: s.map({
     live: s.validItems(s.string),
+    /** The members whose storage has failed. */
+    failed: s.lenient(s.validItems(s.string)),
     self: s.string,
     roundTripMs: s.lenient(s.integer(0, ROUND_TRIP_MS_MAX)),
   }),
