@@ -157,7 +157,10 @@ export function startProblem(options: NodeOptions, error: unknown): string {
     return `${options.listen} is not an address of this machine; choose another one with --listen`;
   }
   if (code === 'EACCES' || code === 'EPERM') {
-    return `${options.name} has no permission to use ${options.data} or ${options.listen}: ${describe(error)}`;
+    const advice = /\blisten\b/.test(describe(error))
+      ? ''
+      : '; if another user, such as root, has run a node there, correct the owner with chown -R';
+    return `${options.name} has no permission to use ${options.data} or ${options.listen}: ${describe(error)}${advice}`;
   }
   return `${options.name} cannot start: ${describe(error)}`;
 }

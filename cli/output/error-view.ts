@@ -33,7 +33,7 @@ export interface ErrorView {
 }
 
 const SEE_STATUS = 'run "kvcli status" to find the nodes that are down';
-const READ_IT_BACK = 'read the key to check whether it was stored; retrying with the same value is safe';
+const READ_IT_BACK = 'it may still be stored later; retrying with the same value is safe';
 const READ_BEFORE_RETRY = 'read the key before retrying, or the operation may be applied twice';
 const NO_REPLY =
   'some commands, such as SHUTDOWN and CLIENT REPLY OFF, have no reply; otherwise check the outcome before retrying';

@@ -152,7 +152,7 @@ function indeterminateSuffix(request: Request): string {
   // Reading the key cannot reveal whether an atomic operation, such as one increment among many, was applied.
   const canBeRead =
     request.key.length > 0 && ![CHANGE, TRANSACT, COMMAND, BLOCK, EVAL].includes(request.type);
-  return `; it may have taken effect${canBeRead ? ': read the key to find out' : ''}`;
+  return `; it may have taken effect${canBeRead ? ': a read cannot rule that out, because it may still arrive' : ''}`;
 }
 
 function describeState(request: Request): string {

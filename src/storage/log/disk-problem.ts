@@ -3,12 +3,14 @@ import { messageOf } from '../../base/errors.js';
 
 const CORRUPT =
   'the file system is corrupt: check the system log, and repair it with fsck or start the node with an empty directory and --join';
+const DENIED =
+  'permission denied: the user that runs this process must own the directory and all its files; if another user, such as root, has run a node there, correct that with chown -R';
 
 const ADVICE: Readonly<Record<string, string>> = {
   ENOSPC: 'the disk is full: free some space on it',
   EDQUOT: 'the disk quota is exceeded: raise it, or free some space',
-  EACCES: 'permission denied: give the user that runs this process write access to the directory',
-  EPERM: 'permission denied: give the user that runs this process write access to the directory',
+  EACCES: DENIED,
+  EPERM: DENIED,
   EROFS: 'the file system is read-only, possibly after a disk error: check the system log and remount it',
   EIO: 'the disk is failing: check the system log, replace the disk, and start the node with an empty directory and --join',
   EUCLEAN: CORRUPT,
