@@ -1,23 +1,112 @@
-/** `events`: prints what happened in the cluster, the oldest event first. */
+/** `events [--follow]`: prints what happened in the cluster, the oldest event first. */
 
-import { renderEvents } from '../output/events-view.js';
+import {
+  type ClusterEvent,
+  EVENTS_DEFAULT,
+  EVENTS_MAX,
+  type EventsReport,
+} from '../../src/base/cluster-event.js';
+import { renderEventLines, renderEvents } from '../output/events-view.js';
 import { writeJson } from '../output/output.js';
-import { DONE, type ExitCode, type Session } from '../session.js';
-import { queryReport } from './nodes.js';
+import { DONE, type ExitCode, pause, type Session } from '../session.js';
+import { missingTexts } from '../text/attribution.js';
+import { parseDurationMs } from '../text/duration.js';
+import { parseDate } from '../transfer/expiry.js';
+import { MalformedLine } from '../transfer/malformed-line.js';
+import { UsageError } from '../usage-error.js';
+import { isUnreachable, queryReport, shortProblem } from './nodes.js';
 
 export interface EventsOptions {
-  /** A duration before now. */
-  readonly since?: number;
+  readonly since?: { readonly agoMs: number } | { readonly atMs: number };
   readonly limit?: number;
+  readonly follow?: boolean;
 }
 
-export async function events(session: Session, { since: agoMs, limit }: EventsOptions): Promise<ExitCode> {
+const POLL_MS = 1000;
+/** Members record the same event within this time, unless they were away. */
+const SAME_EVENT_MS = 30_000;
+
+/** Takes a period before now, or a date. @throws UsageError */
+export function parseSince(text: string): NonNullable<EventsOptions['since']> {
+  if (!/^\s*\d{4}-/.test(text)) return { agoMs: parseDurationMs(text, 's', 'The period') };
+  try {
+    return { atMs: parseDate(text.trim(), 'The time') };
+  } catch (error) {
+    if (!(error instanceof MalformedLine)) throw error;
+    throw new UsageError('The time must be a date with a time zone, such as 2027-01-04T09:00:00Z.');
+  }
+}
+
+export async function events(
+  session: Session,
+  { since: given, limit, follow }: EventsOptions,
+): Promise<ExitCode> {
   const { output, settings, clock } = session;
-  const since = agoMs === undefined ? undefined : Math.max(0, Math.round(clock.wallMs() - agoMs));
-  const report = await queryReport(session, 'events', (client, host, options) =>
+  const since = given && Math.max(0, Math.round('atMs' in given ? given.atMs : clock.wallMs() - given.agoMs));
+  if (follow === true) return followEvents(session, since, limit ?? EVENTS_DEFAULT);
+  const report = await fetchEvents(session, since, limit);
+  if (!settings.json) await output.write(renderEvents(report, output));
+  // Every row of a table needs every column.
+  else if (settings.csv)
+    await writeJson(output, {
+      events: report.events.map((event) => ({ ...event, member: event.member ?? '' })),
+    });
+  else await writeJson(output, report);
+  if (settings.csv) for (const text of missingTexts(report)) output.note(text);
+  return DONE;
+}
+
+function fetchEvents(
+  session: Session,
+  since: number | undefined,
+  limit: number | undefined,
+): Promise<EventsReport> {
+  return queryReport(session, 'events', (client, host, options) =>
     client.events(host, { since, limit }, options),
   );
-  if (settings.json) await writeJson(output, report);
-  else await output.write(renderEvents(report, output));
+}
+
+/** Each poll takes all events, because a member that returns brings old ones. */
+async function followEvents(session: Session, since: number | undefined, limit: number): Promise<ExitCode> {
+  const { output, settings, clock, signal } = session;
+  if (settings.csv) throw new UsageError('--follow cannot write CSV', { advice: 'use --json' });
+  let known: ClusterEvent[] | undefined;
+  let noted: readonly string[] = [];
+  const note = (texts: readonly string[]): void => {
+    for (const text of texts.filter((each) => !noted.includes(each)))
+      output.note(settings.json ? JSON.stringify({ note: text }) : text);
+    noted = texts;
+  };
+  while (!signal.aborted) {
+    try {
+      const report = await fetchEvents(session, since, EVENTS_MAX);
+      const fresh = known === undefined ? report.events : newEvents(known, report.events);
+      const shown = known === undefined ? fresh.slice(-limit) : fresh;
+      known = [...(known ?? []), ...fresh].slice(-2 * EVENTS_MAX);
+      if (!settings.json) await output.write(renderEventLines(shown, output));
+      else for (const event of shown) await writeJson(output, event);
+      note(missingTexts(report));
+    } catch (error) {
+      if (signal.aborted) break;
+      if (known === undefined || !isUnreachable(error)) throw error;
+      note([`no node is responding (${shortProblem(error)}); retrying`]);
+    }
+    await pause(clock, POLL_MS, signal);
+  }
   return DONE;
+}
+
+/** When its first witness goes down or returns, an event reappears with the time of another. */
+export function newEvents(known: readonly ClusterEvent[], current: readonly ClusterEvent[]): ClusterEvent[] {
+  const headlineOf = ({ text }: ClusterEvent): string => text.replace(/: .*| \([\d,]+ times\)$/, '');
+  const idOf = (event: ClusterEvent): string => `${event.at} ${headlineOf(event)}`;
+  const [knownIds, currentIds] = [new Set(known.map(idOf)), new Set(current.map(idOf))];
+  const vanished = known.filter((event) => !currentIds.has(idOf(event)));
+  const replaces = (event: ClusterEvent, old: ClusterEvent): boolean =>
+    old.seenBy[0] !== event.seenBy[0] &&
+    Math.abs(old.at - event.at) <= SAME_EVENT_MS &&
+    headlineOf(old) === headlineOf(event);
+  return current.filter(
+    (event) => !knownIds.has(idOf(event)) && !vanished.some((old) => replaces(event, old)),
+  );
 }

@@ -1,17 +1,12 @@
-/**
- * `health [--wait]`: checks that every member serves and reaches the others, and that every slot has its replicas.
- * `--can-stop` checks instead that the cluster can do without one member.
- */
-import { SlotOwners } from '../../src/membership/config/slot-owners.js';
 import { checkHealth, healthLine } from '../../src/monitoring/cluster-health.js';
 import { type NodeReport, text } from '../../src/monitoring/status-fields.js';
-import { silentMemberWarnings } from '../../src/monitoring/status-warnings.js';
 import { stopProblem } from '../../src/monitoring/stop-safety.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
+import { conditionLines } from '../output/conditions-view.js';
 import { viewError, writeError } from '../output/error-view.js';
 import { writeJson, writeLine } from '../output/output.js';
 import { DONE, type ExitCode, FAILED, pause, type Session } from '../session.js';
 import { UsageError } from '../usage-error.js';
+import { clusterConditions, placementOf } from './conditions.js';
 import { isUnreachable, membersOf, reportsOf, statusOfFirstHost } from './nodes.js';
 
 export interface HealthOptions {
@@ -75,19 +70,15 @@ async function problemWithout(
   name: string,
   reports: readonly NodeReport[],
 ): Promise<string | undefined> {
-  const ring = await (await session.client()).ring();
-  const names = ring.members.map((member) => member.name);
+  const { config, slots } = await placementOf(session);
+  const names = config.members.map((member) => member.name);
   if (!names.includes(name))
     throw new UsageError(`no member is named ${JSON.stringify(name)}; the members are ${names.join(', ')}`);
-  const config = { ...ring, members: ring.members.map((member) => ({ identity: '', ...member })) };
-  return stopProblem(name, config, new SlotOwners(config, await loadKeyHasher()), reports);
+  return stopProblem(name, config, slots, reports);
 }
 
-async function printHealth(
-  { output, settings, hosts }: Session,
-  found: Findings,
-  options: HealthOptions,
-): Promise<void> {
+async function printHealth(session: Session, found: Findings, options: HealthOptions): Promise<void> {
+  const { output, settings, hosts } = session;
   if ('error' in found) {
     const format = { program: 'kvcli', effect: 'reads', json: settings.json } as const;
     return writeError(output, viewError(found.error, 'reads', hosts), format);
@@ -96,6 +87,7 @@ async function printHealth(
   const health = checkHealth(reports, options.members);
   const { isHealthy, serving, states, replication, links } = health;
   const waitingFor = reports.flatMap(({ status }) => status?.waitingFor ?? []);
+  const conditions = await clusterConditions(session, reports, null);
   if (settings.json)
     await writeJson(output, {
       healthy: isHealthy,
@@ -106,12 +98,13 @@ async function printHealth(
       ...(links.length > 0 && { links }),
       ...(waitingFor.length > 0 && { waitingFor }),
       ...(stop && { stop }),
+      ...(conditions.length > 0 && !settings.csv && { conditions }),
     });
   else {
     await writeLine(output, healthLine(health));
     if (stop?.safe === true) await writeLine(output, `${stop.name} may be stopped now`);
     else if (stop !== undefined) await writeLine(output, `do not stop ${stop.name} now: ${stop.problem}`);
-    for (const warning of silentMemberWarnings(reports)) output.note(warning.text);
+    for (const line of conditionLines(conditions, output.colour)) output.note(line);
     for (const { from, to, problem } of links.slice(0, LINK_NOTES_MAX))
       output.note(`${from} to ${to}: ${problem}`);
   }

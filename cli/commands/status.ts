@@ -1,10 +1,12 @@
 /** `status [--all]`: prints the state of a node and of the members that respond. */
 
 import { text } from '../../src/monitoring/status-fields.js';
+import { conditionLines } from '../output/conditions-view.js';
 import { writeJson } from '../output/output.js';
-import { problemLines, renderStatus, renderStatusTable } from '../output/status-view.js';
+import { renderStatus, renderStatusTable } from '../output/status-view.js';
 import { styleOf } from '../output/table.js';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
+import { clusterConditions } from './conditions.js';
 import { allMembers, membersOf, reportsOf, statusOfFirstHost } from './nodes.js';
 
 /** With `all`, prints one line per member and exits 2 if one does not respond. */
@@ -19,11 +21,13 @@ export async function status(
     session,
     membersOf(map).filter(({ name }) => name !== text(map.name)),
   );
+  const queried = { name: text(map.name), address: text(map.address), status: map };
+  const conditions = await clusterConditions(session, [queried, ...others], queried);
   if (settings.json) {
-    await writeJson(output, { ...map, others });
+    await writeJson(output, { ...map, others, conditions });
     return DONE;
   }
-  const view = { status: map, others, nowMs: clock.wallMs(), verbose: options.verbose };
+  const view = { status: map, others, conditions, nowMs: clock.wallMs(), verbose: options.verbose };
   await output.write(renderStatus(view, styleOf(output)));
   return DONE;
 }
@@ -35,7 +39,8 @@ async function statusOfAll(session: Session, { verbose }: { verbose: boolean }):
     for (const report of reports) await writeJson(output, report.status ?? { ...report, state: 'no answer' });
   } else {
     await output.write(renderStatusTable(reports, verbose ? { colour: output.colour } : styleOf(output)));
-    for (const line of problemLines(reports, null)) output.note(line);
+    for (const line of conditionLines(await clusterConditions(session, reports, null), output.colour))
+      output.note(line);
   }
   return reports.some((report) => report.status === undefined) ? FAILED : DONE;
 }

@@ -80,6 +80,24 @@ const ALERTS: readonly Alert[] = [
     action: 'Check that the node runs, and the password of the scrape configuration.',
   },
   {
+    name: 'QuoralCrashLoop',
+    // A node in a crash loop misses many scrapes.
+    expression: 'max by (job, member) (max_over_time(quoral_condition{name="crash-loop"}[5m])) == 1',
+    severity: 'critical',
+    summary: '{{ $labels.member }} keeps crashing.',
+    action: 'Read its log before each start. "kvcli events" has the times.',
+  },
+  {
+    name: 'QuoralCondition',
+    // The other conditions have rules of their own, or need none.
+    expression:
+      'max by (job, name, member) (quoral_condition{name=~"not-a-member|records-unreadable|records-lost|member-flapping|frozen|running-slowly|slow-disk|eviction-.*|certificate-unusable"}) == 1',
+    duration: '1m',
+    severity: 'warning',
+    summary: '{{ $labels.member }} has the condition {{ $labels.name }}.',
+    action: '"kvcli status" says what it means for requests, and what to do.',
+  },
+  {
     name: 'QuoralUnderReplicated',
     expression: 'max by (job) (quoral_cluster_under_replicated) == 1',
     duration: '10m',

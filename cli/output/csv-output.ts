@@ -83,11 +83,11 @@ function withoutType(value: unknown): unknown {
   throw new UsageError(`a table holds only strings, but ${key} is a ${type}`, { advice: 'use --json' });
 }
 
-/** One row per JSON value, or one per element of its `members` or `owners` list. */
+/** One row per JSON value, or one per element of its `members`, `owners` or `events` list. */
 function rowsOf(value: unknown): Fields[] {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return [{ value }];
-  const { members, owners } = value as Fields;
-  const list = [members, owners].find(Array.isArray) as Fields[] | undefined;
+  const { members, owners, events } = value as Fields;
+  const list = [members, owners, events].find(Array.isArray) as Fields[] | undefined;
   return (list ?? [value as Fields]).map((row) => flat(row));
 }
 

@@ -3,19 +3,23 @@ import type { ClusterEvent, EventsReport } from '../../src/base/cluster-event.js
 import { missingTexts, plainText } from '../text/attribution.js';
 import type { Output } from './output.js';
 
-export function renderEvents(report: EventsReport, { colour }: Output): string {
+export function renderEvents(report: EventsReport, output: Output): string {
   const { events, hasMore } = report;
+  return [
+    hasMore ? 'There are earlier events; raise --limit to see them.\n' : '',
+    events.length === 0 ? 'No events.\n' : renderEventLines(events, output),
+    ...missingTexts(report).map((text) => `${output.colour.yellow(`! ${text}`)}\n`),
+  ].join('');
+}
+
+export function renderEventLines(events: readonly ClusterEvent[], { colour }: Output): string {
   const paint = { info: (text: string) => text, warn: colour.yellow, error: colour.red };
   const kindWidth = Math.max(0, ...events.map(({ kind }) => kind.length));
   const lines = events.map((event) => {
     const kind = paint[event.severity](plainText(event.kind).padEnd(kindWidth));
-    return `${timeText(event.at)}  ${kind}  ${plainText(event.text + witnessText(event))}`;
+    return `${timeText(event.at)}  ${kind}  ${plainText(event.text + witnessText(event))}\n`;
   });
-  if (hasMore) lines.unshift('There are earlier events; raise --limit to see them.');
-  if (events.length === 0) lines.push('No events.');
-  return [...lines, ...missingTexts(report).map((text) => colour.yellow(`! ${text}`))]
-    .map((line) => `${line}\n`)
-    .join('');
+  return lines.join('');
 }
 
 /** In UTC, as the logs are. */

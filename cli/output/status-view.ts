@@ -3,11 +3,11 @@
  * with `--verbose`.
  */
 
+import type { Condition } from '../../src/base/condition.js';
 import { formatDuration } from '../../src/base/duration.js';
 import type { ReportedMember, ReportedPart, ReportedStatus } from '../../src/base/node-status.js';
 import { formatCount, formatShare, plural } from '../../src/base/quantity.js';
 import { describePendingChange } from '../../src/membership/changes/move-progress.js';
-import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
 import { cacheLines, evictionLine, isEvicting } from '../../src/monitoring/eviction-status.js';
 import { conditionOf, reportedCondition } from '../../src/monitoring/member-condition.js';
 import type { MemberCondition } from '../../src/monitoring/member-words.js';
@@ -26,8 +26,8 @@ import {
   text,
   UNKNOWN,
 } from '../../src/monitoring/status-fields.js';
-import { warningLines } from '../../src/monitoring/status-warnings.js';
 import type { Colour } from './colour.js';
+import { conditionLines } from './conditions-view.js';
 import { clockCell, shareCell } from './members-view.js';
 import { movesOf } from './moves-view.js';
 import { sinceCell, stateCell } from './state-cell.js';
@@ -37,27 +37,23 @@ export interface StatusView {
   readonly status: ReportedStatus;
   /** The statuses of the other members. */
   readonly others: readonly NodeReport[];
+  readonly conditions: readonly Condition[];
   /** Unix time in milliseconds. */
   readonly nowMs: number;
   readonly verbose: boolean;
 }
 
-/** Renders one node's status: warnings, facts, and the member table. */
+/** Renders one node's status: conditions, facts, and the member table. */
 export function renderStatus(view: StatusView, { colour, width }: TableStyle): string {
   const { status, others, verbose } = view;
   const queried = { name: text(status.name), address: text(status.address), status };
   const reports = [queried, ...others];
-  const warnings = problemLines(reports, queried).map((line) => `${colour.yellow('!')} ${line}\n`);
+  const conditions = conditionLines(view.conditions, colour).map((line) => `${line}\n`);
   const title = `${colour.bold(queried.name)} at ${queried.address} is ${stateCell(reportedCondition(queried, reports), colour)}\n`;
   const members = status.members ?? [];
   const style = verbose || width === undefined ? { colour } : { colour, width };
   const table = members.length === 0 ? '' : `\n${memberTable(members, reports, style)}`;
-  return `${title}${warnings.join('')}${renderFacts(factsOf(view), colour)}${table}`;
-}
-
-/** The same problems with and without `--all`. @param queried null with `--all`. */
-export function problemLines(reports: readonly NodeReport[], queried: NodeReport | null): string[] {
-  return [...brokenLinkLines(brokenLinks(reports)), ...warningLines(reports, queried)];
+  return `${title}${conditions.join('')}${renderFacts(factsOf(view), colour)}${table}`;
 }
 
 /** Renders `status --all`: one line of counters per node. */
@@ -210,7 +206,7 @@ function repairFacts({ status, others, nowMs, verbose }: StatusView): Fact[] {
   const moves = movesOf([{ name: '', address: '', status }, ...others]);
   if (moves !== undefined) facts.push(['moves', movesLine(moves)]);
   const { slots, lastRound, repair } = status.antiEntropy ?? {};
-  // During recovery the Merkle tree comparison is meaningless. Recovery progress appears among the warnings.
+  // During recovery the Merkle tree comparison is meaningless. Recovery progress appears among the conditions.
   if (slots !== undefined && status.sync === undefined)
     facts.push(['slots', slotsLine(slots, status.members ?? [])]);
   const round = lastRound ?? {};
@@ -241,6 +237,8 @@ function slotsLine(
   const { replicated, inSync, divergent, unbuilt } = slots;
   const kept = `${count(replicated)} on this node`;
   const areAllAlive = members.every(({ state }) => state === 'alive' || state === 'self');
+  if (!areAllAlive && !members.some(({ state }) => state === 'alive'))
+    return `${kept}; no other replica is live`;
   if (inSync === replicated) return `${kept}, all in sync${areAllAlive ? '' : ' with live replicas'}`;
   const parts = [`${kept}: ${count(inSync)} in sync`];
   if (numberOf(divergent) > 0) parts.push(`${count(divergent)} divergent`);

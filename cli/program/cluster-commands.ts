@@ -14,7 +14,7 @@ import { SPACE_ROWS_DEFAULT, SPACE_ROWS_MAX } from '../../src/wire/requests/spac
 import { argument, type Command, integerParser, Option } from '../command-line.js';
 import { owners, ring } from '../commands/cluster.js';
 import { du } from '../commands/du.js';
-import { type EventsOptions, events } from '../commands/events.js';
+import { type EventsOptions, events, parseSince } from '../commands/events.js';
 import { health } from '../commands/health.js';
 import { logLevel } from '../commands/log-level.js';
 import { members } from '../commands/members.js';
@@ -112,9 +112,10 @@ export function addClusterCommands(program: Command, action: ActionMaker): void 
     .description('show what happened: starts, stops, crashes, outages, repairs and changes')
     .option(
       '--since <time>',
-      'only the events of this last period, such as 30m or 7d',
-      argument((text: string) => parseDurationMs(text, 's', 'The period')),
+      'only the events of this last period or since this time, such as 30m or 2027-01-04T09:00:00Z',
+      argument(parseSince),
     )
+    .option('-f, --follow', 'keep printing new events')
     .option('--limit <n>', `the number of events (default: ${EVENTS_DEFAULT})`, integerParser(1, EVENTS_MAX))
     .action(action<EventsOptions>('reads', (session, _, options) => events(session, options)));
   program

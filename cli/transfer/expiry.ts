@@ -55,7 +55,7 @@ function parseMilliseconds(given: unknown, name: string): number {
 }
 
 /** A date without a time means midnight UTC. A time needs a zone. */
-function parseDate(text: string, name: string): number {
+export function parseDate(text: string, name: string): number {
   const [, year, month, day, hour = '0', minute = '0', second = '0', fraction = '', zone = 'Z'] =
     DATE.exec(text) ?? [];
   const offset = ZONE.exec(zone);

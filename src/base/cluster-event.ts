@@ -19,6 +19,7 @@ export const EVENT_KINDS = [
   'upgrade',
   'shortage',
   'storage',
+  'condition',
   'admin',
   'error',
 ] as const;

@@ -14,6 +14,7 @@ import {
 import { conform, nullable, optional, type Reported } from './template.js';
 
 const NUMBER_OR_NULL = nullable<number>(0);
+const RECURRENCE = { count: 0, sinceMs: 0 };
 
 const MEMBER = {
   name: '',
@@ -31,6 +32,8 @@ const MEMBER = {
   ...optional({ absence: '' }),
   /** While a member that this node has reached since its start is not live. `isPlanned`: it announced its stop. */
   ...optional({ outage: { forMs: 0, isPlanned: false } }),
+  /** How often it has reconnected in the last ten minutes without having announced a stop, and the age of the first time. */
+  ...optional({ drops: RECURRENCE }),
 };
 
 const MOVE = {
@@ -59,6 +62,8 @@ const CLUSTER = {
   writeQuorum: 0,
   effectiveReplicas: 0,
   underReplicated: false,
+  /** This node reaches a read and a write quorum of every slot. */
+  hasQuorums: false,
   featureLevel: { current: 0, supported: 0, stored: 0, hold: false, heldBackBy: [{ name: '', reason: '' }] },
   acceptors: { names: [''], criticalZones: [''] as readonly string[] },
   /** Null unless the cluster is rebalancing. */
@@ -75,6 +80,8 @@ const STATUS = {
   uptimeMs: 0,
   state: '',
   health: 0,
+  /** How long the conditions that this node sees have held. */
+  conditionAges: [{ name: '', forMs: 0, ...optional({ member: '' }) }],
   clock: { aheadMs: 0, versionsAheadMs: 0, refused: 0, problem: '' },
   security: {
     peers: '',
@@ -92,6 +99,8 @@ const STATUS = {
     state: '',
     cacheRecords: 0,
     corruptRecords: 0,
+    /** Of those records. `sinceMs` is the time since the last one was found. */
+    corruption: { pending: 0, repaired: 0, sinceMs: NUMBER_OR_NULL },
     /** The average time of a write, and of an fsync, while these are persistently slow. Otherwise 0. */
     slowWriteMs: 0,
     slowSyncMs: 0,
@@ -174,6 +183,10 @@ const STATUS = {
       state: '',
       ...optional({ files: { open: 0, max: 0 } }),
     },
+    /** This node's crashes in the last ten minutes, and the age of the first. */
+    crashes: RECURRENCE,
+    /** Present for two minutes after the process did not run for several seconds. */
+    freeze: { forMs: 0, agoMs: 0 },
     /** Present while the node forms or joins a cluster. */
     waitingFor: [{ address: '', problem: '' }],
     /** Present while the node recovers lost data, or resyncs after an absence. */
@@ -228,3 +241,6 @@ export function readStatus(body: unknown): ReportedStatus {
 
 /** Part of `sync.problem` while a recovery waits for the repair of a peer's record. */
 export const BLOCKED_BY_CORRUPTION = 'is corrupt and must be repaired first';
+
+/** The `problem` of a member that is connected, but cannot serve. */
+export const STORAGE_FAILED = 'its storage has failed';

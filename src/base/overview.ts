@@ -2,6 +2,7 @@
  * The bodies of `/v1/overview` and `/v1/overview/links`, shared by the node and the web console. This file imports
  * nothing, so that the console can use it.
  */
+import type { Condition } from './condition.js';
 
 /** The cluster's health, members and traffic, as one node sees them. */
 export interface Overview {
@@ -10,7 +11,9 @@ export interface Overview {
   /** Unix time on that node. */
   readonly atMs: number;
   readonly verdict: Verdict;
-  /** The warnings of `kvcli status`. */
+  /** What is wrong, the worst first, as in `kvcli status`. */
+  readonly conditions: readonly Condition[];
+  /** The text of each condition. */
   readonly warnings: readonly { readonly text: string }[];
   /** How many more members may fail, whichever they are, before a slot loses its default read or write quorum. */
   readonly tolerates: number;

@@ -8,6 +8,7 @@
 
 import { definite, type KvError } from '../base/errors.js';
 import { FLOAT_ZERO } from '../base/float-zero.js';
+import { STORAGE_FAILED } from '../base/node-status.js';
 import { addressProblem, type Member } from '../membership/config/cluster-config.js';
 import { type LevelSupport, parseSupport, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
 import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.js';
@@ -168,7 +169,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   get problem(): string {
     if (!this.#isEstablished) return this.#lastProblem || 'not connected yet';
     if (this.#liveness !== 'alive') return 'no heartbeat';
-    return this.#isServing ? '' : 'its storage has failed';
+    return this.#isServing ? '' : STORAGE_FAILED;
   }
 
   /** Stricter than {@link isLive}, which a starved node keeps up although the peer is silent. */

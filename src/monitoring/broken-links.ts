@@ -63,21 +63,27 @@ export function brokenLinks(reports: readonly Pick<NodeReport, 'name' | 'status'
 }
 
 /** Such as `n3 cannot reach n1, n2 (TLS)`. Each pair appears once, under the member with the most broken links. */
-export function brokenLinkLines(links: readonly BrokenLink[]): string[] {
+export function brokenLinkGroups(links: readonly BrokenLink[]): { line: string; reason: LinkReason }[] {
   const pairs = new Map<string, BrokenLink>();
   for (const link of links) {
     const pair = [link.from, link.to].sort().join(' ');
     if (!pairs.has(pair)) pairs.set(pair, link);
   }
   const left = new Set(pairs.values());
-  const lines: string[] = [];
+  const lines: { line: string; reason: LinkReason }[] = [];
   while (left.size > 0 && lines.length < LINES_MAX) {
     const { name, label, shared } = largestGroup(left);
     const peers = shared.map(({ from, to }) => (from === name ? to : from)).sort(compareNames);
-    lines.push(`${name} cannot reach ${peers.join(', ')} (${label})`);
+    lines.push({ line: `${name} cannot reach ${peers.join(', ')} (${label})`, reason: shared[0]!.reason });
     for (const link of shared) left.delete(link);
   }
-  return left.size === 0 ? lines : [...lines, plural(left.size, 'more broken link')];
+  return left.size === 0
+    ? lines
+    : [...lines, { line: plural(left.size, 'more broken link'), reason: 'other' }];
+}
+
+export function brokenLinkLines(links: readonly BrokenLink[]): string[] {
+  return brokenLinkGroups(links).map(({ line }) => line);
 }
 
 /** The links that have one end and the reason in common. */

@@ -1,7 +1,6 @@
 /** Describes the `eviction` field of a node's status. Releases up to 0.5.0 report no `outlook`. */
 import type { ReportedStatus } from '../base/node-status.js';
 import { plural } from '../base/quantity.js';
-import { roomAdvice } from './room-advice.js';
 import { bytes, duration, isNumber, numberOf, text } from './status-fields.js';
 
 /** A node counts as evicting for this long after an eviction. */
@@ -38,26 +37,4 @@ export function cacheLines({ eviction }: ReportedStatus): string[] {
     const percent = Math.round((100 * numberOf(usedBytes)) / Math.max(1, numberOf(limitBytes)));
     return `${name} uses ${bytes(usedBytes)} of ${bytes(limitBytes)} (${percent} %)`;
   });
-}
-
-/** A full cache is normal. It needs attention only if eviction cannot hold its size. */
-export function evictionWarnings(status: ReportedStatus): string[] {
-  const { state, resource, outlook } = status.eviction ?? {};
-  if (state === 'paused')
-    return [
-      'eviction is paused, because deletes free no memory until the absent replica is back, removed or excused',
-    ];
-  if (state !== 'behind') return [];
-  const limit = `at the ${resource} limit`;
-  if (outlook === 'working')
-    return [`writes outrun eviction ${limit}, so cache writes are slowed: write less to the cache`];
-  if (outlook !== 'exhausted')
-    return [
-      `eviction frees too little ${limit}: check that all members respond, and that the cache has keys`,
-    ];
-  const advice =
-    resource === 'size'
-      ? 'delete keys that cannot be evicted, or raise the size in cache-keys'
-      : roomAdvice(status, resource === 'disk' ? 'disk' : 'memory', 'raise the limit');
-  return [`nothing is left to evict ${limit}: ${advice}`];
 }

@@ -1,5 +1,5 @@
 /** Combines a member's own status and another node's view of it into one condition, which `member-words.ts` describes. */
-import type { ReportedMember } from '../base/node-status.js';
+import { type ReportedMember, STORAGE_FAILED } from '../base/node-status.js';
 import type { Outage } from '../base/overview.js';
 import { brokenLinkReason } from './broken-links.js';
 import type { MemberCondition } from './member-words.js';
@@ -34,6 +34,7 @@ function stateOf(view: ReportedMember, report: NodeReport | undefined): string {
   const isLinkDown = brokenLinkReason(view) !== undefined;
   const isDoubted = view.state === 'suspect' || view.state === 'faulty';
   if (report?.status === undefined) {
+    if (view.problem === STORAGE_FAILED) return 'storage-failed';
     if (isLinkDown) return 'down';
     if (report !== undefined) return 'no answer';
     if (isDoubted) return 'suspect';

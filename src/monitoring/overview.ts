@@ -1,5 +1,6 @@
 /** Derives the overview from the configuration and the members' statuses, without I/O. */
 
+import type { Condition } from '../base/condition.js';
 import type { ReportedMember } from '../base/node-status.js';
 import type { MemberState, Overview, OverviewLinks, OverviewMember, Verdict } from '../base/overview.js';
 import {
@@ -13,11 +14,11 @@ import { SLOT_COUNT } from '../ring/slot.js';
 import { absenceField } from './absence-state.js';
 import { checkHealth, healthLine } from './cluster-health.js';
 import type { ClusterTraffic } from './cluster-traffic.js';
+import { conditionsOf } from './conditions/conditions.js';
 import { type Tolerance, toleranceOf, votersOf, worstTolerance } from './failure-tolerance.js';
 import { outageOf } from './member-condition.js';
 import { reportedFields } from './overview-member.js';
 import { byName, isNumber, type NodeReport, numberOf } from './status-fields.js';
-import { warningLines } from './status-warnings.js';
 
 /** The gateway adds `cluster`. */
 export type OverviewCore = Omit<Overview, 'cluster'>;
@@ -59,7 +60,8 @@ export function overviewOf({
     ...reports.filter(({ name }) => name === node),
     ...byName(reports).filter(({ name }) => name !== node),
   ];
-  const warnings = warningLines(ordered);
+  const worst = worstTolerance(config, slots, reports, tolerance);
+  const conditions = conditionsOf(ordered, { availability: { linked: tolerance, worst } });
   const views = new Map(own.status?.members?.map((view) => [view.name, view]));
   const members = config.members.map((member, index): OverviewMember => {
     const { name, address, http, status } = reports[index]!;
@@ -86,9 +88,10 @@ export function overviewOf({
   return {
     node,
     atMs,
-    verdict: verdictOf(ordered, config.epoch, tolerance, warnings),
-    warnings: warnings.map((text) => ({ text })),
-    tolerates: worstTolerance(config, slots, reports, tolerance).tolerates,
+    verdict: verdictOf(ordered, config.epoch, tolerance, conditions),
+    warnings: conditions.map(({ text }) => ({ text })),
+    conditions,
+    tolerates: worst.tolerates,
     slotsUnavailable: tolerance.slotsUnavailable,
     moves: {
       moves: moveProgress(moving.map(({ name, status }) => ({ name, move: status?.move }))) ?? null,
@@ -115,7 +118,7 @@ function verdictOf(
   reports: readonly MemberReport[],
   epoch: number,
   { slotsUnavailable, slotsFull }: Tolerance,
-  warnings: readonly string[],
+  conditions: readonly Condition[],
 ): Verdict {
   // The statuses were fetched at different times. A member is behind only if it was behind when it was asked.
   const current = reports.map((report) =>
@@ -129,7 +132,7 @@ function verdictOf(
   if (slotsFull > 0)
     return { level: 'degraded', text: `${text}; ${slotsFull} of ${SLOT_COUNT} slots refuse new data` };
   if (!health.isHealthy) return { level: 'degraded', text };
-  return { level: warnings.length > 0 ? 'warning' : 'healthy', text };
+  return { level: conditions.length > 0 ? 'warning' : 'healthy', text };
 }
 
 /** The link states in which a measurement is current. */

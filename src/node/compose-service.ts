@@ -3,6 +3,7 @@
 import { Histogram } from '../base/histogram.js';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.js';
 import { NO_REACH } from '../membership/reach.js';
+import { ConditionWatch } from '../monitoring/conditions/condition-watch.js';
 import type { UsageReading } from '../monitoring/traffic-history.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
 import { Authenticator } from '../service/access/authenticator.js';
@@ -118,7 +119,8 @@ export function composeService(context: ServiceContext) {
     waits: transactions.waitGraph,
   });
   const clusterEvents = new ClusterEvents({ ...gathering, history: ports.eventHistory });
-  const monitor = new Monitor({
+  const conditions = new ConditionWatch(clock, log, () => monitor.status());
+  const monitor: Monitor = new Monitor({
     name,
     clock,
     parts,
@@ -128,7 +130,8 @@ export function composeService(context: ServiceContext) {
     address: context.address,
     run: parts.history.run,
     antiEntropy: background.antiEntropy,
-    status: () => statusOf({ ...context, startedMs, repairs, eviction, load }),
+    status: () =>
+      statusOf({ ...context, startedMs, repairs, eviction, load, conditionAges: conditions.ages() }),
     ownMove: () => background.moving.status(),
     gauges: () => gaugesOf(parts, context.connections().outboxBytes),
     meters: metersOf(context, counts, watches),
@@ -210,6 +213,7 @@ export function composeService(context: ServiceContext) {
     service.authenticator.onTick();
     recordSync.onTick(nowMs);
     replicaReadiness.onTick(nowMs);
+    conditions.onTick(nowMs);
   };
   return {
     service,

@@ -207,6 +207,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     descriptors,
     legacy,
     isNew: stored.isNew,
+    corruptRecovery: recovery,
     history,
     witnessed: new WitnessedPositions({ engine, storage, state }),
     replica,

@@ -21,6 +21,7 @@ import type { TlsStatus } from '../ports/tls.js';
 import type { ProcessMemory, Usage } from '../ports/usage.js';
 import type { Worker } from '../ports/worker.js';
 import type { Hints } from '../replication/hints/hints.js';
+import type { CorruptRecovery } from '../replication/recovery/corrupt-recovery.js';
 import type { LogHistory } from '../replication/recovery/log-history.js';
 import type { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
 import type { HeldVersions } from '../replication/replica/held-versions.js';
@@ -78,6 +79,7 @@ export interface NodeParts extends ClusterParts, PageCopyParts {
   readonly descriptors: Descriptors;
   /** This run has created the node's identity. */
   readonly isNew: boolean;
+  readonly corruptRecovery: CorruptRecovery;
   readonly history: LogHistory;
   readonly witnessed: WitnessedPositions;
   readonly legacy: LegacyRetries;

@@ -12,13 +12,15 @@ import { acceptorsOf, criticalZones } from '../membership/config/config-acceptor
 import { estimateOf } from '../membership/time/cluster-time.js';
 import { absenceField } from '../monitoring/absence-state.js';
 import { clockStatus } from '../monitoring/clock-status.js';
+import { recurrenceOf } from '../monitoring/recurrence.js';
 import { securityStatus } from '../monitoring/security-status.js';
+import { hasAllQuorums } from '../service/cluster/own-reach.js';
 import type { Repairs } from '../service/cluster/repairs.js';
 import type { Eviction } from '../service/eviction/eviction.js';
 import type { ClientLoad } from '../service/load/client-load.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
 import { backlogStatus } from './backlog-status.js';
-import type { NodeParts, NodePorts } from './node-parts.js';
+import type { NodeParts, RunningPorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
 
 export interface ConnectionCounts {
@@ -32,13 +34,14 @@ export interface StatusInput {
   readonly parts: NodeParts;
   readonly background: BackgroundTasks;
   readonly options: NodeOptions;
-  readonly ports: NodePorts;
+  readonly ports: RunningPorts;
   readonly address: () => string;
   readonly startedMs: number;
   readonly connections: () => ConnectionCounts;
   readonly repairs: Repairs;
   readonly eviction: Eviction;
   readonly load: ClientLoad;
+  readonly conditionAges: NodeStatus['conditionAges'];
 }
 
 export function statusOf(input: StatusInput): NodeStatus {
@@ -51,6 +54,9 @@ export function statusOf(input: StatusInput): NodeStatus {
   const usage = ports.usage();
   const disk = parts.diskWatch.report();
   const backlog = backlogStatus(parts, background.detection, options);
+  const crashTimes = ports.eventHistory.events.filter(({ kind }) => kind === 'crash').map(({ at }) => at);
+  const crashes = recurrenceOf(crashTimes, ports.clock.wallMs());
+  const freeze = background.outageEvents.freeze();
   const cluster =
     config === undefined
       ? { waitingFor: parts.joinWaits }
@@ -62,6 +68,7 @@ export function statusOf(input: StatusInput): NodeStatus {
           writeQuorum: effectiveWriteQuorum(config),
           effectiveReplicas: effectiveReplicas(config),
           underReplicated: effectiveReplicas(config) < config.replicas,
+          hasQuorums: hasAllQuorums(parts.coordinator.placement),
           featureLevel: background.levelUpgrade.status(config),
           acceptors: {
             names: acceptorsOf(config).map(({ name }) => name),
@@ -77,6 +84,9 @@ export function statusOf(input: StatusInput): NodeStatus {
     uptimeMs: Math.round(ports.clock.monotonicMs() - input.startedMs),
     state: stateOf(parts),
     health: background.detection.health,
+    conditionAges: input.conditionAges,
+    ...(crashes && { crashes }),
+    ...(freeze && { freeze }),
     clock: clockStatus(parts.clock, parts.hybridClock),
     security: securityStatus(
       options,
@@ -90,7 +100,7 @@ export function statusOf(input: StatusInput): NodeStatus {
       fsync: options.fsync,
       state: parts.committer.isFailed ? 'failed' : 'open',
       cacheRecords: parts.store.cachedRecords,
-      corruptRecords: parts.store.corruptRecords,
+      ...parts.corruptRecovery.status(),
       scrub: background.scrub.status(),
       orderedKeys: parts.orderedKeys.status(),
       pages: parts.pages.status(),
@@ -156,6 +166,7 @@ function memberStatus({ parts, background }: StatusInput, member: Member, index:
   }
   const { rttMs, clockReading } = link;
   const outage = background.outageEvents.outageOf(link);
+  const drops = background.outageEvents.dropsOf(link);
   const isKnown = rttMs >= 0;
   const offsetMs = clockReading && Math.round(estimateOf(clockReading) - parts.clock.plausibleMs());
   return {
@@ -168,5 +179,6 @@ function memberStatus({ parts, background }: StatusInput, member: Member, index:
     problem: link.problem,
     reachable: link.isLive,
     ...(outage && { outage }),
+    ...(drops && { drops }),
   };
 }

@@ -2,10 +2,10 @@
 
 import { definite, messageOf } from '../base/errors.js';
 import type { NodeStatus } from '../base/node-status.js';
-import { securityWarnings } from '../base/security-status.js';
 import { SOFTWARE } from '../base/software.js';
 import { addressProblem, type ClusterConfig, nameProblem } from '../membership/config/cluster-config.js';
-import { addressWarnings } from '../monitoring/address-warnings.js';
+import { lineOf } from '../monitoring/conditions/kinds.js';
+import { setupFindings } from '../monitoring/conditions/setup-findings.js';
 import { EVENTS_FILE } from '../monitoring/events/event-history.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import { QuoralNode, SHUTDOWN_CAUSE } from '../node/node.js';
@@ -142,7 +142,8 @@ export async function serve(options: ServeOptions, world = ownProcess(options)):
   try {
     await credentials.open();
     node = await makeNode(options, world, credentials, tls, httpAddress);
-    for (const warning of securityWarnings(securityStatus(node.options, credentials))) log.warn(warning);
+    const security = securityStatus(node.options, credentials);
+    for (const finding of setupFindings({ security })) log.warn(lineOf(finding));
     node.onStopRequested = () =>
       void stopAndEnd(SHUTDOWN_CAUSE).catch((e) =>
         log.error('error during shutdown', { error: messageOf(e) }),
@@ -151,7 +152,7 @@ export async function serve(options: ServeOptions, world = ownProcess(options)):
     node.onListening = (address) => world.onListening?.(address, () => void stop().catch(() => {}));
     await node.start();
     const running = node;
-    for (const warning of addressWarnings(node.address)) log.warn(warning);
+    for (const finding of setupFindings({ address: node.address })) log.warn(lineOf(finding));
     const removal = () => definite(running.isDuplicate ? 'NOT_A_MEMBER' : 'REMOVED', running.removal!);
     if (node.removal !== undefined) throw removal();
     const leave = () => stop('it is no longer a member').finally(() => failed(removal()));

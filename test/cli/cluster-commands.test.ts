@@ -79,11 +79,16 @@ test('status shows the queried node and a summary of each other member', async (
   t.equal(
     output.text,
     `n1 at 127.0.0.1:7400 is up
-! 2 corrupt records found on disk
-! under-replicated: keys have 3 of 5 replicas; add nodes
-! n10 is down (timeout): start it or reconnect it, or run "kvcli cluster remove n10" if it is lost for good
+! requests fail for all keys, because too few of their replicas can serve: bring back at least one of n2, n10
+  critical: reads and writes of those keys get QUORUM_UNAVAILABLE
 ! n2: not in a cluster yet; contacting the --join addresses: see the log for their replies
-! n2: 2 corrupt records found on disk
+  warning: requests through this node fail
+! n10 is down (timeout): start it or reconnect it, or start a new node with "--name n10", an empty data directory and --join if it is lost for good
+  warning: its keys have one replica fewer, and need a quorum among the others
+! n1, n2: 2 corrupt records found on disk: the node repairs them from the other replicas; check the system log, and replace the disk if this recurs
+  warning: the other replicas serve a key until it is repaired
+! under-replicated, with 3 of 5 replicas for each key: add nodes
+  warning: keys survive fewer failures
 cluster   c0ffee, epoch 4, 3 members
 replicas  3; a majority to read, 2 to write
 up        2h 1m, version 0.1.0
@@ -143,12 +148,16 @@ n2    127.0.0.1:7401  joining  2h 1m      -       -        -         -        2 
 n10   127.0.0.1:7402  down         -      -       -        -         -        -         -  -
 `,
   );
-  t.strictSame(output.notes, [
-    'n10 is down (cannot connect to 127.0.0.1:7402: connection refused): start it or reconnect it, or run "kvcli cluster remove n10" if it is lost for good',
-    'n1, n2: 2 corrupt records found on disk',
-    'n1, n2: under-replicated: keys have 3 of 5 replicas; add nodes',
-    'n2: not in a cluster yet; contacting the --join addresses: see the log for their replies',
-  ]);
+  t.matchStrict(
+    output.notes.filter((note) => note.startsWith('!')),
+    [
+      /^! requests fail for all keys/,
+      /^! n2: not in a cluster yet/,
+      /^! n10 is down \(cannot connect to 127.0.0.1:7402: connection refused\)/,
+      /^! n1, n2: 2 corrupt records/,
+      /^! n1, n2: under-replicated/,
+    ],
+  );
   const json = (await kvcli(['status', '--all', '--json'], { client: cluster() })).output.json;
   t.equal(json.length, 3);
   t.matchStrict(json[2], { name: 'n10', state: 'no answer', problem: /refused/ });

@@ -48,12 +48,17 @@ test('health lists the members that are not serving', async (t) => {
   const silent = await kvcli(['health'], { client: cluster(['serving', undefined]) });
   t.matchStrict(
     silent.output.notes,
-    [/^n2 is unresponsive .*refused.*: check its load/],
+    [/^! n2 is unresponsive .*refused.*: check its load/, /^ {2}warning: /, /requests succeed/],
     'the cause is on standard error',
   );
-  t.strictSame(output.json, [
-    { healthy: false, members: 2, serving: 1, others: [{ name: 'n2', state: 'no answer' }] },
-  ]);
+  const { conditions, ...rest } = output.json[0] as Record<string, unknown>;
+  t.strictSame(rest, {
+    healthy: false,
+    members: 2,
+    serving: 1,
+    others: [{ name: 'n2', state: 'no answer' }],
+  });
+  t.matchStrict(conditions, [{ name: 'member-unresponsive', members: ['n2'], failsRequests: false }]);
 });
 
 test('health --can-stop says whether every key keeps its quorum without the member', async (t) => {
@@ -132,7 +137,7 @@ test('health fails while serving members still lack their replicas', async (t) =
   const { output } = await kvcli(['health', '--json'], { client });
   t.matchStrict(output.json, [{ healthy: false, replication: ['some slots have 1 of 3 replicas'] }]);
   const status = await kvcli(['status'], { client });
-  t.matchStrict(status.output.text, /keys have 1 of 3 replicas; data is being copied to new members/);
+  t.matchStrict(status.output.text, /with 1 of 3 replicas for each key: wait while data is copied/);
   client.onStatus = () => {
     if (client.clock.monotonicMs() >= 3000) setReplicas(3);
   };

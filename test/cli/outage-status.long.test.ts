@@ -25,7 +25,10 @@ async function outage(excuseAfterMs: number) {
 t.test('a full node says what waits for whom, and why', async (t) => {
   const { cluster, output } = await outage(0);
   const text = await output('status');
-  t.matchStrict(text, /! 3 tombstones and 3 hints \(about .*\) wait for a; .*--excuse-after is 0\n/);
+  t.matchStrict(
+    text,
+    /! 3 tombstones and 3 hints \(about .*\) wait for a; .*--excuse-after is 0: bring a back/,
+  );
   t.matchStrict(text, /new keys are refused: restart or remove a, or raise/);
   t.matchStrict(await cluster.until(cluster.client('c').set('new', 'v')), {
     message: /^node b is out of memory while a is down; restart a/,
@@ -95,10 +98,14 @@ t.test('every command has the same word for a crashed member, and another for a 
     t.matchStrict((await run(...words)).text, /\nd .* down .*\ne .* stopped /, words.join(' '));
   const { text, notes } = await run('health');
   t.equal(text, '3 of 5 members serving; d: down for 2 minutes; e: stopped for 2 minutes\n');
-  t.matchStrict(notes, [
-    /^d has been down for 2 minutes .*remove d/,
-    /^e has been stopped for 2 minutes .*: start it,/,
-  ]);
+  t.matchStrict(
+    notes.filter((note) => note.startsWith('!')),
+    [
+      /^! requests fail for some keys/,
+      /^! d has been down for 2 minutes .*--name d/,
+      /^! e has been stopped for 2 minutes .*: start it,/,
+    ],
+  );
   t.matchStrict(
     (await run('redis', 'INFO', 'replication')).text,
     /name=e,.*outage_for_ms=\d+,outage_is_planned=1/,

@@ -5,8 +5,9 @@ import { heightOf, Repaint } from '../../cli/output/repaint.js';
 import { renderStatus } from '../../cli/output/status-view.js';
 import type { ReportedStatus } from '../../src/base/node-status.js';
 import { type ReportedMember, readStatus } from '../../src/base/node-status.js';
+import { conditionsOf } from '../../src/monitoring/conditions/conditions.js';
 import type { NodeReport } from '../../src/monitoring/status-fields.js';
-import { warningLines } from '../../src/monitoring/status-warnings.js';
+import { conditionTexts } from '../monitoring/condition-texts.js';
 import { MemoryOutput } from './memory-output.js';
 
 const NOW = Date.UTC(2030, 0, 1);
@@ -65,7 +66,10 @@ const report = (status: ReportedStatus): NodeReport => ({
 });
 
 const shown = (status: ReportedStatus, others: readonly NodeReport[] = [], verbose = false) =>
-  renderStatus({ status, others, nowMs: NOW, verbose }, { colour: PLAIN, width: 80 });
+  renderStatus(
+    { status, others, conditions: conditionsOf([report(status), ...others]), nowMs: NOW, verbose },
+    { colour: PLAIN, width: 80 },
+  );
 
 const others = [report(healthy('n2')), report(healthy('n3'))];
 
@@ -106,7 +110,7 @@ test('each problem adds one line to the status', async (t) => {
       'the link to a running member is down',
       healthy('n1', { members: dead, hints }),
       [
-        '! n3 is unreachable (connection refused): it is running, so repair the link to it',
+        '! n1 cannot reach n3 (network): they are running, so repair the network between them',
         'slots     4,096 on this node, all in sync with live replicas',
         'hints     7 for n3',
       ],
@@ -151,7 +155,7 @@ test('each problem adds one line to the status', async (t) => {
       }),
       [
         'n1 at 10.0.0.1:7400 is recovering',
-        '! recovering lost data; excluded from quorums until done: 3,072 of 4,096 slots done, about 12 s left; n2 has lost its data too',
+        '! recovering lost data; excluded from quorums until done: 3,072 of 4,096 slots done, about 12 s left; n2 has lost its data too: stop no other node until "kvcli health" passes',
       ],
     ],
     [
@@ -167,7 +171,7 @@ test('each problem adds one line to the status', async (t) => {
     [
       'a comparison has ended early',
       healthy('n1', { antiEntropy: { lastRound: { ...ROUND, problem: 'no answer' }, slots: SLOTS } }),
-      ['! last anti-entropy exchange with n2: no answer'],
+      ['! last anti-entropy exchange with n2: no answer: if this lasts, read the logs of both nodes'],
     ],
     [
       'it has a cache, and has evicted nothing near its limit',
@@ -220,7 +224,9 @@ test('each problem adds one line to the status', async (t) => {
     [
       'its storage has failed',
       healthy('n1', { state: 'storage-failed' }),
-      ['! storage failed; excluded from quorums until repaired: check the log and the disk'],
+      [
+        '! storage failed; excluded from quorums until repaired: its log has the error; repair or replace the disk',
+      ],
     ],
     [
       'it was replaced',
@@ -235,9 +241,9 @@ test('each problem adds one line to the status', async (t) => {
         members: [member('n1', 'self'), member('n2', 'alive', { clockOffsetMs: -7_200_000 })],
       }),
       [
-        '! 1 corrupt record found on disk',
+        '! 1 corrupt record found on disk: the node repairs them from the other replicas; check the system log, and replace the disk if this recurs',
         '! running slowly, so it takes longer to detect failures: check its CPU, swapping and network',
-        '! the clock of n2 is 2h 0m behind',
+        '! the clock of n2 is 2h 0m behind: correct its system time',
       ],
     ],
     [
@@ -269,18 +275,18 @@ test('other members report their own state, and warnings are not repeated', asyn
   t.strictSame(
     text.split('\n').filter((line) => line.startsWith('!')),
     [
-      '! n3 has been down for at least 90 seconds (refused): start it or reconnect it, or run "kvcli cluster remove n3" if it is lost for good',
-      '! n2: 3 corrupt records found on disk',
+      '! n3 has been down for at least 90 seconds (refused): start it or reconnect it, or start a new node with "--name n3", an empty data directory and --join if it is lost for good',
+      '! n2: 3 corrupt records found on disk: the node repairs them from the other replicas; check the system log, and replace the disk if this recurs',
     ],
   );
   t.matchStrict(text, /\nn2 .* up .* 4 +99\.9 %\n/, 'rounded down: 100 % means all');
   t.matchStrict(text, /\nn3 .* down +>1m 30s .* - +-\n/);
   const unsuspected = [report(healthy()), report(healthy('n2')), n3];
-  t.strictSame(warningLines(unsuspected), [
+  t.strictSame(conditionTexts(unsuspected), [
     'n3 is unresponsive (connection refused): check its load, and the network to it',
   ]);
   const noticed = [report(healthy()), report(n2), report({ ...n2, name: 'n4' })];
-  t.matchStrict(warningLines(noticed).at(-1), /^n2, n4: n3 has been down for .* \(timeout\)/);
+  t.matchStrict(conditionTexts(noticed)[0], /^n2, n4: n3 has been down for .* \(timeout\)/);
 });
 
 test('--verbose shows every fact', async (t) => {
@@ -325,7 +331,7 @@ test('a block is redrawn in place, whatever its height', async (t) => {
 
 test('a disk that is almost full, or full, gets a warning with the next step', async (t) => {
   const lines = (state: string) =>
-    warningLines([
+    conditionTexts([
       { name: 'n1', address: 'n1:1', status: { disk: { state, freeBytes: 2 ** 20, reserveBytes: 2 ** 21 } } },
     ]);
   t.strictSame(lines('ok'), []);

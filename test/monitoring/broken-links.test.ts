@@ -51,8 +51,9 @@ t.test('a member with working links reports a cut between two others', async (t)
   const { verdict, tolerates } = (await rig.ask('GET /v1/overview')).json();
   t.strictSame(verdict, { level: 'degraded', text: `3 of 3 members serving; ${line}` });
   t.equal(tolerates, 0, 'without a, neither b nor c has a quorum');
-  t.equal((await kvcli(rig.cluster, 'a', 'status')).text.split('\n')[1], `! ${line}`);
-  t.equal((await kvcli(rig.cluster, 'a', 'status', '--all')).notes[0], line);
+  const condition = `! ${line}: they are running, so repair the network between them`;
+  t.equal((await kvcli(rig.cluster, 'a', 'status')).text.split('\n')[1], condition);
+  t.equal((await kvcli(rig.cluster, 'a', 'status', '--all')).notes[0], condition);
 });
 
 t.test('a wrong or missing cluster secret is named as the reason', async (t) => {

@@ -17,7 +17,7 @@ t.test('every release is shown as itself, even if it reports its predecessor', a
   for (const [release, report] of Object.entries(reports)) {
     const status = readStatus(report);
     const table = renderStatusTable([{ name: 'n1', address: 'a:1', status }], style);
-    const facts = renderStatus({ status, others: [], nowMs: 0, verbose: false }, style);
+    const facts = renderStatus({ status, others: [], conditions: [], nowMs: 0, verbose: false }, style);
     t.strictSame(
       [
         table.match(/\d\.\d\.\d/)?.[0],

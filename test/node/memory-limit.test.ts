@@ -1,8 +1,8 @@
 /** The backstop: a node whose measured memory is near its limit, with readings that the test sets. */
 import t from 'tap';
 import type { ReportedStatus } from '../../src/base/node-status.js';
-import { warningLines } from '../../src/monitoring/status-warnings.js';
 import type { NodeOptions } from '../../src/node/options.js';
+import { conditionTexts } from '../monitoring/condition-texts.js';
 import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';
 import type { LogDisk } from '../support/log-disk.js';
@@ -26,7 +26,7 @@ async function limitedNode(limitMib = 104) {
     return `${state}, cache ${Math.round(cacheLimitBytes / MIB)}`;
   };
   const warnings = async () =>
-    warningLines([{ name: 'a', address: '', status: (await cluster.status('a')) as ReportedStatus }]).join(
+    conditionTexts([{ name: 'a', address: '', status: (await cluster.status('a')) as ReportedStatus }]).join(
       '\n',
     );
   return { cluster, redis, memory, use, warnings };

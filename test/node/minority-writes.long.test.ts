@@ -3,11 +3,11 @@ import t from 'tap';
 import { formatRecord } from '../../cli/transfer/record-line.js';
 import { storedKey } from '../../src/base/databases.js';
 import { readStatus } from '../../src/base/node-status.js';
-import { warningsOf } from '../../src/monitoring/status-warnings.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
 import { writeSet } from '../../src/wire/client-messages.js';
 import { HttpRig } from '../gateway/http/rig.js';
+import { ownConditionTexts } from '../monitoring/condition-texts.js';
 import { Cluster } from '../support/cluster.js';
 import type { Answer } from '../support/frame-client.js';
 
@@ -44,10 +44,7 @@ async function rig() {
     logged,
     status,
     file: cluster.machine('c').minorityFile!,
-    warnings: async () =>
-      warningsOf(await status())
-        .map(({ text }) => text)
-        .join('\n'),
+    warnings: async () => ownConditionTexts(await status()).join('\n'),
     async metrics() {
       const { text } = await new HttpRig(cluster).askNode('c', 'GET /metrics');
       return text.match(/(?<=^quoral_minority_writes_).*/gm)?.slice() ?? [];

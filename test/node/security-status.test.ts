@@ -1,8 +1,8 @@
 /** Which configurations count as exposed, and which of them get a warning. */
 import t from 'tap';
 import { securityStatus } from '../../src/monitoring/security-status.js';
-import { warningsOf } from '../../src/monitoring/status-warnings.js';
 import { isExposed } from '../../src/os/exposure.js';
+import { ownConditionTexts } from '../monitoring/condition-texts.js';
 import { AccessRig, PASSWORD } from '../service/access/rig.js';
 import { RespClient } from '../support/resp-client.js';
 
@@ -21,7 +21,7 @@ t.test('kvcli warns about an exposed node without a password, and about --auth-o
   const secret = { ...none, clusterSecrets: entry };
   const both = { ...secret, passwords: entry };
   const warnings = (...input: Parameters<typeof securityStatus>) =>
-    warningsOf({ security: securityStatus(...input) }).map(({ text }) => /^[^:]+(?=:)|^\S+/.exec(text)![0]);
+    ownConditionTexts({ security: securityStatus(...input) }).map((text) => /^no \w+|^\S+/.exec(text)![0]);
   for (const credentials of [none, secret, both]) t.strictSame(warnings({}, credentials), []);
   t.strictSame(warnings({ authOptional: true }, none), []);
   t.strictSame(warnings({ isExposed: true }, none), ['no authentication']);
@@ -30,7 +30,7 @@ t.test('kvcli warns about an exposed node without a password, and about --auth-o
   t.strictSame(warnings({ authOptional: true }, both), ['--auth-optional']);
   t.strictSame(warnings({ authOptional: true, isExposed: true }, secret), ['no password', '--auth-optional']);
   const security = { peers: 'optional', unauthenticatedPeers: ['n2', 'n3'] };
-  t.matchStrict(warningsOf({ security })[0]?.text, /without the secret: n2, n3/);
+  t.matchStrict(ownConditionTexts({ security })[0], /without the secret: n2, n3/);
 });
 
 t.test('with --auth-optional the status counts the clients that have not logged in', async (t) => {
@@ -39,10 +39,7 @@ t.test('with --auth-optional the status counts the clients that have not logged 
     await RespClient.connect(rig.cluster, 'a'),
     await RespClient.connect(rig.cluster, 'a'),
   ];
-  const warning = () =>
-    warningsOf(rig.root().monitor().status())
-      .map(({ text }) => text)
-      .join();
+  const warning = () => ownConditionTexts(rig.root().monitor().status()).join();
   await first.run('PING');
   await second.run('PING');
   t.matchStrict(warning(), /connections without a login: 2/);

@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import t from 'tap';
 import { type LogEntry, startNode } from '../../cli/embed.js';
 import { readStatus } from '../../src/base/node-status.js';
-import { warningsOf } from '../../src/monitoring/status-warnings.js';
 import { splitAddress } from '../../src/ports/network.js';
+import { ownConditionTexts } from '../monitoring/condition-texts.js';
 import { clientOf } from '../support/embedded.js';
 
 /** Sends inline commands, and returns all replies. */
@@ -42,7 +42,7 @@ for (const wildcard of ['0.0.0.0', '[::]'])
 
     const warning = /^advertising .* --advertise HOST:PORT/;
     t.equal(log.filter(({ level, msg }) => level === 'warn' && warning.test(msg)).length, 1);
-    t.ok(warningsOf(readStatus(await client.status('a'))).some(({ text }) => warning.test(text)));
+    t.ok(ownConditionTexts(readStatus(await client.status('a'))).some((text) => warning.test(text)));
 
     const name = /name\r\n\$\d+\r\n(.*)\r\n/.exec(await redis(host, port, 'SENTINEL MASTERS'))![1];
     const shared = ['SENTINEL MASTERS', `SENTINEL GET-MASTER-ADDR-BY-NAME ${name}`, 'CLIENT INFO'];

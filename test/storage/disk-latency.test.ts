@@ -1,8 +1,8 @@
 /** Which batch times show a slow disk, and how a node reports one. */
 import t from 'tap';
 import type { ReportedStatus } from '../../src/base/node-status.js';
-import { warningsOf } from '../../src/monitoring/status-warnings.js';
 import { DiskLatency } from '../../src/storage/commit/disk-latency.js';
+import { ownConditionTexts } from '../monitoring/condition-texts.js';
 import { Cluster } from '../support/cluster.js';
 
 interface Batch {
@@ -49,7 +49,7 @@ t.test('the status names a slow disk until it recovers', async (t) => {
       await cluster.until(cluster.client('a').set('k', 'v'));
       await cluster.run(300);
     }
-    return warningsOf((await cluster.status('a')) as ReportedStatus).map(({ text }) => text);
+    return ownConditionTexts((await cluster.status('a')) as ReportedStatus);
   };
   t.matchStrict(await warningsWith(200, 1800), [/^slow disk \(writes take 200 ?ms, syncs take 2/]);
   t.strictSame(await warningsWith(1, 5), []);

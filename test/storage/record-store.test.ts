@@ -118,7 +118,6 @@ t.test('corrupt and unreadable records', async (t) => {
   await rig.settle();
   rig.corrupt('k');
   t.equal(find(rig.store, 'k'), 'corrupt');
-  t.equal(rig.store.corruptRecords, 1);
   t.matchStrict(rig.log.lines.at(-1), /^debug a stored record cannot be read/);
   put(rig.store, 'k', 'b');
   t.equal(find(rig.store, 'k'), 'queued b');

@@ -1,4 +1,5 @@
 /** One machine of a virtual cluster: a disk and a wall clock that outlive the node process, and that process while it runs. */
+
 import { assert, definite } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { QuoralNode } from '../../src/node/node.js';
@@ -8,6 +9,7 @@ import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.js';
 import type { Log } from '../../src/ports/log.js';
 import type { Network } from '../../src/ports/network.js';
+import type { TlsStatus } from '../../src/ports/tls.js';
 import type { KeyHasher } from '../../src/ring/hash.js';
 import type { Audit } from './audit/audit.js';
 import { NodeClock } from './node-clock.js';
@@ -53,6 +55,8 @@ export class VirtualMachine {
   readonly counters = new Map<string, number>();
   /** Like the counters, it lasts until a reboot. */
   positionNote: Uint8Array | undefined;
+  /** Only for the status, because the virtual network has no TLS. */
+  certificateExpiresAtMs: number | undefined;
   /** Another program listens on the node's port. */
   isPortTaken = false;
   /** See `own-clock.ts`. Read at each start. */
@@ -99,6 +103,7 @@ export class VirtualMachine {
       hasher,
       memory: this.memory,
       memoryLimit: () => this.memory.limitBytes ?? options.memoryLimitBytes ?? 0,
+      tlsStatus: () => this.#tlsStatus()!,
       usage: () => ({ userUs: 0, systemUs: 0, rssBytes: 0 }),
       crypto: virtualCrypto(this.clock),
       luaBinary: installedLuaBinary,
@@ -181,6 +186,20 @@ export class VirtualMachine {
 
   #newClock(): NodeClock {
     return new NodeClock(this.#environment.clock, () => this.#aheadMs());
+  }
+
+  #tlsStatus(): TlsStatus | undefined {
+    const { certificateExpiresAtMs: expiresAtMs } = this;
+    if (expiresAtMs === undefined) return undefined;
+    const expiry = { expiresAtMs, expiresInMs: expiresAtMs - this.clock.wallMs(), expiresSoon: true };
+    return {
+      mode: 'required',
+      clientAuth: false,
+      fingerprint: '',
+      plaintextConnections: 0,
+      problem: '',
+      ...expiry,
+    };
   }
 
   #network(): Network {

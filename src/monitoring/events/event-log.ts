@@ -51,7 +51,7 @@ export class EventLog implements Log {
   }
 
   error(message: string, fields?: LogFields): void {
-    this.#log.error(message, fields);
+    this.#log.error(message, { ...fields, event: fields?.event ?? 'error' });
     // The fields of an error may name a key.
     this.#record('error', message, fields?.event === undefined ? { event: 'error' } : fields);
   }

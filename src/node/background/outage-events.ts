@@ -1,14 +1,15 @@
 /**
- * Logs outages as events: a member's planned stop, its failure and its return, and the loss of this node's quorums. A stopping node
+ * Logs outages as events: a member's planned stop, its failure and its return, the loss of this node's quorums, and its freezes. A stopping node
  * tells its peers, so that they do not report a failure. The notice changes only their words, never their behavior.
  */
 
 import { formatDuration } from '../../base/duration.js';
 import { reasonIn } from '../../base/network-errors.js';
-import type { MemberStatus } from '../../base/node-status.js';
+import type { MemberStatus, NodeStatus } from '../../base/node-status.js';
 import type { PeerLink } from '../../links/peer-link.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
+import { RECURRENCE_MS, recurrenceOf } from '../../monitoring/recurrence.js';
 import type { Log } from '../../ports/log.js';
 import { hasAllQuorums } from '../../service/cluster/own-reach.js';
 import { handle, peerRpc } from '../../wire/peer-rpc.js';
@@ -18,8 +19,11 @@ import type { BackgroundTask } from './background-task.js';
 import type { FailureDetection } from './failure-detection.js';
 
 const CAUSE_LENGTH_MAX = 200;
-/** A node that has just started is expected to lack its quorums for this long. */
+/** A node that has just started, or resumed after a freeze, is expected to lack its quorums for this long. */
 const START_MS = 10_000;
+/** A tick that is this late shows that the process did not run. */
+const FREEZE_MS = 5000;
+const FREEZE_SHOWN_MS = 120_000;
 
 export const STOPPING = peerRpc('STOPPING', 0xbb, {
   feature: 'events',
@@ -51,6 +55,9 @@ export class OutageEvents implements BackgroundTask {
   readonly #options: OutageEventsOptions;
   /** By name, because a new address or identity replaces the link. */
   readonly #contacts = new Map<string, Contact>();
+  /** When each member has reconnected without having announced a stop. */
+  readonly #drops = new Map<string, number[]>();
+  #freeze: { readonly forMs: number; readonly endMs: number } | undefined;
   #quorumDueMs = Infinity;
   #quorumLostAtMs: number | undefined;
 
@@ -62,7 +69,8 @@ export class OutageEvents implements BackgroundTask {
     this.#quorumDueMs = this.#options.clock.monotonicMs() + START_MS;
   }
 
-  onTick(nowMs: number): void {
+  onTick(nowMs: number, ownLagMs: number): void {
+    if (ownLagMs >= FREEZE_MS) this.#onFreeze(nowMs, Math.round(ownLagMs));
     const links = [...this.#options.peers.links()];
     const unreachable = links.filter(({ isLive }) => !isLive);
     const hasMajority = links.length + 1 - unreachable.length >= majority(links.length + 1);
@@ -72,12 +80,30 @@ export class OutageEvents implements BackgroundTask {
 
   onLinkUp({ name }: PeerLink): void {
     const contact = this.#contacts.get(name);
-    if (contact !== undefined) contact.isStopping = false;
+    if (contact === undefined) return;
+    if (contact.isStopping !== true) {
+      const nowMs = this.#options.clock.monotonicMs();
+      const recent = (this.#drops.get(name) ?? []).filter((atMs) => nowMs - atMs < RECURRENCE_MS);
+      this.#drops.set(name, [...recent, nowMs]);
+    }
+    contact.isStopping = false;
   }
 
   onClusterChange(): void {
-    for (const name of this.#contacts.keys())
-      if (this.#options.peers.get(name) === undefined) this.#contacts.delete(name);
+    for (const known of [this.#contacts, this.#drops])
+      for (const name of known.keys()) if (this.#options.peers.get(name) === undefined) known.delete(name);
+  }
+
+  /** For the status. */
+  dropsOf({ name }: PeerLink): MemberStatus['drops'] {
+    return recurrenceOf(this.#drops.get(name) ?? [], this.#options.clock.monotonicMs());
+  }
+
+  /** For the status. */
+  freeze(): NodeStatus['freeze'] {
+    if (this.#freeze === undefined) return undefined;
+    const agoMs = Math.round(this.#options.clock.monotonicMs() - this.#freeze.endMs);
+    return agoMs < FREEZE_SHOWN_MS ? { forMs: this.#freeze.forMs, agoMs } : undefined;
   }
 
   /** For the status. Undefined if the member is live, or if this node has not reached it in this run. */
@@ -95,6 +121,19 @@ export class OutageEvents implements BackgroundTask {
         link
           .call(STOPPING, { cause: cause.slice(0, CAUSE_LENGTH_MAX) }, HEARTBEAT_INTERVAL_MS)
           .catch(() => {});
+  }
+
+  #onFreeze(nowMs: number, forMs: number): void {
+    this.#freeze = { forMs, endMs: nowMs };
+    this.#options.log.audit(
+      `this node did not run for ${formatDuration(forMs)}: its process or its machine was paused, or starved of CPU or memory`,
+      { event: 'condition', condition: 'frozen' },
+    );
+  }
+
+  /** Its peers have given it up meanwhile, which is no fault of theirs or of the network. */
+  #isResuming(nowMs: number): boolean {
+    return this.#freeze !== undefined && nowMs < this.#freeze.endMs + START_MS;
   }
 
   #onStopping({ name }: PeerLink, cause: string): void {
@@ -115,7 +154,12 @@ export class OutageEvents implements BackgroundTask {
       else if (contact?.absence !== undefined)
         log.info(`${member} is up: it was ${contact.absence} for ${span}`, { event: 'up', member });
       this.#contacts.set(member, { liveAtMs: nowMs });
-    } else if (state === 'faulty' && contact !== undefined && contact.absence === undefined) {
+    } else if (
+      state === 'faulty' &&
+      contact !== undefined &&
+      contact.absence === undefined &&
+      !this.#isResuming(nowMs)
+    ) {
       contact.absence = hasMajority ? 'down' : 'unreached';
       const cause = reasonIn(link.problem) || 'it does not respond';
       const remark = link.supports(STOPPING) ? ', and it announced no stop' : '';
@@ -136,7 +180,7 @@ export class OutageEvents implements BackgroundTask {
         log.info(`this node has its quorums again: requests failed for ${formatDuration(nowMs - lostAtMs)}`, {
           event: 'quorum',
         });
-    } else if (lostAtMs === undefined && nowMs >= this.#quorumDueMs) {
+    } else if (lostAtMs === undefined && nowMs >= this.#quorumDueMs && !this.#isResuming(nowMs)) {
       this.#quorumLostAtMs = nowMs;
       const names = unreachable.map(({ name }) => name).join(', ');
       const cause = names === '' ? 'too few replicas can vote' : `it cannot use ${names}`;

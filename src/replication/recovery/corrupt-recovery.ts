@@ -20,6 +20,7 @@
 
 import { copyBytes } from '../../base/bytes.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import type { StatusPart } from '../../base/node-status.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -74,6 +75,9 @@ export class CorruptRecovery implements Responder {
   /** Corrupt keys that await repair, by key id. */
   readonly #pending = new Map<string, PendingRepair>();
   #nextToken = 1;
+  #found = 0;
+  #repaired = 0;
+  #foundAtMs: number | undefined;
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -99,6 +103,7 @@ export class CorruptRecovery implements Responder {
       if (this.#pending.size >= PENDING_MAX) return this.#expirePending();
       pending = { dueMs: nowMs + WAIT_MS, retryAtMs: nowMs };
       this.#pending.set(id, pending);
+      this.countFound(1);
       const { hashHi, hashLo } = found;
       this.#log.error('corrupt record found; repairing it from other replicas', {
         hashHi,
@@ -116,11 +121,25 @@ export class CorruptRecovery implements Responder {
     this.#fetch(id, { key, from: 'enough' });
   }
 
+  /** Each damaged record counts once, however often it is read. */
+  countFound(records: number): void {
+    this.#found += records;
+    this.#foundAtMs = this.#clock.monotonicMs();
+  }
+
+  status(): Pick<StatusPart<'storage'>, 'corruptRecords' | 'corruption'> {
+    const pending = [...this.#pending.values()].filter(({ dueMs }) => !this.isDue(dueMs + EXPIRE_MS)).length;
+    const sinceMs =
+      this.#foundAtMs === undefined ? null : Math.round(this.#clock.monotonicMs() - this.#foundAtMs);
+    return { corruptRecords: this.#found, corruption: { pending, repaired: this.#repaired, sinceMs } };
+  }
+
   /** A stored record ends the key's repair. The replica votes again, so a later corruption needs a new wait and a new fetch. */
   onStored(key: KeyRef): void {
     if (this.#pending.size === 0) return;
     const id = key.id();
     if (!this.#pending.delete(id)) return;
+    this.#repaired++;
     for (const [token, fetchedId] of this.#byToken) if (fetchedId === id) this.#take(token);
   }
 
@@ -144,7 +163,7 @@ export class CorruptRecovery implements Responder {
     if (fetched.lacksVotes && fetched.from === 'all' && !this.losesNothing(fetched.key, record))
       return this.#onUnproved(id, fetched.key);
     const outcome = maintenance.restore(fetched.key, record, fetched.from !== 'enough');
-    if (outcome === 'done') this.#pending.delete(id);
+    if (outcome === 'done') this.#repaired += Number(this.#pending.delete(id));
     else if (outcome === 'blocked') this.#fetch(id, { ...fetched, from: 'all' });
     else this.#retryLater(id);
   }

@@ -1,18 +1,3 @@
-/**
- * Ends the doubt in slots with an entry that this replica cannot read (`src/docs/repair.md`, `test/model/unreadable-entries.ts`).
- *
- * Such a slot has no Merkle tree, so no exchange completes it, and no peer concludes anything from its lack of a key. The replica
- * still votes on the slot's other keys. The entry itself is the stored state: a restart finds it again.
- *
- * A pass pulls the slot from each other owner.
- *
- * - If an owner lists the entry's key, the entry has a name again. A copy of the same record restores it at once, and otherwise
- *   `corrupt-recovery.ts` does.
- * - If all of them were compared, and none lists the key, the entry is removed. Its key was deleted or never committed, unless another
- *   owner has lost data too. The pass must begin after all requests that could count the entry have ended, because such a write
- *   might otherwise reach an owner that has already been compared.
- * - While an owner cannot answer, or if there is none, the doubt stays until the operator releases the slot.
- */
 import { nearestFirst } from '../../base/distance.js';
 import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
@@ -30,6 +15,7 @@ import type { AntiEntropy } from '../anti-entropy/schedule.js';
 import type { Coordinator } from '../coordinator.js';
 import { holders, isBehind, isReplicaOf, type RemotePeer, type ReplicaPeer } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
+import type { CorruptRecovery } from './corrupt-recovery.js';
 import { WAIT_MS } from './corrupt-recovery.js';
 import { OfferedCopies } from './offered-copies.js';
 import { RecoveryQuorum } from './recovery-quorum.js';
@@ -45,6 +31,7 @@ import {
 export interface DoubtfulSlotsOptions
   extends UnreadableParts,
     Parts<'clock' | 'log' | 'committer' | 'trees' | 'votes' | 'gcWatermarks'> {
+  readonly corruptRecovery: Pick<CorruptRecovery, 'countFound'>;
   readonly state: ClusterState;
   readonly coordinator: Pick<Coordinator, 'placement'>;
   readonly antiEntropy: Pick<AntiEntropy, 'exchange'>;
@@ -239,15 +226,15 @@ export class DoubtfulSlots {
 
   /** @returns the nameless entries that no earlier pass has found. */
   #note(slot: Slot, doubt: Doubt, { nameless }: UnreadableEntries): NamelessEntry[] {
-    const { clock, store, log } = this.#options;
+    const { clock, corruptRecovery, log } = this.#options;
     const added = nameless.filter(({ id }) => !doubt.foundMs.has(id));
     doubt.foundMs = new Map(nameless.map(({ id }) => [id, doubt.foundMs.get(id) ?? clock.monotonicMs()]));
-    store.corruptRecords += added.length;
-    if (added.length > 0)
-      log.error('unreadable records found; repairing the slot from other replicas', {
-        slot,
-        records: added.length,
-      });
+    if (added.length === 0) return added;
+    corruptRecovery.countFound(added.length);
+    log.error('unreadable records found; repairing the slot from other replicas', {
+      slot,
+      records: added.length,
+    });
     return added;
   }
 

@@ -129,8 +129,6 @@ export class RecordStore {
     this.#turnBytes = 0;
   };
   readonly systemKeyObservers = new Set<SystemKeyObserver>();
-  /** Records found corrupt since the start. */
-  corruptRecords = 0;
   /** Key lookups, and those that had to read the engine. */
   lookUps = 0;
   misses = 0;
@@ -636,7 +634,6 @@ export class RecordStore {
 
   /** The key's state is now unknown, so its cached header and its version are dropped too. */
   #onCorrupt(key: Uint8Array, keyStart: number, keyLength: number, fields: CorruptFields): typeof CORRUPT {
-    this.corruptRecords++;
     this.#versions?.delete(fields.hashHi, fields.hashLo);
     this.#cache.ringOf(fields.hashLo).remove(fields.hashHi, fields.hashLo, key, keyStart, keyLength);
     // Debug level, because this repeats until the record is repaired. The repair logs it once at a higher level.

@@ -84,7 +84,10 @@ for (const fault of ['crash', 'pause'] as const) {
     await cluster.restart('b');
     if (fault === 'crash') await cluster.restart('c');
     else cluster.resume('c');
-    await cluster.eventually(() => events.at(-1)!.verdict.level === 'healthy');
+    // A freeze stays a warning for a while.
+    await cluster.eventually(
+      () => events.at(-1)!.verdict.level === (fault === 'crash' ? 'healthy' : 'warning'),
+    );
     t.equal(events.at(-1)!.tolerates, 1);
   });
 }
@@ -113,7 +116,7 @@ t.test('a member that recovers lost data does not count as a replica', async (t)
   const overview = await overviewOf(rig);
   t.strictSame(statesOf(overview), ['serving', 'down', 'syncing']);
   t.matchStrict(overview, { slotsUnavailable: 4096, members: { 2: { sync: { slotsLeft: 4096 } } } });
-  t.matchStrict(overview.warnings.at(-1), { text: /^c: recovering lost data/ });
+  t.matchStrict(overview.conditions.at(-1), { text: /^c: recovering lost data/ });
 });
 
 t.test('the links have a row per member, without values for one that is down', async (t) => {

@@ -1,7 +1,8 @@
 /** A virtual cluster on the log engine whose prefix `c:` is a cache, with a Redis client on each node. */
-import { warningLines } from '../../../src/monitoring/status-warnings.js';
+
 import { LIVE_SHARE } from '../../../src/service/eviction/gauges.js';
 import { show } from '../../clients/resp-reply.js';
+import { conditionTexts } from '../../monitoring/condition-texts.js';
 import { setCapacity } from '../../support/capacity.js';
 import { addressOf, Cluster } from '../../support/cluster.js';
 import type { LogDisk } from '../../support/log-disk.js';
@@ -86,7 +87,7 @@ export class CacheCluster {
   }
 
   warnings(): string[] {
-    return warningLines([{ name: 'a', address: '', status: this.status() }]).filter((line) =>
+    return conditionTexts([{ name: 'a', address: '', status: this.status() }]).filter((line) =>
       /memory|disk/.test(line),
     );
   }

@@ -1,12 +1,13 @@
 /** Cache writes wait for eviction. */
 
 import t from 'tap';
-import { evictionLine, evictionWarnings } from '../../../src/monitoring/eviction-status.js';
+import { evictionLine } from '../../../src/monitoring/eviction-status.js';
 import { reportedFields } from '../../../src/monitoring/overview-member.js';
 import { Pacer } from '../../../src/service/eviction/pacer.js';
 import { roomOf } from '../../../src/storage/space/disk-budget.js';
 import { PACE } from '../../../src/storage/space/eviction-notice.js';
 import { answerOf, HttpRig } from '../../gateway/http/rig.js';
+import { ownConditionTexts } from '../../monitoring/condition-texts.js';
 import { RespClient } from '../../support/resp-client.js';
 import { CacheCluster, MIB, named } from './cache-cluster.js';
 
@@ -187,5 +188,5 @@ t.test('the warning names the cause', async (t) => {
     ['size', 'exhausted', /raise the size in cache-keys$/],
     ['disk', 'none', /^eviction frees too little(?!.*delete)/],
   ] as const)
-    t.matchStrict(evictionWarnings({ eviction: { state: 'behind', resource, outlook } })[0], expected);
+    t.matchStrict(ownConditionTexts({ eviction: { state: 'behind', resource, outlook } })[0], expected);
 });

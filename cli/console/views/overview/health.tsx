@@ -1,5 +1,6 @@
-/** The verdict, with the warnings and the pending changes that explain it. */
+/** The verdict, with the conditions and the pending changes that explain it. */
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { conditionDetail } from '../../../../src/base/condition.js';
 import type { Overview, OverviewMoves } from '../../../../src/base/overview.js';
 import { escapeText } from '../../format.js';
 import { useOverview } from '../../live/use-overview.js';
@@ -10,19 +11,22 @@ import { Icon } from '../../ui/icon.js';
 import { toleranceSentence, VERDICT_TITLES } from './summary.js';
 
 const TONES = { healthy: 'ok', warning: 'warn', degraded: 'warn', unavailable: 'bad' } as const;
+const SEVERITY_TONES = { critical: 'bad', warning: 'warn', notice: 'info' } as const;
 const WARNINGS_SHOWN = 5;
 
 export function Health({ overview }: { overview: Overview }) {
-  const { verdict, warnings, moves, atMs } = overview;
+  const { verdict, conditions, moves, atMs } = overview;
   const isStale = useOverview().state !== 'live';
-  const title = VERDICT_TITLES[verdict.level];
+  // A crash loop, for one, lets the health check pass between the crashes.
+  const isCritical = verdict.level === 'warning' && conditions[0]?.severity === 'critical';
+  const title = isCritical ? 'Needs attention' : VERDICT_TITLES[verdict.level];
   const announced = useRef(title);
   useEffect(() => {
     if (announced.current !== title) announce(`${title}: ${verdict.text}`);
     announced.current = title;
   }, [title]);
   // An old verdict must not look like a current one.
-  const tone = isStale ? 'neutral' : TONES[verdict.level];
+  const tone = isStale ? 'neutral' : isCritical ? 'bad' : TONES[verdict.level];
   return (
     <section class={`health tone-${tone}`} aria-label="Health">
       <div class="health-head">
@@ -36,12 +40,14 @@ export function Health({ overview }: { overview: Overview }) {
         </div>
         {!isStale && <p class="health-tolerance">{toleranceSentence(overview)}</p>}
       </div>
-      {(warnings.length > 0 || moves.wishes.length > 0) && <Details warnings={warnings} moves={moves} />}
+      {(conditions.length > 0 || moves.wishes.length > 0) && (
+        <Details conditions={conditions} moves={moves} />
+      )}
     </section>
   );
 }
 
-function Details({ warnings, moves }: { warnings: Overview['warnings']; moves: OverviewMoves }) {
+function Details({ conditions, moves }: { conditions: Overview['conditions']; moves: OverviewMoves }) {
   const [isExpanded, setExpanded] = useState(false);
   return (
     <ul class="health-details" aria-label="Warnings and changes">
@@ -53,16 +59,18 @@ function Details({ warnings, moves }: { warnings: Overview['warnings']; moves: O
           </span>
         </li>
       )}
-      {(isExpanded ? warnings : warnings.slice(0, WARNINGS_SHOWN)).map(({ text }) => (
-        <li key={text} class="tone-warn">
-          <Icon name="warn" />
-          <span>{escapeText(text)}</span>
+      {(isExpanded ? conditions : conditions.slice(0, WARNINGS_SHOWN)).map((condition) => (
+        <li key={condition.text} class={`tone-${SEVERITY_TONES[condition.severity]}`}>
+          <Icon name={SEVERITY_TONES[condition.severity]} />
+          <span>
+            {escapeText(condition.text)} <span class="muted">({escapeText(conditionDetail(condition))})</span>
+          </span>
         </li>
       ))}
-      {warnings.length > WARNINGS_SHOWN && (
+      {conditions.length > WARNINGS_SHOWN && (
         <li key="">
           <Button isSmall aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
-            {isExpanded ? 'Show fewer' : `Show all ${warnings.length} warnings`}
+            {isExpanded ? 'Show fewer' : `Show all ${conditions.length} warnings`}
           </Button>
         </li>
       )}

@@ -3,6 +3,8 @@
 import { DETECTION_COUNTERS } from '../../../base/counters.js';
 import type { MemberStatus, NodeStatus } from '../../../base/node-status.js';
 import { brokenLinkReason } from '../../../monitoring/broken-links.js';
+import { ownFindings } from '../../../monitoring/conditions/conditions.js';
+import { KINDS } from '../../../monitoring/conditions/kinds.js';
 import {
   counterMetrics,
   type Metric,
@@ -128,6 +130,17 @@ export const NODE_METRICS: readonly Metric[] = [
         const reason = brokenLinkReason(peer);
         return reason === undefined ? [] : { labels: { peer: peer.name, reason }, value: 1 };
       }),
+  },
+  {
+    name: 'condition',
+    type: 'gauge',
+    labels: ['name', 'severity', 'member'],
+    help: '1 for each condition that this node sees. `member` is empty if it concerns the whole cluster.',
+    read: ({ status }) =>
+      ownFindings(status).map(({ name, member = status.name }) => ({
+        labels: { name, severity: KINDS[name].severity, member: member ?? '' },
+        value: 1,
+      })),
   },
   {
     name: 'join_waiting',

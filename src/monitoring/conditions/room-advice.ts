@@ -1,9 +1,10 @@
 /** Says what holds a node's memory or disk during an outage, and what gives it room (`src/docs/outages.md`). */
-import type { BacklogOutlook, ReportedPart, ReportedStatus } from '../base/node-status.js';
-import { plural } from '../base/quantity.js';
-import { ABSENCE_LEVEL } from '../membership/config/feature-level.js';
-import { DOWN_STATES } from './broken-links.js';
-import { bytes, isNumber, numberOf, text } from './status-fields.js';
+import type { BacklogOutlook, ReportedPart, ReportedStatus } from '../../base/node-status.js';
+import { plural } from '../../base/quantity.js';
+import { ABSENCE_LEVEL } from '../../membership/config/feature-level.js';
+import { DOWN_STATES } from '../broken-links.js';
+import { bytes, isNumber, numberOf, text } from '../status-fields.js';
+import { type Finding, finding } from './kinds.js';
 
 const OUTLOOKS: ReadonlyMap<unknown, string> = new Map(
   Object.entries({
@@ -18,14 +19,15 @@ const OUTLOOKS: ReadonlyMap<unknown, string> = new Map(
 );
 
 /** A small backlog is normal during a restart, and matters only to a node that is low on room. */
-export function backlogWarnings(status: ReportedStatus): string[] {
+export function backlogFindings(status: ReportedStatus): Finding[] {
   const backlog = backlogOf(status);
   const isLow = [status.memory, status.disk].some((each) => each?.state === 'low' || each?.state === 'full');
   if (backlog === undefined || !(isLow || backlog.isLarge === true)) return [];
   const { members = [], tombstones, hints, memoryBytes, outlook } = backlog;
   const kept = `${plural(numberOf(tombstones), 'tombstone')} and ${plural(numberOf(hints), 'hint')}`;
   const size = isNumber(memoryBytes) ? ` (about ${bytes(memoryBytes)} of memory)` : '';
-  return [`${kept}${size} wait for ${members.join(', ')}; ${OUTLOOKS.get(outlook) ?? text(outlook)}`];
+  const problem = `${kept}${size} wait for ${members.join(', ')}; ${OUTLOOKS.get(outlook) ?? text(outlook)}`;
+  return [finding('backlog', problem, `bring ${members.join(', ')} back into service`)];
 }
 
 /**

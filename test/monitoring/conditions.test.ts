@@ -4,11 +4,11 @@ import type { ReportedMember, ReportedStatus } from '../../src/base/node-status.
 import { checkHealth } from '../../src/monitoring/cluster-health.js';
 import { conditionOf } from '../../src/monitoring/member-condition.js';
 import { describeMember } from '../../src/monitoring/member-words.js';
-import { warningLines, warningsOf } from '../../src/monitoring/status-warnings.js';
+import { conditionTexts, ownConditionTexts } from './condition-texts.js';
 
 function isCalledSlow(...peers: string[]): boolean {
   const members = ['self', ...peers].map((state, i) => ({ name: `n${i}`, state }));
-  return warningsOf({ health: 4, members }).some(({ text }) => text.startsWith('running slowly'));
+  return ownConditionTexts({ health: 4, members }).some((text) => text.startsWith('running slowly'));
 }
 
 t.test('a score that cannot fall, because all peers are faulty, is no warning', async (t) => {
@@ -22,10 +22,7 @@ const withPeer = (peer: ReportedMember, more: ReportedStatus): ReportedStatus =>
   members: [{ name: 'c', state: 'faulty', ...peer }],
   ...more,
 });
-const linesOf = (status: ReportedStatus) =>
-  warningsOf(status)
-    .map(({ text }) => text)
-    .join('\n');
+const linesOf = (status: ReportedStatus) => ownConditionTexts(status).join('\n');
 
 t.test('a full node is advised to delete keys or add a node only if that helps', async (t) => {
   const [memory, disk] = [{ state: 'full' }, { state: 'full' }];
@@ -104,7 +101,7 @@ t.test('status names the same problems with and without --all', async (t) => {
     address: '',
     ...(status && { status }),
   }));
-  t.strictSame(warningLines(reports), warningLines(reports, null));
-  t.equal(warningLines(reports).length, 6);
-  t.matchStrict(warningLines(reports).join('\n'), /^n1: slow disk/m);
+  t.strictSame(conditionTexts(reports), conditionTexts(reports, { queried: null }));
+  t.equal(conditionTexts(reports).length, 6);
+  t.matchStrict(conditionTexts(reports).join('\n'), /^n1: slow disk/m);
 });

@@ -1,0 +1,54 @@
+/** Gathers what the conditions of a cluster need besides the members' statuses. */
+import type { Condition } from '../../src/base/condition.js';
+import { KvError } from '../../src/base/errors.js';
+import { SlotOwners } from '../../src/membership/config/slot-owners.js';
+import { brokenLinkReason } from '../../src/monitoring/broken-links.js';
+import { conditionsOf } from '../../src/monitoring/conditions/conditions.js';
+import type { Availability } from '../../src/monitoring/conditions/request-findings.js';
+import { toleranceOf, votersOf, worstTolerance } from '../../src/monitoring/failure-tolerance.js';
+import type { NodeReport } from '../../src/monitoring/status-fields.js';
+import { loadKeyHasher } from '../../src/ring/hash.js';
+import type { Session } from '../session.js';
+
+/** @param queried null to name the node of every condition. */
+export async function clusterConditions(
+  session: Session,
+  reports: readonly NodeReport[],
+  queried: NodeReport | null,
+): Promise<Condition[]> {
+  const conditions = conditionsOf(reports, { queried });
+  // Without any other condition, every member serves and has room.
+  if (conditions.length === 0 || reports.every(({ status }) => status?.members === undefined))
+    return conditions;
+  return conditionsOf(reports, { queried, availability: await availabilityOf(session, reports) });
+}
+
+/** The configuration, and the owners of its slots. @throws KvError */
+export async function placementOf(session: Session) {
+  const ring = await (await session.client()).ring();
+  const config = { ...ring, members: ring.members.map((member) => ({ identity: '', ...member })) };
+  return { config, slots: new SlotOwners(config, await loadKeyHasher()) };
+}
+
+/** Undefined if no node gives its configuration. */
+async function availabilityOf(
+  session: Session,
+  reports: readonly NodeReport[],
+): Promise<Availability | undefined> {
+  const placement = await placementOf(session).catch((error: unknown) => {
+    if (!(error instanceof KvError)) throw error;
+  });
+  if (placement === undefined) return undefined;
+  const { config, slots } = placement;
+  const views = reports.flatMap(({ status }) => status?.members ?? []);
+  const members = config.members.map(({ name }) => {
+    const status = reports.find((report) => report.name === name)?.status;
+    // A firewall may keep kvcli from a member that its peers reach.
+    const isLive =
+      status !== undefined ||
+      views.some((view) => view.name === name && brokenLinkReason(view) === undefined);
+    return { name, isLive, ...(status && { status }) };
+  });
+  const linked = toleranceOf(config, slots, votersOf(config, members));
+  return { linked, worst: worstTolerance(config, slots, members, linked) };
+}

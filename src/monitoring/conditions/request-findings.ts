@@ -1,0 +1,93 @@
+/** The conditions that only several statuses show together: which requests fail, and which links are broken. */
+import { SLOT_COUNT } from '../../ring/slot.js';
+import { type BrokenLink, brokenLinkGroups, type LinkReason } from '../broken-links.js';
+import type { Tolerance } from '../failure-tolerance.js';
+import { byName, type NodeReport } from '../status-fields.js';
+import { type Finding, finding } from './kinds.js';
+
+/** The failure tolerance of a member whose links work, and of the member whose links are worst. */
+export interface Availability {
+  readonly linked: Tolerance;
+  readonly worst: Tolerance;
+}
+
+const LINK_ADVICE: Readonly<Record<LinkReason, string>> = {
+  network: 'they are running, so repair the network between them',
+  tls: 'correct their certificates',
+  secret: 'give them the same cluster secret',
+  other: 'read the logs of both',
+};
+
+/** @param availability undefined without the configuration. Each node then speaks for itself. */
+export function requestFindings(
+  reports: readonly NodeReport[],
+  availability: Availability | undefined,
+): Finding[] {
+  const findings = [quorumFinding(reports, availability), roomFinding(reports, availability)];
+  return findings.flatMap((each) => (each === undefined ? [] : { ...each, member: null }));
+}
+
+function quorumFinding(
+  reports: readonly NodeReport[],
+  availability: Availability | undefined,
+): Finding | undefined {
+  const { linked, worst } = availability ?? {};
+  if (linked !== undefined && linked.slotsUnavailable > 0) {
+    // Unless the reports come from the overview, they do not say on which slots a recovering member votes.
+    const isCertain = !reports.some(({ status }) => status?.state === 'syncing');
+    const keys = !isCertain ? 'some or all' : linked.slotsUnavailable === SLOT_COUNT ? 'all' : 'some';
+    const absent = namesOf(reports, isAbsent);
+    const advice =
+      absent === ''
+        ? 'wait for the recovery, the resync or the rebalance'
+        : `bring back ${absent.includes(',') ? 'at least one of ' : ''}${absent}`;
+    return finding(
+      'no-quorum',
+      `requests fail for ${keys} keys, because too few of their replicas can serve`,
+      advice,
+    );
+  }
+  const cutOff = namesOf(reports, ({ status }) => status?.hasQuorums === false);
+  if (cutOff === '' && (worst?.slotsUnavailable ?? 0) === 0) return undefined;
+  return finding(
+    'no-quorum',
+    `requests through ${cutOff || 'some nodes'} fail, because too few replicas can be reached from there`,
+    'start the members that are down, or repair the links; until then, send requests to other nodes',
+  );
+}
+
+function roomFinding(
+  reports: readonly NodeReport[],
+  availability: Availability | undefined,
+): Finding | undefined {
+  const slotsFull = availability?.linked.slotsFull ?? 0;
+  if (slotsFull === 0) return undefined;
+  const full = namesOf(
+    reports,
+    ({ status }) => status?.disk?.state === 'full' || status?.memory?.state === 'full',
+  );
+  const problem = `writes of new data fail for ${slotsFull === SLOT_COUNT ? 'all' : 'some'} keys, because too few of their replicas have room`;
+  const absent = namesOf(reports, isAbsent);
+  return finding(
+    'no-room',
+    problem,
+    `make room on ${full}${absent === '' ? '' : `, or bring back ${absent}`}`,
+  );
+}
+
+function isAbsent({ status }: NodeReport): boolean {
+  return status?.state !== 'serving' && status?.state !== 'syncing';
+}
+
+function namesOf(reports: readonly NodeReport[], matches: (report: NodeReport) => boolean): string {
+  return byName(reports.filter(matches))
+    .map(({ name }) => name)
+    .join(', ');
+}
+
+export function linkFindings(links: readonly BrokenLink[]): Finding[] {
+  return brokenLinkGroups(links).map(({ line, reason }) => ({
+    ...finding('link-broken', line, LINK_ADVICE[reason]),
+    member: null,
+  }));
+}
