@@ -80,10 +80,10 @@ test('status shows the queried node and a summary of each other member', async (
     output.text,
     `n1 at 127.0.0.1:7400 is up
 ! requests fail for all keys, because too few of their replicas can serve: bring back at least one of n2, n10
-  critical: reads and writes of those keys get QUORUM_UNAVAILABLE
+  critical: those reads and writes get QUORUM_UNAVAILABLE
 ! n2: not in a cluster yet; contacting the --join addresses: see the log for their replies
   warning: requests through this node fail
-! n10 is down (timeout): start it or reconnect it, or start a new node with "--name n10", an empty data directory and --join if it is lost for good
+! n10 is down (timeout): start it or reconnect it, and keep its data, which may be the only copy of some writes; if it is lost for good, see "Troubleshoot" in the manual
   warning: its keys have one replica fewer, and need a quorum among the others
 ! n1, n2: 2 corrupt records found on disk: the node repairs them from the other replicas; check the system log, and replace the disk if this recurs
   warning: the other replicas serve a key until it is repaired

@@ -102,7 +102,7 @@ t.test('every command has the same word for a crashed member, and another for a 
     notes.filter((note) => note.startsWith('!')),
     [
       /^! requests fail for some keys/,
-      /^! d has been down for 2 minutes .*--name d/,
+      /^! d has been down for 2 minutes .*keep its data/,
       /^! e has been stopped for 2 minutes .*: start it,/,
     ],
   );

@@ -53,13 +53,12 @@ for (const { title, options, cause, conditions: expected, advice, remedy } of IN
 
     const conditions = await conditionsIn(cluster, 'status');
     t.strictSame(namesOf(conditions), expected, 'status');
-    t.matchStrict(conditions[0]!.text, advice);
     t.ok(
       conditions.every(({ forMs = 0 }) => forMs >= 10_000),
       `each has an age: ${conditions.map(({ forMs }) => forMs)}`,
     );
     const { text } = await kvcli(cluster, 'a', 'status');
-    t.comment(text);
+    t.matchStrict(text, advice);
     t.strictSame(
       text.match(/^! .*/gm),
       conditions.map(({ text }) => `! ${text}`),
@@ -75,11 +74,15 @@ for (const { title, options, cause, conditions: expected, advice, remedy } of IN
 
     const metrics = await metricNames(rig);
     const events = await eventsSince(cluster, startMs);
-    for (const name of expected) {
+    // The node whose recovery is blocked reports the lost quorum under that name.
+    const ownConditions = expected.filter(
+      (name) => name !== 'no-quorum' || !expected.includes('recovery-blocked'),
+    );
+    for (const name of ownConditions) {
       // No single node knows these.
       if (name !== 'no-room' && name !== 'link-broken') t.ok(metrics.has(name), `a metric for ${name}`);
       // A node without a majority may be cut off itself, so it calls no member down.
-      const isInMinority = name === 'member-down' && expected.includes('no-quorum');
+      const isInMinority = name === 'member-down' && running(cluster).length === 1;
       const kind = isInMinority ? 'quorum' : (KINDS[name].event ?? 'condition');
       t.ok(
         events.some((event) => event.kind === kind),

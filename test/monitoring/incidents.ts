@@ -28,6 +28,22 @@ export const INCIDENTS: readonly Incident[] = [
     remedy: (cluster) => cluster.until(Promise.all([cluster.start('b'), cluster.start('c')])),
   },
   {
+    title: 'a node stops while another recovers from it',
+    cause: async (cluster) => {
+      await write(cluster, 'k');
+      cluster.loseDisk('c');
+      cluster.network.setDelay('b', 'c', [200, 200]);
+      await cluster.restart('c');
+      cluster.crash('b');
+    },
+    conditions: ['no-quorum', 'recovery-blocked', 'member-down'],
+    advice: /bring back b\n.*keep its data/s,
+    remedy: async (cluster) => {
+      await cluster.restart('b');
+      await cluster.run(60_000);
+    },
+  },
+  {
     title: 'one of three nodes is gone for good',
     cause: (cluster) => cluster.loseDisk('c'),
     conditions: ['member-down'],
@@ -108,7 +124,7 @@ export const INCIDENTS: readonly Incident[] = [
       for (let i = 0; i < 5; i++) await cluster.until(cluster.client('c').get('k'));
     },
     conditions: ['records-corrupt'],
-    advice: /^c: 1 corrupt record found on disk: the node repairs/,
+    advice: /! c: 1 corrupt record found on disk, and repaired: /,
     remedy: (cluster) => cluster.run(3_600_000),
   },
   {

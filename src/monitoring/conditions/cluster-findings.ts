@@ -23,7 +23,7 @@ export function clusterFindings(status: ReportedStatus, reports: readonly NodeRe
   const absent = (status.members ?? []).filter(({ state }) => DOWN_STATES.includes(text(state)));
   return [
     ...absent.map((view) =>
-      absenceFinding(conditionOf(view, reports), view.problem && reasonIn(view.problem), status),
+      absenceFinding(conditionOf(view, reports), view.problem && reasonIn(view.problem), status, reports),
     ),
     ...flappingFindings(status),
     ...clockFindings(status),
@@ -37,6 +37,7 @@ export function absenceFinding(
   member: MemberCondition,
   reason: string | undefined,
   viewer: ReportedStatus,
+  reports: readonly NodeReport[],
 ): Finding {
   const { word, phrase, isExcused } = describeMember(member);
   const problem = [
@@ -46,24 +47,29 @@ export function absenceFinding(
   ].join('');
   const [name, advice] =
     member.state === 'down'
-      ? (['member-down', downAdvice(member, viewer)] as const)
+      ? (['member-down', downAdvice(member, viewer, reports)] as const)
       : (ABSENCES.get(member.state) ?? ['member-unresponsive', 'check its load, and the network to it']);
   return { name, problem, advice, member: member.name, forMs: member.outage?.forMs };
 }
 
-/** A removal is refused if it leaves fewer members than replicas, and is unsafe while a second member is away. */
-function downAdvice({ name, outage, isGivenUp }: MemberCondition, viewer: ReportedStatus): string {
+/** A removal is refused if it leaves fewer members than replicas. While a second member is away, giving up the first can lose writes. */
+function downAdvice(
+  { name, outage, isGivenUp }: MemberCondition,
+  viewer: ReportedStatus,
+  reports: readonly NodeReport[],
+): string {
   if (isGivenUp) return 'wait for its removal to finish';
+  const start = outage?.isPlanned ? 'start it' : 'start it or reconnect it';
   const others = (viewer.members ?? []).filter(
     (member) => member.name !== name && member.leaving === undefined,
   );
-  const mayRemove =
-    others.filter(({ weight }) => weight !== 0).length >= numberOf(viewer.replicas) &&
-    !others.some(({ state }) => DOWN_STATES.includes(text(state)));
-  const ifLost = mayRemove
-    ? `run "kvcli cluster remove ${name}"`
-    : `start a new node with "--name ${name}", an empty data directory and --join`;
-  return `${outage?.isPlanned ? 'start it' : 'start it or reconnect it'}, or ${ifLost} if it is lost for good`;
+  if (others.some((view) => conditionOf(view, reports).state !== 'serving'))
+    return `${start}, and keep its data, which may be the only copy of some writes; if it is lost for good, see "Troubleshoot" in the manual`;
+  const ifLost =
+    others.filter(({ weight }) => weight !== 0).length >= numberOf(viewer.replicas)
+      ? `run "kvcli cluster remove ${name}"`
+      : `start a new node with "--name ${name}", an empty data directory and --join`;
+  return `${start}, or ${ifLost} if it is lost for good`;
 }
 
 /** A node that keeps losing all its peers is the cause itself, and they report it. */

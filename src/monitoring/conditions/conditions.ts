@@ -73,7 +73,7 @@ function sightingsOf(
   const viewer = (queried ?? reports.find(({ status }) => status !== undefined))?.status ?? {};
   const silent = byName(reports)
     .filter(({ status }) => status === undefined)
-    .map((report) => absenceFinding(reportedCondition(report, reports), report.problem, viewer));
+    .map((report) => absenceFinding(reportedCondition(report, reports), report.problem, viewer, reports));
   const links = brokenLinks(reports);
   const linked = new Set(links.map(({ to }) => to));
   const sightings: Sighting[] = [
@@ -145,8 +145,9 @@ function conditionOf(
   };
 }
 
-/** No single node sees these, so they take the age of the latest of their causes. */
+/** A single node may not see these, so they take the age of the latest of their causes. */
 const CAUSES: Partial<Record<ConditionName, readonly string[]>> = {
+  'no-quorum': ['no-quorum', 'recovery-blocked'],
   'no-room': ['disk-full', 'memory-full'],
   'link-broken': ['member-down', 'member-unresponsive'],
 };

@@ -25,7 +25,7 @@ const ROOM = ['disk-full', 'disk-low', 'eviction-behind', 'eviction-paused', 'ba
 const TABLE = {
   'no-quorum': {
     severity: 'critical',
-    effect: 'reads and writes of those keys get QUORUM_UNAVAILABLE',
+    effect: 'those reads and writes get QUORUM_UNAVAILABLE',
     failsRequests: true,
     event: 'quorum',
   },
@@ -37,7 +37,7 @@ const TABLE = {
   },
   'certificate-expired': {
     severity: 'critical',
-    effect: 'clients and peers cannot connect to it, but open connections still work',
+    effect: 'nobody can connect to that node, but open connections and the other nodes still work',
     failsRequests: true,
   },
   'not-a-member': {
@@ -49,7 +49,7 @@ const TABLE = {
   },
   'storage-failed': {
     severity: 'critical',
-    effect: 'writes through this node can fail, while other nodes serve its keys with one replica fewer',
+    effect: 'writes through that node can fail; requests through the others need a quorum without it',
     failsRequests: true,
     event: 'storage',
     explains: [...ABSENCE, ...ROOM, 'slow-disk', 'repair-failing'],
@@ -72,6 +72,11 @@ const TABLE = {
   'records-lost': {
     severity: 'critical',
     effect: 'requests for the damaged keys may fail',
+    failsRequests: true,
+  },
+  'recovery-blocked': {
+    severity: 'critical',
+    effect: 'requests fail for the keys that it still lacks and shares with those members',
     failsRequests: true,
   },
   joining: {

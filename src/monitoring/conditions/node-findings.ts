@@ -2,6 +2,7 @@
 import { waitingLine } from '../../base/join-waits.js';
 import type { ReportedPart, ReportedStatus } from '../../base/node-status.js';
 import { formatCount, plural } from '../../base/quantity.js';
+import { majority } from '../../membership/config/cluster-config.js';
 import { brokenLinkReason } from '../broken-links.js';
 import { recoveryLine } from '../progress-text.js';
 import { bytes, duration, numberOf, text } from '../status-fields.js';
@@ -29,7 +30,7 @@ export function nodeFindings(status: ReportedStatus): Finding[] {
 }
 
 function stateFindings(status: ReportedStatus): Finding[] {
-  const { members = [], sync, disk } = status;
+  const { disk } = status;
   switch (status.state) {
     case 'storage-failed':
       return disk?.state === 'full'
@@ -66,24 +67,23 @@ function stateFindings(status: ReportedStatus): Finding[] {
     case 'removed':
       return [finding('not-a-member', 'removed from the cluster', 'point its clients at other nodes')];
     case 'syncing':
-      return members.some(({ state, absence }) => state === 'self' && absence !== undefined)
-        ? [
-            finding(
-              'resyncing',
-              `resyncing; voting only on the slots that are done: ${recoveryLine(sync)}`,
-              WAIT,
-            ),
-          ]
-        : [
-            finding(
-              'recovering',
-              `recovering lost data; excluded from quorums until done: ${recoveryLine(sync)}`,
-              WAIT,
-            ),
-          ];
+      return [syncFinding(status)];
     default:
       return [];
   }
+}
+
+function syncFinding({ members = [], sync, effectiveReplicas }: ReportedStatus): Finding {
+  const isResync = members.some(({ state, absence }) => state === 'self' && absence !== undefined);
+  const problem = `${isResync ? 'resyncing; voting only on the slots that are done' : 'recovering lost data; excluded from quorums until done'}: ${recoveryLine(sync)}`;
+  const absent = members
+    .filter(({ state, share }) => state === 'faulty' && share !== 0)
+    .map(({ name }) => text(name));
+  const replicas = numberOf(effectiveReplicas);
+  // Its peers do not know on which slots it votes, so only this node can tell that they lack a quorum.
+  if (absent.length > 0 && replicas > 0 && replicas - 1 - absent.length < majority(replicas))
+    return finding('recovery-blocked', problem, `bring back ${absent.join(', ')}`);
+  return finding(isResync ? 'resyncing' : 'recovering', problem, WAIT);
 }
 
 const WAIT = 'stop no other node until "kvcli health" passes';
@@ -176,7 +176,12 @@ function corruptionFindings({ corruptRecords, corruption }: ReportedPart<'storag
   const pending = numberOf(corruption?.pending);
   if (numberOf(corruptRecords) === 0 || (pending === 0 && numberOf(corruption?.sinceMs) > CORRUPT_SHOWN_MS))
     return [];
-  const progress = pending > 0 ? `; ${formatCount(pending)} not repaired yet` : '';
+  const progress =
+    pending > 0
+      ? `; ${formatCount(pending)} not repaired yet`
+      : numberOf(corruption?.repaired) >= numberOf(corruptRecords)
+        ? ', and repaired'
+        : '';
   return [
     finding(
       'records-corrupt',

@@ -52,7 +52,7 @@ function quorumFinding(
   return finding(
     'no-quorum',
     `requests through ${cutOff || 'some nodes'} fail, because too few replicas can be reached from there`,
-    'start the members that are down, or repair the links; until then, send requests to other nodes',
+    'correct the problems below; until then, send requests to other nodes',
   );
 }
 

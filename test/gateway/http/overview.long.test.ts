@@ -116,7 +116,7 @@ t.test('a member that recovers lost data does not count as a replica', async (t)
   const overview = await overviewOf(rig);
   t.strictSame(statesOf(overview), ['serving', 'down', 'syncing']);
   t.matchStrict(overview, { slotsUnavailable: 4096, members: { 2: { sync: { slotsLeft: 4096 } } } });
-  t.matchStrict(overview.conditions.at(-1), { text: /^c: recovering lost data/ });
+  t.matchStrict(overview.conditions[1], { name: 'recovery-blocked', text: /^c: recovering lost data/ });
 });
 
 t.test('the links have a row per member, without values for one that is down', async (t) => {
