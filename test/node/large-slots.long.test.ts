@@ -1,6 +1,7 @@
 /** Slots as full as those of a large node, on disks so slow that reading one takes longer than any timeout. */
 import t from 'tap';
 import { denseKeys } from '../../bench/suites/large/dense-keys.js';
+import type { NodeOptions } from '../../src/node/options.js';
 import { EntryReader } from '../../src/storage/log/entry-reader.js';
 import { type Reply, show } from '../clients/resp-reply.js';
 import { disksOf } from '../costs/meter.js';
@@ -14,8 +15,12 @@ type Bulk = Reply & { bytes: Buffer };
 const MINUTES_MS = 600_000;
 const bytesOf = (key: string) => Buffer.from(key, 'latin1');
 
-async function filled(keys: readonly string[], value: string): Promise<Cluster> {
-  const { cluster } = await ColdCluster.start({ firstScrubMs: Infinity });
+async function filled(
+  keys: readonly string[],
+  value: string,
+  options: Partial<NodeOptions> = {},
+): Promise<Cluster> {
+  const { cluster } = await ColdCluster.start({ firstScrubMs: Infinity, ...options });
   const redis = await RespClient.connect(cluster, 'a');
   for (let at = 0; at < keys.length; at += 100)
     await cluster.until(
@@ -92,4 +97,15 @@ t.test('a scan and a backup finish, although a sort takes seven seconds, and a s
   t.ok((await scanAll(cluster, async () => {})).keys.join() === keys.toSorted().join());
   const backup = await new BackupClient(cluster, 'a').begin();
   t.equal((await backup.read()).size, keys.length);
+});
+
+t.test('anti-entropy repairs slot 255 beside a large slot 256', async (t) => {
+  const cluster = await filled([...denseKeys(255, 200), ...denseKeys(256, 2100)], 'v', { hintsMax: 0 });
+  const count = (name: string) => cluster.machine(name).node!.status().memory!.keys;
+  await cluster.stop('c');
+  const redis = await RespClient.connect(cluster, 'a');
+  t.equal(await redis.run('SET', bytesOf(denseKeys(255, 201).at(-1)!), 'v'), '+OK');
+  await cluster.run(2000);
+  await cluster.until(cluster.start('c'));
+  await cluster.eventually(() => count('c') === count('a'), 120_000);
 });

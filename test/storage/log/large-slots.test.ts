@@ -223,3 +223,22 @@ t.test('a search for due keys looks at a small part of a large slot, and finds a
   }
   t.ok((marks.searched - before) / 20 < 50_000 / 20, `${marks.searched - before} marks in 20 searches`);
 });
+
+t.test('a read of a slot does not touch the next one, whose prefix ends in a zero byte', async (t) => {
+  const store = await new VirtualStore({ groupEntriesMax: 1 }).open();
+  const [own, next] = [keyOf(255, 'own'), Buffer.from('\x01\0next', 'latin1')];
+  await store.write([own, next, Buffer.from('\x01\0other', 'latin1')].map((key) => [key, VALUE]));
+  for (const { bytes } of store.disk.files.values()) {
+    const at = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(next);
+    if (at >= 0) bytes[at + 3]! ^= 0x40;
+  }
+  const range = { from: keyOf(255, ''), to: Uint8Array.of(1, 0) };
+  const asked = new Set<number>();
+  const iterator = store.engine.iterate({ ...range, isWanted: (slot) => asked.add(slot).size > 0 });
+  t.equal((await iterator.next(Infinity)).length, 1);
+  await iterator.close();
+  t.strictSame([asked.has(256), iterator.nameless!.length, [...iterator.corruptSlots!]], [false, 0, []]);
+  await store.write([[Uint8Array.of(1), VALUE]]);
+  t.equal((await store.read(range)).length, 2, 'except for the key of one byte that precedes its prefix');
+  await store.engine.close();
+});
