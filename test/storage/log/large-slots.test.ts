@@ -242,3 +242,22 @@ t.test('a read of a slot does not touch the next one, whose prefix ends in a zer
   t.equal((await store.read(range)).length, 2, 'except for the key of one byte that precedes its prefix');
   await store.engine.close();
 });
+
+t.test('a sort keeps the merged files of its snapshot after its iterator has closed', async (t) => {
+  const store = await new VirtualStore({
+    fileBytesMax: 8192,
+    fileBytesMin: 8192,
+    garbageBytes: 0,
+    groupEntriesMax: 1,
+  }).open();
+  const entries = Array.from({ length: 20 }, (_, i) => [keyOf(1, nameOf(i)), VALUE] as const);
+  await store.write(entries);
+  const first = store.engine.iterate(SLOT);
+  while (first.retainedDiskBytes === 0) await store.write(entries);
+  while (store.engine.use!.isMerging) await new Promise(setImmediate);
+  const [next, closed] = [first.next(1).catch(() => {}), first.close()];
+  t.equal((await store.read(SLOT)).length, entries.length);
+  await Promise.all([next, closed]);
+  await store.engine.close();
+  t.equal(first.retainedDiskBytes, 0);
+});
