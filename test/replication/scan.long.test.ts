@@ -1,9 +1,11 @@
 /** Cluster-wide scans return every key that existed throughout exactly once. */
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { RecordStore } from '../../src/storage/records/record-store.js';
 import type { Body } from '../../src/wire/body.js';
 import { SCAN } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
+import { patch } from '../simulation/planted/planted-bug.js';
+import { addressOf, Cluster } from '../support/cluster.js';
 import { brief, type FrameClient } from '../support/frame-client.js';
 
 interface ScanOptions {
@@ -226,4 +228,33 @@ t.test('a scan reports a record whose key is unreadable on its only replica', as
   cluster.crash('c');
   await cluster.run(3000);
   t.strictSame(await scan(cluster, cluster.client('b')), ['k'], 'a and b have it from c');
+});
+
+t.test('a run that waits for its turn while slots move away omits no key', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'], options: { replicas: 1 } });
+  await fill(cluster, KEYS);
+  let endStall = (): void => {};
+  const stall = new Promise<void>((resolve) => (endStall = resolve));
+  const { iterate } = RecordStore.prototype;
+  const restore = patch(RecordStore.prototype, {
+    iterate(...range) {
+      const iterator = iterate.apply(this, range);
+      return { next: (count) => stall.then(() => iterator.next(count)), close: () => iterator.close() };
+    },
+  });
+  const calls = Array.from({ length: 9 }, () => cluster.client('a').call(SCAN, { limit: 1000 }));
+  await cluster.run(50);
+  restore();
+  cluster.add('b', { join: [addressOf('a')] });
+  await cluster.until(cluster.start('b'));
+  await cluster.eventually(() => KEYS.some((key) => cluster.stored('a', key) === undefined));
+  await cluster.run(500);
+  endStall();
+  const answers = await cluster.until(Promise.all(calls));
+  t.strictSame(
+    answers.map((answer) =>
+      answer.kind === 'result' ? (answer.body.entries as unknown[]).length : brief(answer),
+    ),
+    answers.map(() => KEYS.length),
+  );
 });

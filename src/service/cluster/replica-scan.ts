@@ -2,6 +2,7 @@
 
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { Semaphore } from '../../base/semaphore.js';
+import type { Placement } from '../../replication/peer.js';
 import {
   type ScanRangeRequest,
   type ScanRangeResult,
@@ -31,23 +32,24 @@ export class ReplicaScan {
   }
 
   /**
-   * @throws KvError `EPOCH_MISMATCH` if the configuration changes during the read, because moved slots may have been
+   * @throws KvError `EPOCH_MISMATCH` if the configuration changes before the read ends, because moved slots may have been
    *   purged.
    */
   range(request: ScanRangeRequest): Promise<ScanRangeResult> {
-    const { clock } = this.#parts;
+    const { clock, coordinator } = this.#parts;
+    const { placement } = coordinator;
     const dueMs = clock.monotonicMs() + RUN_MS;
     return this.#runs.run(1, () =>
       withDeadline(clock, Math.max(RUN_MS_MIN, dueMs - clock.monotonicMs()), (deadline) =>
-        this.#read(request, deadline),
+        this.#read(request, placement, deadline),
       ),
     );
   }
 
-  async #read(request: ScanRangeRequest, deadline: Deadline): Promise<ScanRangeResult> {
+  /** @param placement as of the request, before the run has waited for its turn. */
+  async #read(request: ScanRangeRequest, placement: Placement, deadline: Deadline): Promise<ScanRangeResult> {
     const { backupViews, coordinator, store, isSound } = this.#parts;
     if (request.backup !== undefined) return backupViews.read(request.backup, request, deadline);
-    const { placement } = coordinator;
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.
     const nonVoting = this.#parts.votes.nonVotingSlots();
     const result = await scanRange(store, request, isSound, deadline);
