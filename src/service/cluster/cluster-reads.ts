@@ -34,6 +34,7 @@ import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replic
 import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
 import { slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
 import { withoutDueFields } from '../../transactions/expiry.js';
+import { epochMismatch } from '../../wire/epoch.js';
 import { httpField } from '../../wire/http-field.js';
 import { handle } from '../../wire/peer-rpc.js';
 import type { OWNERS_RPC } from '../../wire/requests/admin.js';
@@ -160,7 +161,11 @@ export class ClusterReads {
       clock: this.#ports.clock,
       placement,
       recordsPerSlot: this.recordsPerSlot(request.cursor),
-      ask: (member, range) => this.fetchRange(member, range),
+      // A spare replica is asked later. Under a newer epoch, it could reply for slots that it has purged.
+      ask: (member, range) =>
+        coordinator.placement === placement
+          ? this.fetchRange(member, range)
+          : Promise.reject(epochMismatch(coordinator.placement.epoch)),
       generationOf: ({ name }) => peers.generation(name),
       resolveIntent: (key) => this.#readKey(key, request.values),
       async omitDueFields(key, record, nowMs) {
