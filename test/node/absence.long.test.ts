@@ -2,6 +2,7 @@
 import t from 'tap';
 import type { NodeStatus } from '../../src/base/node-status.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import { RespClient } from '../support/resp-client.js';
 
 const MIB = 1024 * 1024;
 const OPTIONS = { tombstoneGraceMs: 4000, excuseAfterMs: 5000, excuseAboveBytes: 0 };
@@ -82,6 +83,23 @@ t.test('full nodes excuse a member although they keep nothing for it', async (t)
   cluster.crash('c');
   await cluster.run(20_000);
   t.ok(count('excused an absent member') > 0);
+});
+
+t.test('an atomic operation through the member does not build on a deleted value in its cache', async (t) => {
+  const { cluster, write, outage, resynced } = await filled();
+  await write(DELETED, 'old'.repeat(400));
+  const redis = await RespClient.connect(cluster, 'c');
+  await outage(() => cluster.isolate('c'));
+  // The resync takes several round trips, so the operations come first.
+  for (const peer of 'ab') cluster.network.setDelayOneWay(peer, 'c', [100, 100]);
+  cluster.heal();
+  await cluster.linked();
+  await cluster.until(redis.pipeline(DELETED.map((key) => ['APPEND', key, 'x'])));
+  await resynced();
+  t.strictSame(
+    await redis.lines(...DELETED.map((key) => `STRLEN ${key}`)),
+    DELETED.map(() => ':1'),
+  );
 });
 
 t.test('the member returns from one source, and never shows a deleted key', async (t) => {

@@ -107,6 +107,18 @@ t.test('waiting ballots are promised in ascending order, each when the one befor
   t.equal(await applied(rig, 45), '1 barred 50.5');
 });
 
+t.test('a replica without a record does not confirm a named version, also after a wait', async (t) => {
+  const rig = await replicaRig();
+  const { acceptor } = rig.replica;
+  for (const ballot of [20, 30])
+    acceptor.promise(rig.key('k'), ballot, ballot / 10, 10, 2, undefined, rig.client, ballot);
+  await rig.settle();
+  t.equal(rig.client.take(), '20 version 0.0');
+  acceptor.release(rig.key('k'), 20, 2);
+  await rig.settle();
+  t.equal(rig.client.take(), '30 version 0.0');
+});
+
 t.test('a ballot that has waited is not promised once the slot has other owners', async (t) => {
   const rig = await replicaRig();
   rig.promises.onPlacement(since(1));

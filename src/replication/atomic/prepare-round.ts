@@ -301,24 +301,16 @@ export class PrepareRound {
     if (!peer.isLive) return;
     const { sentBase } = this.quorum;
     const { ballot } = this;
+    const have = this.#knownVersion ?? sentBase;
     const base = sentBase.time === 0 ? undefined : this.base;
     if (peer.isSelf) {
       const { replica: local, localClient } = this.#context;
-      const bytes = local.inbox.promise(key, ballot, sentBase, base, localClient, id);
+      const bytes = local.inbox.promise(key, ballot, have, base, localClient, id);
       if (bytes !== undefined) this.#onSize(bytes);
     } else {
       const prefix = request.messagePrefix();
       peer.replyTimes.onRequest();
-      writeReplicaPromise(
-        peer.outbox,
-        id,
-        prefix,
-        key.bytes,
-        key.length,
-        this.#knownVersion ?? sentBase,
-        ballot,
-        base,
-      );
+      writeReplicaPromise(peer.outbox, id, prefix, key.bytes, key.length, have, ballot, base);
     }
   }
 }

@@ -96,6 +96,7 @@ export class Acceptor {
       const prepare = {
         key: key.copy(),
         ballot: { time: ballotTime, node: ballotNode },
+        have: { time: haveTime, node: haveNode },
         rival: { time: rival.time, node: rival.node },
         since: promises.since(slotOf(hashHi)),
         client,
@@ -127,7 +128,9 @@ export class Acceptor {
     // The record commits in the same batch as the promise, or earlier.
     this.promisedBytes = whole === MISSING ? 0 : this.#parts.store.length;
     const fence = flushFences.onPromise(key, held.time, ballotTime);
-    const isCompared = base !== undefined || records.compareToHeld(haveTime, haveNode) === 0;
+    // Compared with no version, a missing record would be `same`, which the proposer takes for the version that it has named.
+    const isCompared =
+      base !== undefined || whole === MISSING || records.compareToHeld(haveTime, haveNode) === 0;
     const reply = replier
       .held(isCompared ? haveTime : 0, isCompared ? haveNode : 0, false)
       .withWatermark(watermark)
@@ -161,9 +164,9 @@ export class Acceptor {
   resumeWaiting(key: KeyRef): void {
     let next = this.#waiting.takeNext(key, this.#mustWait);
     while (next !== undefined) {
-      const { ballot, since, client, id } = next;
+      const { ballot, have, since, client, id } = next;
       if (since !== this.#parts.promises.since(slotOf(next.key.hashHi))) this.#replyBlocked(next);
-      else this.promise(next.key, ballot.time, ballot.node, 0, 0, undefined, client, id);
+      else this.promise(next.key, ballot.time, ballot.node, have.time, have.node, undefined, client, id);
       next = this.#waiting.takeNext(next.key, this.#mustWait);
     }
   }

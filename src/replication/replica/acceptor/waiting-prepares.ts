@@ -21,6 +21,8 @@ export interface Prepare {
   /** Owns its bytes. */
   readonly key: KeyRef;
   readonly ballot: Version;
+  /** The version that the request has named; time 0 for none. */
+  readonly have: Version;
   /** The ballot that it waits for. */
   readonly rival: Version;
   /** The epoch since which the slot had its owners when the request arrived. */
