@@ -153,6 +153,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     roundTrips,
     legacyCheck: legacy.check,
     requestsMax: options.requestsMax,
+    namedRecordBytesMin: options.namedRecordBytesMin,
     twoPhaseAfterConflictsMs: options.twoPhaseAfterConflictsMs,
   });
   recovery.attach(coordinator, replica);

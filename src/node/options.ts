@@ -43,6 +43,8 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly pageBytes?: number | undefined;
   /** A longer string becomes a tree when it is edited; 16 pages by default. Tests lower it. */
   readonly plainStringBytesMax?: number | undefined;
+  /** A prepare request names a cached record of at least this size; 512 by default. Tests lower it. */
+  readonly namedRecordBytesMin?: number | undefined;
   /** A read of more than this many bytes of a large collection is streamed, in pieces of this size; 256 KiB by default. */
   readonly pieceBytes?: number | undefined;
   /** The highest feature level that the node supports; `FEATURE_LEVEL_MAX` by default. Tests lower it to model an older version. */

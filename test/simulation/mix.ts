@@ -22,6 +22,7 @@ export type Limits = Pick<
   | 'cachedRecordBytesMax'
   | 'cacheGrowthBytes'
   | 'firstScrubMs'
+  | 'namedRecordBytesMin'
   | 'pageBytes'
   | 'plainStringBytesMax'
   | 'reopenDelayMsMax'
@@ -73,7 +74,10 @@ export function drawMix(seed: number, mix: Mix): GivenOptions {
   const given: GivenOptions = {
     ...Object.fromEntries(workloads.map((name) => [name, true])),
     ...shape,
-    limits: drawLimits(random, shape.faults!.includes('slow-disk')),
+    limits: {
+      ...drawLimits(random, shape.faults!.includes('slow-disk')),
+      ...(randomStream(seed, 'named records').next() < 0.5 && { namedRecordBytesMin: 0 }),
+    },
     retiredKeys: 24,
     isCrowded: chance(0.6),
     aims: chance(0.8),

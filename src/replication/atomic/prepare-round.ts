@@ -283,10 +283,10 @@ export class PrepareRound {
   }
 
   #copyKnownRecord(): Version | undefined {
-    const { replica, placement } = this.#context;
+    const { replica, placement, namedRecordBytesMin = NAMED_RECORD_BYTES_MIN } = this.#context;
     const record =
       placement.featureLevel >= NAMED_RECORDS_LEVEL ? replica.acceptor.cached(this.#request.key) : undefined;
-    if (record === undefined || record.length < NAMED_RECORD_BYTES_MIN) return undefined;
+    if (record === undefined || record.length < namedRecordBytesMin) return undefined;
     this.#known.reserve(record.length);
     this.#known.bytes.set(record, this.#known.start);
     return recordVersion(record);

@@ -51,6 +51,7 @@ export interface RequestContext {
   readonly contended: ContendedKeys;
   /** Keys with repeated conflicts that involve a plain write. Their writes never skip the first round. */
   readonly overwritten: ContendedKeys;
+  readonly namedRecordBytesMin?: number | undefined;
   readonly blocked: BlockedRequests;
   /** Receives the local replica's replies. */
   readonly localClient: ReplicaClient;
