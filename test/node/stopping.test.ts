@@ -1,5 +1,6 @@
 /** A node that stops is through with everything, and a link that is closed leaves no RPC pending. */
 import t from 'tap';
+import { readStatus } from '../../src/base/node-status.js';
 import { timeToWallMs } from '../../src/version/version.js';
 import { writeGet, writeSet } from '../../src/wire/client-messages.js';
 import { PING, REPAIR, typeName } from '../../src/wire/message-type.js';
@@ -114,3 +115,17 @@ async function rounds(cluster: Cluster, name: string): Promise<number> {
   const { totals } = (await cluster.status(name)).antiEntropy as { totals: { rounds: number } };
   return totals.rounds;
 }
+
+t.test('a node that is stopped while it opens its storage does not go on to serve', async (t) => {
+  const cluster = await Cluster.formed({ storage: 'log' });
+  await cluster.stop('a');
+  for (const delayMs of [0, 0.1, 0.3, 1, 2, 4, 8]) {
+    const starting = cluster.start('a').catch(() => {});
+    await cluster.run(delayMs);
+    const node = cluster.machine('a').node!;
+    await cluster.until(Promise.all([node.stop(), starting]));
+    await cluster.run(300);
+    t.equal((await cluster.status('b').then(readStatus)).connections?.peers, 1, `after ${delayMs} ms`);
+    cluster.crash('a');
+  }
+});
