@@ -5,11 +5,12 @@ import { formatCount, plural } from '../../base/quantity.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { brokenLinkReason } from '../broken-links.js';
 import { recoveryLine } from '../progress-text.js';
-import { bytes, duration, numberOf, text } from '../status-fields.js';
+import { bytes, duration, isNumber, numberOf, text } from '../status-fields.js';
 import { type Finding, finding } from './kinds.js';
 
 /** The local health score at which to warn. A brief burst of work is enough to reach 2. */
 const HEALTH_WARNING = 3;
+const RECONNECTING_MS = 30_000;
 const CRASHES_MIN = 3;
 /** A crash loop has ended once the node has run for this long. */
 const STABLE_MS = 300_000;
@@ -124,11 +125,14 @@ function processFindings(status: ReportedStatus): Finding[] {
   return findings;
 }
 
-/** While all its peers are faulty, no probe can lower a node's score, which then says nothing about the present. */
+/** Broken links raise the score too. While they are broken, and just afterwards, it says nothing about the node's speed. */
 function isRunningSlowly({ health, members = [] }: ReportedStatus): boolean {
   const peers = members.filter(({ state }) => state !== 'self');
   const isCutOff = peers.length > 0 && peers.every(({ state }) => state === 'faulty');
-  return numberOf(health) >= HEALTH_WARNING && !isCutOff;
+  const isReconnecting = peers.some(
+    ({ state, sinceMs }) => state !== 'faulty' && isNumber(sinceMs) && sinceMs < RECONNECTING_MS,
+  );
+  return numberOf(health) >= HEALTH_WARNING && !isCutOff && !isReconnecting;
 }
 
 /** Every release reports the problem and the advice as one line. */
