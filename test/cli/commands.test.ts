@@ -151,7 +151,7 @@ test('one key that fails does not hide the others', async (t) => {
   t.equal(exitCode, 2);
   t.equal(output.text, 'stored 1 of 2\n');
   t.matchStrict(output.notes, [
-    /^kvcli: QUORUM_TIMEOUT: "b": 1 of 2 acks \(may have happened\); read the key/,
+    /^kvcli: QUORUM_TIMEOUT: "b": 1 of 2 acks \(may have happened\); it may still be stored later/,
   ]);
 });
 

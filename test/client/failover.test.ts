@@ -125,7 +125,7 @@ t.test('a lost connection: reads go on elsewhere, writes in flight are indefinit
   t.matchStrict(error, { code: 'CONNECTION_LOST', definite: false });
   t.matchStrict(
     error.message,
-    /read ECONNRESET .*SET "user:7" was in flight to n\d .*it may have taken effect: read the key/,
+    /read ECONNRESET .*SET "user:7" was in flight to n\d .*it may have taken effect: a read cannot rule that out/,
   );
   t.strictSame(owners[1]!.keys(SET), [], 'the write is not sent again');
   t.strictSame(owners[1]!.keys(GET), [key]);

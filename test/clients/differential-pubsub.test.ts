@@ -86,6 +86,9 @@ for (const protocol of ['2', '3'])
       real[index]!.send(encodeCommand(words));
       // If Redis sends more, the surplus fails the next comparison.
       const expected = await Promise.all(real.map((client, i) => client.replies(received[i]!.length)));
+      // Redis 7.0 sends a connection's own message before the reply, and later releases after it.
+      if (words.at(-1) === 'self')
+        expected[index]!.sort((a, b) => Number(show(a)[0] === '>') - Number(show(b)[0] === '>'));
       t.strictSame(
         received,
         expected.map((replies) => replies.map(show)),

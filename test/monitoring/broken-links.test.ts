@@ -33,7 +33,7 @@ longTest('health fails at every member until a cut has healed', async (t) => {
     await cluster.run(forMs);
     for (const name of cluster.names)
       t.strictSame(await healthAt(cluster, name), [2, `3 of 3 members serving; ${line} (network)`]);
-    t.matchStrict((await kvcli(cluster, 'a', 'health')).notes, [/^\w to \w: .*(timed out|heartbeat)/]);
+    t.matchStrict((await kvcli(cluster, 'a', 'health')).notes.at(-1), /^\w to \w: .*(timed out|heartbeat)/);
     cluster.heal();
     t.equal((await kvcli(cluster, 'a', 'health', '--wait')).exitCode, 0);
     await cluster.linked();

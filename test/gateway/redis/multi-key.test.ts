@@ -157,7 +157,10 @@ if (IS_LONG)
   t.test('a transaction over the limits is refused, unless it only reads', async (t) => {
     const { cluster, client } = await start({
       nodes: ['a'],
-      options: { transactionLimits: { large: { keysMax: 400, writtenBytesMax: 12_000_000 } } },
+      options: {
+        plainStringBytesMax: Infinity,
+        transactionLimits: { large: { keysMax: 400, writtenBytesMax: 12_000_000 } },
+      },
     });
     const keys = Array.from({ length: 401 }, (_, i) => `k${i}`).join(' ');
     const exec = (...lines: string[]) => cluster.until(lastOf(client, 'MULTI', ...lines, 'EXEC'));

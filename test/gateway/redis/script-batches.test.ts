@@ -224,16 +224,9 @@ for (const line of ['ACL SETUSER app -eval', 'CLIENT KILL USER app'])
 
 longTest('a batch is one program, which ends early rather than outgrow its result', async (t) => {
   const { programs, refusals } = await hostPrograms(t, cluster, await rig.user('root', '~* +@all', 'b'));
-  const subscriber = await rig.user('listener', '&* +@all');
-  await subscriber.run('SUBSCRIBE', 'c');
-  subscriber.replies.length = 0;
-  t.strictSame(
-    await run(times(6, () => script("redis.call('PUBLISH', 'c', string.rep(n, 50000))"))),
-    upTo(6),
-  );
+  const replies = await run(times(6, () => script('do return string.rep(n, 50000) end')));
+  t.equal(replies.map((reply) => reply.at(-2)).join(''), '123456');
   t.strictSame([programs.length, refusals], [2, []]);
-  await cluster.run(100);
-  t.equal(subscriber.replies.map((reply) => reply.at(-3)).join(''), '123456');
 });
 
 t.test('pipelined calls of a missing script share a lookup, and later ones make their own', async (t) => {

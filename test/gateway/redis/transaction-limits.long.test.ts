@@ -192,8 +192,7 @@ t.test('a node that has no room for messages refuses a transaction that publishe
   t.matchStrict(await multi(amidWrites()), /^-EXECABORT .*BUSY /);
   t.matchStrict(await multi(amidWrites(script(''))), /^-EXECABORT .*BUSY /);
   await requireNoEffect(t);
-  let checks = 0;
-  setFull(() => checks++ > 0);
+  setFull(() => cluster.stored('a', 'after')?.tombstone === false);
   t.equal(await multi(amidWrites()), '[+OK, :1, +OK]', 'an admitted transaction sends its messages');
 });
 

@@ -29,7 +29,8 @@ t.test('a long script reads the newest value although the fast path had an older
 });
 
 t.test('under scaled limits', async (t) => {
-  const cluster = await formCluster({ options: { workLimits: LIMITS } });
+  // An edit of a paged string is too cheap to be postponed.
+  const cluster = await formCluster({ options: { workLimits: LIMITS, plainStringBytesMax: Infinity } });
   const { work, memory } = cluster.machine('a').node!.host!.service;
   const client = await RespClient.connect(cluster, 'a');
   const others: RespClient[] = [];
