@@ -2,7 +2,7 @@
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { CommitWriter } from '../commit/group-committer.js';
-import { PAGE_SLOTS_KEY } from '../keyspace.js';
+import { PAGE_SLOTS_KEY, pageRange } from '../keyspace.js';
 
 export class PageSlots {
   readonly #committer: CommitWriter;
@@ -15,10 +15,16 @@ export class PageSlots {
     this.#committer = committer;
     try {
       const stored = engine.getSync(PAGE_SLOTS_KEY);
-      if (stored === undefined) return;
-      this.#bits.set(stored);
+      if (stored !== undefined) this.#bits.set(stored);
     } catch {
       this.#bits.fill(0xff);
+      this.#isStored = false;
+    }
+    // Damage can drop the stored bits, or bring back older ones, while the pages survive.
+    const { sizes, indexedPages } = engine;
+    for (const slot of sizes === undefined || indexedPages === 0 ? [] : ALL_SLOTS) {
+      if (this.has(slot) || sizes!.totalOf(pageRange(slot).from).entries === 0) continue;
+      this.#set(slot);
       this.#isStored = false;
     }
     this.requestAllListings();
@@ -36,8 +42,12 @@ export class PageSlots {
   /** Call this before queueing a page, so that no crash keeps the page without the bit. */
   add(slot: Slot): void {
     if (this.#isStored && this.has(slot)) return;
-    this.#bits[slot >>> 3]! |= 1 << (slot & 7);
+    this.#set(slot);
     this.#isStored = this.#committer.put(PAGE_SLOTS_KEY, this.#bits) !== 0;
+  }
+
+  #set(slot: Slot): void {
+    this.#bits[slot >>> 3]! |= 1 << (slot & 7);
   }
 
   requestListing(slot: Slot): void {

@@ -1,7 +1,7 @@
 /** However a node comes to lose a large collection, it frees the pages. */
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { parsePageKey } from '../../../src/storage/keyspace.js';
+import { PAGE_SLOTS_KEY, parsePageKey } from '../../../src/storage/keyspace.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 
@@ -42,3 +42,21 @@ for (const storage of ['level', 'log'] as const) {
     },
   );
 }
+
+t.test('garbage is found although damage has dropped the list of the slots that have pages', async (t) => {
+  const cluster = await Cluster.formed({
+    nodes: ['a'],
+    storage: 'log',
+    options: { pageBytes: 64, replicas: 1 },
+  });
+  const client = await RespClient.connect(cluster, 'a');
+  await client.lines(`HSET deleted ${FIELDS}`, 'DEL deleted');
+  cluster.machine('a').parts!.storage.generation.delete(PAGE_SLOTS_KEY);
+  await cluster.stop('a');
+  const pages = () => [...cluster.disk('a').content.keys()].filter((id) => parsePageKey(latin1Bytes(id)));
+  t.ok(pages().length > 0);
+  await cluster.restart('a');
+  await cluster.run(30_000);
+  await cluster.stop('a');
+  t.strictSame(pages(), []);
+});
