@@ -84,7 +84,11 @@ export class GaugeWatch {
     const atMs = this.#cluster.clock.monotonicMs();
     return names.flatMap((node) => {
       const gauges = this.#cluster.gauges(node);
-      return gauges === undefined ? [] : [{ atMs, node, gauges }];
+      if (gauges === undefined) return [];
+      // A start deletes three entries for each slot whose GC watermarks it could not read.
+      const dropped = 3 * (this.#cluster.machine(node).parts?.gcWatermarks.unreadable.length ?? 0);
+      const isExplained = gauges.commitsQueued! > 0 && gauges.commitsQueued! <= dropped;
+      return [{ atMs, node, gauges: isExplained ? { ...gauges, commitsQueued: 0 } : gauges }];
     });
   }
 }
