@@ -31,6 +31,8 @@ export class Admin {
   readonly #stage: Stage;
   /** Machines that could not start, for want of disk space perhaps. */
   readonly #toStart = new Set<string>();
+  /** A change had an unknown outcome, so it could still take effect. */
+  #mayBePending = false;
 
   #isChanging = false;
 
@@ -220,6 +222,13 @@ export class Admin {
       (await this.#ask(at, 'quorum', { readQuorum: 0, writeQuorum: 0 }))?.kind !== 'result'
     )
       return 'R and W are not majorities';
+    if (options.mix !== undefined && this.#mayBePending) {
+      // Only a change that needs a new epoch decides a proposal that some acceptor still holds.
+      const quorum = Math.floor(options.replicas / 2) + 1;
+      const answer = await this.#ask(at, 'quorum', { readQuorum: quorum, writeQuorum: quorum });
+      if (answer?.kind === 'result') this.#mayBePending = false;
+      return 'an earlier change may be pending';
+    }
     return ring.move === undefined ? '' : 'data moves';
   }
 
@@ -235,6 +244,7 @@ export class Admin {
     const client = cluster.client(at);
     const answer = await this.#within(client.call(CHANGE_CLUSTER, { change, ...fields }));
     client.close();
+    if (answer === undefined || (answer.kind === 'error' && !answer.definite)) this.#mayBePending = true;
     const said = answer === undefined ? 'nothing' : brief(answer);
     transcript.tell('admin', `${at}: ${change} ${JSON.stringify(fields)} → ${said}`);
     return answer;
