@@ -12,9 +12,10 @@ import { REPLICAS_ADDED_MAX } from './options.js';
 import type { WorkloadContext } from './workload.js';
 
 interface SeenMember {
+  readonly zone: string;
   readonly name: string;
   readonly weight: number;
-  readonly goal?: { readonly weight: number };
+  readonly goal?: { readonly weight: number; readonly zone: string };
   readonly leaving?: string;
 }
 
@@ -213,6 +214,10 @@ export class Admin {
       if ((member.goal ?? member).weight !== weight)
         await this.#ask(at, 'weight', { name, weight, force: true });
       if (member.weight !== weight) return `${name} has weight ${member.weight}`;
+      // A member that has replaced another has its zone.
+      const { zone } = cluster.machine(name).options;
+      if ((member.goal ?? member).zone !== zone) await this.#ask(at, 'zone', { name, zone });
+      if (member.zone !== zone) return `${name} is in zone ${member.zone}`;
     }
     if ((ring.replicasGoal ?? ring.replicas) !== options.replicas)
       await this.#ask(at, 'replicas', { replicas: options.replicas });

@@ -138,6 +138,8 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
       nodes +
       clients +
       blocked +
+      // A slow read is a timer of the virtual disk.
+      (options.faults.includes('slow-reads') ? perKey : 0) +
       (options.changeEveryMs > 0 || options.outages ? TIMERS_OF_CHANGE_MAX : 0),
     slotsWithoutVote: SLOT_COUNT,
     clientsWaiting: ROUNDS_MAX * (nodes + clients),

@@ -78,6 +78,8 @@ const WRITTEN_MS = 200;
 const QUIET_MS = 11_000;
 /** Enough for what travels between healthy nodes to arrive. */
 const CALM_MS = 500;
+/** How long a read may be refused because of the other final reads. */
+const CROWDED_MS = 5000;
 const RETRY_MS = 200;
 /** Most requests may have less time than they need. */
 const PREPARING_TRIES_MAX = 100;
@@ -473,6 +475,7 @@ class Simulation {
   /** @returns whether it could. */
   async #readAgain(name: string, client: FrameClient, key: string, quorum = 0): Promise<boolean> {
     const by = `last@${name}`;
+    const startMs = this.#now;
     for (;;) {
       const calledAt = this.#now;
       const answer = named(await client.get(key, { quorum }));
@@ -481,7 +484,10 @@ class Simulation {
         this.#history.add(key, { kind: 'read', value, calledAt, returnedAt: this.#now, by }, version);
         return true;
       }
-      if (this.#isTooLate(`${name} cannot read ${key}: ${answer.code} ${answer.message}`)) return false;
+      // The reads of all keys at once can exceed a node's limit on requests, whenever they start.
+      const isCrowded = answer.code === 'BUSY' && this.#now < startMs + CROWDED_MS;
+      if (!isCrowded && this.#isTooLate(`${name} cannot read ${key}: ${answer.code} ${answer.message}`))
+        return false;
       await this.#pause();
     }
   }
