@@ -1,3 +1,7 @@
+/**
+ * `health [--wait]`: checks that every member serves and reaches the others, and that every slot has its replicas.
+ * `--can-stop` checks instead that the cluster can do without one member.
+ */
 import { checkHealth, healthLine } from '../../src/monitoring/cluster-health.js';
 import { type NodeReport, text } from '../../src/monitoring/status-fields.js';
 import { stopProblem } from '../../src/monitoring/stop-safety.js';

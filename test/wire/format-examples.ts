@@ -1,3 +1,7 @@
+/**
+ * The messages that FORMAT.md shows, made with the writers that the programs use. The document has one block for each,
+ * under the same title; its first word is the type's name.
+ */
 import { pageName } from '../../src/collections/tree/refs.js';
 import { CLIENT_END, CLIENT_LIST } from '../../src/gateway/redis/clients/cluster-clients.js';
 import { CALL_FATE, CALL_NOTE } from '../../src/legacy-retries/rpcs.js';

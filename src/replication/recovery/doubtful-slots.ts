@@ -1,3 +1,18 @@
+/**
+ * Ends the doubt in slots with an entry that this replica cannot read (`src/docs/repair.md`, `test/model/unreadable-entries.ts`).
+ *
+ * Such a slot has no Merkle tree, so no exchange completes it, and no peer concludes anything from its lack of a key. The replica
+ * still votes on the slot's other keys. The entry itself is the stored state: a restart finds it again.
+ *
+ * A pass pulls the slot from each other owner.
+ *
+ * - If an owner lists the entry's key, the entry has a name again. A copy of the same record restores it at once, and otherwise
+ *   `corrupt-recovery.ts` does.
+ * - If all of them were compared, and none lists the key, the entry is removed. Its key was deleted or never committed, unless another
+ *   owner has lost data too. The pass must begin after all requests that could count the entry have ended, because such a write
+ *   might otherwise reach an owner that has already been compared.
+ * - While an owner cannot answer, or if there is none, the doubt stays until the operator releases the slot.
+ */
 import { nearestFirst } from '../../base/distance.js';
 import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';

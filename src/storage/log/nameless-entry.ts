@@ -1,3 +1,4 @@
+/** An entry whose key is unreadable. The index still has the key's hash, by which the entry can be recognized and deleted. */
 import type { IndexEntry } from './entry-reader.js';
 import { SLOT_GROUPS } from './key-index.js';
 import type { KeyReader } from './key-reader.js';
