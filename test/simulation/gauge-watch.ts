@@ -13,6 +13,7 @@ import { LISTING_CLIENTS } from './listings/workload.js';
 import type { SimulationOptions } from './options.js';
 import { PUBSUB_CLIENTS } from './publishers.js';
 import { QUEUE_CLIENTS } from './queues/workload.js';
+import { RETIRING_CLIENTS } from './retirements.js';
 import { GROUPS } from './transactions/groups.js';
 import { TRANSACTION_CLIENTS } from './transactions/workload.js';
 import { WATCHERS } from './watches.js';
@@ -43,6 +44,7 @@ const TIMERS_OF_CHANGE_MAX = 3;
 export class GaugeWatch {
   readonly #cluster: Cluster;
   readonly #during: GaugeSample[] = [];
+  readonly #lastSeqOfStart = new WeakMap<object, number>();
   #before: readonly GaugeSample[] = [];
   #isOn = false;
 
@@ -85,11 +87,20 @@ export class GaugeWatch {
     return names.flatMap((node) => {
       const gauges = this.#cluster.gauges(node);
       if (gauges === undefined) return [];
-      // A start deletes three entries for each slot whose GC watermarks it could not read.
-      const dropped = 3 * (this.#cluster.machine(node).parts?.gcWatermarks.unreadable.length ?? 0);
-      const isExplained = gauges.commitsQueued! > 0 && gauges.commitsQueued! <= dropped;
-      return [{ atMs, node, gauges: isExplained ? { ...gauges, commitsQueued: 0 } : gauges }];
+      const commitsQueued = Math.max(0, gauges.commitsQueued! - this.#deletionsOfStart(node));
+      return [{ atMs, node, gauges: { ...gauges, commitsQueued } }];
     });
+  }
+
+  /** A start queues up to three deletions for each slot whose GC watermarks it could not read. */
+  #deletionsOfStart(node: string): number {
+    const { parts } = this.#cluster.machine(node);
+    if (parts === undefined) return 0;
+    const { committedSeq } = parts.committer;
+    // They have committed, or are in the batch on its way or in the next one.
+    const lastSeq = this.#lastSeqOfStart.get(parts) ?? committedSeq + 2;
+    this.#lastSeqOfStart.set(parts, lastSeq);
+    return committedSeq < lastSeq ? 3 * parts.gcWatermarks.unreadable.length : 0;
   }
 }
 
@@ -100,7 +111,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     options.clients +
     (options.outages ? 1 : 0) +
     (options.evictions ? 1 : 0) +
-    (options.retiredKeys ? 1 : 0) +
+    (options.retiredKeys ? RETIRING_CLIENTS : 0) +
     (options.flushes ? FLUSH_CLIENTS : 0) +
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
     (options.queues ? QUEUE_CLIENTS : 0) +

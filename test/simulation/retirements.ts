@@ -6,6 +6,7 @@ import { pause } from '../../src/ports/pause.js';
 import type { Values } from './values.js';
 import { Client, type WorkloadContext } from './workload.js';
 
+export const RETIRING_CLIENTS = 2;
 const CLIENT = 800;
 /** So many keys are written before the first is deleted. */
 const LIVE_KEYS = 6;
@@ -22,14 +23,19 @@ export class Retirements {
   async run(): Promise<void> {
     const { cluster, keys, options, endMs } = this.#context;
     const client = new Client(CLIENT, this.#context, this.#values);
+    const rival = new Client(CLIENT + 1, this.#context, this.#values);
     await client.open('frames');
+    await rival.open('library');
     for (const [i, key] of keys.retired.entries()) {
       if (cluster.clock.monotonicMs() >= endMs) break;
       await client.set(key, this.#values.next());
+      // Only here does an atomic operation often meet a replica that has never had the key.
+      if (i % 2 === 1) await rival.setIfAbsent(key);
       if (i < LIVE_KEYS) continue;
       await client.delete(keys.retired[i - LIVE_KEYS]!);
       await pause(cluster.clock, (options.virtualSeconds * 1000) / keys.retired.length);
     }
     await client.close();
+    await rival.close();
   }
 }

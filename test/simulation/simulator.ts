@@ -15,6 +15,7 @@ import { randomStream } from '../support/random-stream.js';
 import { Admin } from './admin.js';
 import { aimAtSteps } from './aim.js';
 import { BackupTaker } from './backup-taker.js';
+import { reportsBug } from './checkers/logged-bugs.js';
 import { findReplicaDifferences } from './checkers/replicas.js';
 import { ALL_CHECKERS } from './checkers.js';
 import { clusterOf } from './cluster-of.js';
@@ -134,6 +135,7 @@ class Simulation {
   #queues: QueueWorkload | undefined;
   #outages: OutageWorkload | undefined;
   #stopAiming = (): void => {};
+  #loggedBug: string | undefined;
   #healedAt = 0;
   /** It grows by the time that the final transactions take, up to their allowance. */
   #recoveryMs = RECOVERY_MS;
@@ -148,7 +150,9 @@ class Simulation {
     this.#cluster = clusterOf(options, {
       ...(hooks.skipsAudit !== true && { audit }),
       onLog: (node, level, message, fields) => {
-        this.#transcript.tell(node, `${level}: ${message} ${JSON.stringify(fields)}`);
+        const line = `${message} ${JSON.stringify(fields)}`;
+        this.#transcript.tell(node, `${level}: ${line}`);
+        if (reportsBug(fields)) this.#loggedBug ??= `caught bug: ${node} logs ${line}`;
         if (message === 'cluster configuration') this.#configs.onAdopted(this.#cluster, node);
       },
     });
@@ -184,6 +188,7 @@ class Simulation {
     }
     this.#stopAiming();
     failures.unshift(...this.#wrongStates);
+    if (this.#loggedBug !== undefined) failures.push(this.#loggedBug);
     const history = this.#history;
     for (const failure of failures) this.#transcript.tell('checker', failure);
     return {

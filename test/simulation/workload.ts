@@ -139,6 +139,11 @@ export class Client {
     );
   }
 
+  /** Needs a client that uses the library. */
+  setIfAbsent(key: string): Promise<void> {
+    return this.#setIfAbsent(this.#port.retried!, key);
+  }
+
   /** Changes nothing if the key is present. Otherwise it is an append to an absent key. */
   #setIfAbsent(port: RetriedOperations, key: string): Promise<void> {
     const value = markOf(this.#values.next());

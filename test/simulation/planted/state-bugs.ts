@@ -6,6 +6,7 @@ import { RecoveringSlots } from '../../../src/replication/recovery/recovering-sl
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
 import { Acceptor } from '../../../src/replication/replica/acceptor.js';
 import { LocalRecords } from '../../../src/replication/replica/local-records.js';
+import { Replier } from '../../../src/replication/replica/replier.js';
 import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
 import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
 import { Generation } from '../../../src/storage/generation.js';
@@ -172,6 +173,35 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     run: dense({ faults: [], cacheBytes: TINY_CACHE_BYTES, virtualSeconds: 5 }),
     violation: /^audit: logged version/,
     plant: () => patch(LoggedVersions.prototype, { delete() {} }),
+  },
+  {
+    name: 'an acceptor without a record confirms the version that a prepare request names',
+    run: dense({
+      faults: ['slow-link', 'cut'],
+      retiredKeys: 48,
+      cacheBytes: 1024 * 1024,
+      limits: { namedRecordBytesMin: 0 },
+    }),
+    violation: /^audit: reply: .* the version in the request/,
+    plant() {
+      const [{ promise }, { held }] = [Acceptor.prototype, Replier.prototype];
+      let isPromising = false;
+      return undoAll(
+        patch(Acceptor.prototype, {
+          promise(...args) {
+            isPromising = true;
+            promise.apply(this, args);
+            isPromising = false;
+          },
+        }),
+        patch(Replier.prototype, {
+          held(...args) {
+            const reply = held.apply(this, args);
+            return isPromising && reply.kind === 'version' && reply.time === 0 ? reply.plain('same') : reply;
+          },
+        }),
+      );
+    },
   },
   {
     name: 'a recovery stores nothing that it copies',

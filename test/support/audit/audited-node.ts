@@ -116,22 +116,37 @@ export class AuditedNode {
   /** A reply describes the key of the last lookup. */
   #watchReplies(blame: Blame): void {
     const { store, replica } = this.parts;
-    const { replier } = replica;
+    const { replier, acceptor } = replica;
     const [findInMemory, held] = [store.findInMemory.bind(store), replier.held.bind(replier)];
     let lastKey: [Uint8Array, number, number] = [new Uint8Array(0), 0, 0];
     store.findInMemory = (hashHi, hashLo, bytes, start, length, isHeaderEnough) => {
       lastKey = [bytes, start, length];
       return findInMemory(hashHi, hashLo, bytes, start, length, isHeaderEnough);
     };
+    const findLogged = store.findLogged.bind(store);
+    store.findLogged = (key) => {
+      lastKey = [key.bytes, key.start, key.length];
+      return findLogged(key);
+    };
+    const promise = acceptor.promise.bind(acceptor);
+    /** The time of the version that the current prepare request names. The acceptor may compare with another. */
+    let namedTime = 0;
+    acceptor.promise = (key, ballotTime, ballotNode, haveTime, ...rest) => {
+      namedTime = haveTime;
+      promise(key, ballotTime, ballotNode, haveTime, ...rest);
+      namedTime = 0;
+    };
     replier.held = (haveTime, haveNode, versionOnly) => {
       const reply = held(haveTime, haveNode, versionOnly);
-      const isAbsent = reply.kind === 'same' ? haveTime === 0 : reply.kind === 'version' && reply.time === 0;
-      const key = isAbsent && this.isReadable ? this.keys.find(...lastKey) : undefined;
-      const stored = key === undefined || this.#isQueued(key) ? undefined : this.read(key);
-      if (stored !== undefined && stored.kind !== 'nothing')
+      const isNamed = reply.kind === 'same' && Math.max(haveTime, namedTime) > 0;
+      const isAbsent = reply.kind === 'same' ? !isNamed : reply.kind === 'version' && reply.time === 0;
+      const key = (isAbsent || isNamed) && this.isReadable ? this.keys.find(...lastKey) : undefined;
+      if (key === undefined || this.#isQueued(key)) return reply;
+      const stored = isAbsent ? this.read(key) : this.stored(key);
+      if (isAbsent !== (stored.kind === 'nothing'))
         blame(
           'reply',
-          `${this.name} replies that ${keyText(key!)} has no record, but its engine has ${storedText(stored)}`,
+          `${this.name} replies that ${keyText(key)} has ${isAbsent ? 'no record' : 'the version in the request'}, but its engine has ${storedText(stored)}`,
         );
       return reply;
     };
