@@ -66,3 +66,18 @@ t.test('a read explores a replica with a high latency, unless it is stalled or l
     [true, false, false],
   );
 });
+
+t.test(
+  'a read avoids a replica that lags, although the last reads of the other were slower still',
+  async (t) => {
+    const clock = new VirtualClock();
+    const [lagging, healed] = [143, 249].map(
+      (latencyMs) => ({ latencyMs, roundTripMs: 0, replyTimes: new ReplyTimes(clock) }) as ReplicaPeer,
+    ) as [ReplicaPeer, ReplicaPeer];
+    lagging.replyTimes.lag.onReported(0);
+    for (const isExploring of [false, true]) {
+      t.equal(isBetterToAsk(healed, lagging, isExploring), true);
+      t.equal(isBetterToAsk(lagging, healed, isExploring), false);
+    }
+  },
+);

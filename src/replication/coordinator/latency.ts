@@ -29,8 +29,11 @@ export function observeNonVoting(peer: ReplicaPeer): void {
  */
 export function isBetterToAsk(peer: ReplicaPeer, other: ReplicaPeer, isExploring: boolean): boolean {
   if (isExploring && !peer.replyTimes.isSlow && !other.replyTimes.isSlow) return !isFarther(peer, other);
-  if (!isFarther(peer, other) && !isFarther(other, peer)) return peer.latencyMs < other.latencyMs;
-  return Math.max(peer.latencyMs, peer.roundTripMs) < Math.max(other.latencyMs, other.roundTripMs);
+  if (isFarther(peer, other) || isFarther(other, peer))
+    return Math.max(peer.latencyMs, peer.roundTripMs) < Math.max(other.latencyMs, other.roundTripMs);
+  // The latency of a peer that is seldom asked may still show a fault that has ended. Its lag is current.
+  const { isLagging } = other.replyTimes.lag;
+  return peer.replyTimes.lag.isLagging === isLagging ? peer.latencyMs < other.latencyMs : isLagging;
 }
 
 /** How long to wait for this peer before asking another replica. */
