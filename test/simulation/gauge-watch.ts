@@ -36,7 +36,7 @@ const OUTBOX_BYTES_MAX = 64 * 1024;
 const CALLS_OF_LINK_MAX = 40;
 /** Of all these, when nothing is wrong. */
 const CALLS_MAX = 6;
-/** The tick, the sweep of requests, the next sync, a batch on its way, an attempt to reopen the storage. */
+/** The tick, the sweep of requests, the next sync, an attempt to reopen the storage. */
 const TIMERS_OF_NODE_MAX = 8;
 /** While the cluster changes: one waits to propose again, one to copy on, one to see how far the others are. */
 const TIMERS_OF_CHANGE_MAX = 3;
@@ -149,8 +149,6 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
       nodes +
       clients +
       blocked +
-      // A slow read is a timer of the virtual disk.
-      (options.faults.includes('slow-reads') ? perKey : 0) +
       (options.changeEveryMs > 0 || options.outages ? TIMERS_OF_CHANGE_MAX : 0),
     slotsWithoutVote: SLOT_COUNT,
     clientsWaiting: ROUNDS_MAX * (nodes + clients),

@@ -273,7 +273,7 @@ export class Cluster {
     const { node, clock } = this.machine(name);
     const gauges = node?.gauges();
     if (gauges === undefined) return undefined;
-    return { ...gauges, timers: clock.pendingTimers, sockets: this.network.socketCount(name) };
+    return { ...gauges, timers: clock.pendingOwnTimers, sockets: this.network.socketCount(name) };
   }
 
   async restart(name: string): Promise<void> {

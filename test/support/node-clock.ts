@@ -5,6 +5,14 @@
  */
 import type { Clock, Timer } from '../../src/ports/clock.js';
 
+const diskDelays = new WeakSet<() => void>();
+
+/** Marks the callback of a timer that stands for the time that a disk takes. */
+export function afterDiskDelay(callback: () => void): () => void {
+  diskDelays.add(callback);
+  return callback;
+}
+
 export class NodeClock implements Clock {
   readonly #clock: Clock;
   readonly #skewMs: () => number;
@@ -26,6 +34,11 @@ export class NodeClock implements Clock {
 
   get pendingTimers(): number {
     return this.#timers.size;
+  }
+
+  /** Those that the node itself has set. */
+  get pendingOwnTimers(): number {
+    return [...this.#timers.keys()].filter(({ timer }) => !diskDelays.has(timer as () => void)).length;
   }
 
   get isPaused(): boolean {
