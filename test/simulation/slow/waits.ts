@@ -1,11 +1,12 @@
 /** The liveness check for a slow replica: a few seconds after a node has become slow, requests through other nodes do not wait for it. */
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.js';
 import { pause } from '../../../src/ports/pause.js';
 import type { Cluster } from '../../support/cluster.js';
 import { randomStream } from '../../support/random-stream.js';
 import { shuffled } from '../fault.js';
 import type { SimulationOptions } from '../options.js';
 import { PAIRS, type PairName, runPairs } from './pairs.js';
-import { SLOWNESS, type SlownessKind, WRITES_PER_SYNC } from './slowness.js';
+import { SLOWNESS, type SlownessKind } from './slowness.js';
 
 export interface SlowCase {
   readonly kind: SlownessKind;
@@ -55,10 +56,10 @@ export async function findWaits(cluster: Cluster, slowCase: SlowCase): Promise<s
 
 /**
  * A proposal from before the detection can be accepted by one healthy replica and denied by the other. Only the slow replica's vote
- * decides it, and its key's queue waits. That vote follows the batch that the disk is writing and the proposal's own batch.
+ * decides it, and its key's queue waits. That vote may follow several fsyncs, so only the proposal's timeout bounds the wait.
  */
 function lastVoteMs({ kind, syncsAlways = false, slowMs = SLOW_MS }: SlowCase): number {
-  return kind === 'disk' && syncsAlways ? 2 * (1 + WRITES_PER_SYNC) * slowMs : 0;
+  return kind === 'disk' && syncsAlways ? slowMs + REQUEST_TIMEOUT_MS_MAX : 0;
 }
 
 /** The case that ends a run; undefined for a dense run, if its links are slow anyway, or if its keys cannot spare a replica. */
