@@ -77,12 +77,17 @@ export async function openStorage(
     hasher.hashRange(key, SLOT_BYTES, Math.max(0, key.length - SLOT_BYTES));
     return tagOf(hasher.hi);
   });
-  const storage = new Storage({
+  const storage: Storage = new Storage({
     engine,
     clock,
     fsync,
     log,
     storeLosses: (lost) => storeLosses(engine, lossOfCommits(lost)),
+    // Unreadable promises are no loss here, because memory still has them.
+    async storeDamage() {
+      const slots = gcWatermarks.unreadable;
+      if (slots.length > 0) await storeLosses(engine, { loss: 'everything', slots });
+    },
     batchOpsMax: options.batchOpsMax,
     reopenDelayMsMax: options.reopenDelayMsMax,
   });
@@ -115,7 +120,6 @@ export async function openStorage(
       damaged: [...gcWatermarks.unreadable, ...promises.unreadable.slots],
     }),
   );
-  gcWatermarks.dropUnreadable();
   promises.unreadable.drop(storage.generation);
   const clockWriter = storage.keep('clock bound', ({ hasLoss }) => {
     if (hasLoss) hybridClock.onBoundLost();

@@ -59,6 +59,8 @@ export interface StorageOptions extends Omit<GroupCommitterOptions, 'onFailed'> 
   readonly reopenDelayMsMax?: number | undefined;
   /** Stores the evidence of a loss in the reopened engine, before anything is loaded. */
   readonly storeLosses?: (lost: LostCommits | undefined) => Promise<void>;
+  /** Stores as a loss what the mirrors could not read from it. A start does that in its `prove`. */
+  readonly storeDamage?: () => Promise<void>;
 }
 
 export class Storage {
@@ -225,6 +227,8 @@ export class Storage {
     const lost = this.#committer.lostCommits();
     await this.#options.storeLosses?.(lost);
     await this.#load(lost);
+    await this.#options.storeDamage?.();
+    this.#inspect(lost);
   }
 
   /**

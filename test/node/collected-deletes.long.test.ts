@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { RecordApplier } from '../../src/replication/anti-entropy/record-applier.js';
 import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
+import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { exclusionKey, floorKey, slotOfEngineKey } from '../../src/storage/keyspace.js';
 import { numberedKeys } from '../replication/listing/rig.js';
 import { patch } from '../simulation/planted/planted-bug.js';
@@ -188,6 +189,49 @@ t.test('a GC round that is repeated after a failed batch stores the collected ti
   await rig.recovered('c');
   await rig.assertDeleted(t);
 });
+
+for (const [whose, part] of [
+  ['another slot', 'key'],
+  ['the slot', 'key'],
+  ['the slot', 'value'],
+] as const)
+  t.test(
+    `a failed GC round leaves no time in memory, although the stored time of ${whose} has a corrupt ${part}`,
+    async (t) => {
+      const rig = await started();
+      const { cluster } = rig;
+      const [key, other] = KEYS as [string, string];
+      const [slot, otherSlot] = [key, other].map((each) => slotOfEngineKey(cluster.engineKey(each)));
+      const disk = cluster.disk('b') as LogDisk;
+      const collected = () => cluster.machine('b').parts!.gcWatermarks.collected(slot!);
+      await rig.write(undefined, [key, other]);
+      await rig.collected();
+      // In a closed file, the damage costs no other entry.
+      await rig.restartCleanly('b');
+      const stored = collected();
+      disk.rot(floorKey(whose === 'the slot' ? slot! : otherSlot!), part);
+      const { gcWatermarks } = cluster.machine('b').parts!;
+      const collect = gcWatermarks.collect.bind(gcWatermarks);
+      let failed = 0;
+      gcWatermarks.collect = (slot, time) => {
+        if (failed === 0) [failed, disk.failure] = [time, 'input/output error'];
+        return collect(slot, time);
+      };
+      await rig.write(undefined, [key]);
+      await rig.runUntil(() => rig.hasLogged('b error storage failed'));
+      disk.failure = undefined;
+      await rig.runUntil(() => rig.hasLogged('b info storage reopened'));
+      t.ok(failed > stored);
+      t.equal(collected(), whose === 'the slot' ? 0 : stored);
+      // The engine itself reports a nameless metadata entry as a loss in all slots.
+      t.equal(rig.nodeOf('b').gauges()!.slotsWithoutVote, part === 'key' ? SLOT_COUNT : 1);
+      await rig.recovered('b');
+      await rig.collected();
+      await rig.restartCleanly('b');
+      t.ok(collected() >= failed, 'a later round has stored the time');
+      t.strictSame(cluster.machine('b').parts!.gcWatermarks.unreadable, [], 'the corrupt entry is gone');
+    },
+  );
 
 t.test('a node refuses deleted values after a recovery in which a batch has failed', async (t) => {
   const rig = await withOldCopy();

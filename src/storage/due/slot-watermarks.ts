@@ -18,7 +18,7 @@
  * The stored times do not change while the storage has failed. The task that asks for it ends with its generation.
  */
 import { encodeU64, readU64, viewOf } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
+import { assert, requireKvError } from '../../base/errors.js';
 import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
 import { ALL_SLOTS, isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { readChunks } from '../chunks.js';
@@ -46,7 +46,7 @@ export interface Exclusion {
 export const NO_EXCLUSION: Exclusion = { epoch: 0, horizon: 0 };
 
 export class SlotWatermarks {
-  /** The slots with a stored time that the last load could not read. After a start, they must recover; see {@link dropUnreadable}. */
+  /** The slots with a stored time that the last load could not read. They must recover, after a start or a reopen alike. */
   unreadable: readonly Slot[] = [];
   readonly #engine: StorageEngine;
   readonly #committer: CommitWriter;
@@ -134,15 +134,14 @@ export class SlotWatermarks {
 
   /**
    * Replaces the times in memory with the stored ones. A time that only memory has would never be written again, or would cover records
-   * that a failure has lost. A slot with an unreadable entry keeps the times that memory has, if any.
+   * that a failure has lost. So memory is no substitute for an unreadable entry either.
    */
   async load(): Promise<void> {
-    const floors = await loadTimes(this.#engine, FLOOR_RANGE, 1);
-    const watermarks = await loadTimes(this.#engine, WATERMARK_RANGE, 1);
-    const exclusions = await loadTimes(this.#engine, EXCLUSION_RANGE, 2);
+    const floors = await loadTimes(this.#engine, FLOOR_RANGE, floorKey, 1);
+    const watermarks = await loadTimes(this.#engine, WATERMARK_RANGE, watermarkKey, 1);
+    const exclusions = await loadTimes(this.#engine, EXCLUSION_RANGE, exclusionKey, 2);
     const unreadable = new Set([floors, watermarks, exclusions].flatMap(({ corrupt }) => corrupt));
     for (const slot of ALL_SLOTS) {
-      if (unreadable.has(slot) && (this.watermark(slot) > 0 || this.#exclusions.has(slot))) continue;
       const [horizon = 0, epoch = 0] = exclusions.times.get(slot) ?? [];
       this.#collected[slot] = floors.times.get(slot)?.[0] ?? 0;
       this.#retained[slot] = watermarks.times.get(slot)?.[0] ?? 0;
@@ -153,8 +152,8 @@ export class SlotWatermarks {
     this.unreadable = [...unreadable];
   }
 
-  /** Deletes the unreadable times. Call it only after their slots have been recorded as needing recovery. */
-  dropUnreadable(): void {
+  /** Deletes the unreadable times. By now, the loss marker has their slots. */
+  resume(): void {
     for (const slot of this.unreadable) {
       if (this.#collected[slot] === 0) this.#committer.delete(floorKey(slot));
       if (this.#retained[slot] === 0) this.#committer.delete(watermarkKey(slot));
@@ -181,19 +180,32 @@ const TIME_BYTES = 8;
 async function loadTimes(
   engine: StorageEngine,
   range: EngineRange,
+  keyOf: (slot: Slot) => Uint8Array,
   count: number,
 ): Promise<{ readonly times: Map<Slot, number[]>; readonly corrupt: readonly Slot[] }> {
   const times = new Map<Slot, number[]>();
   const corrupt: Slot[] = [];
+  const add = (slot: Slot, value: Uint8Array): void => {
+    const read = (_: unknown, i: number): number => readU64(viewOf(value), i * TIME_BYTES);
+    if (value.length === count * TIME_BYTES) times.set(slot, Array.from({ length: count }, read));
+    else corrupt.push(slot);
+  };
   const { nameless } = await readChunks(engine.iterate(range), (entries) => {
     for (const [key, value] of entries) {
       const slot = slotOfFloorKey(key);
-      if (!isSlot(slot)) continue;
-      const read = (_: unknown, i: number): number => readU64(viewOf(value), i * TIME_BYTES);
-      if (value.length === count * TIME_BYTES) times.set(slot, Array.from({ length: count }, read));
-      else corrupt.push(slot);
+      if (isSlot(slot)) add(slot, value);
     }
   });
-  // An entry whose key is unreadable may be that of any slot.
-  return { times, corrupt: nameless.length > 0 ? ALL_SLOTS : corrupt };
+  // An entry whose key is unreadable may be that of any other slot. The engine's index still finds it by that key.
+  for (const slot of nameless.length > 0 ? ALL_SLOTS : []) {
+    if (times.has(slot)) continue;
+    try {
+      const value = engine.getSync(keyOf(slot));
+      if (value !== undefined) add(slot, value);
+    } catch (error) {
+      requireKvError(error);
+      corrupt.push(slot);
+    }
+  }
+  return { times, corrupt };
 }
