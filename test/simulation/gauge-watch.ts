@@ -44,7 +44,6 @@ const TIMERS_OF_CHANGE_MAX = 3;
 export class GaugeWatch {
   readonly #cluster: Cluster;
   readonly #during: GaugeSample[] = [];
-  readonly #lastSeqOfStart = new WeakMap<object, number>();
   #before: readonly GaugeSample[] = [];
   #isOn = false;
 
@@ -86,21 +85,8 @@ export class GaugeWatch {
     const atMs = this.#cluster.clock.monotonicMs();
     return names.flatMap((node) => {
       const gauges = this.#cluster.gauges(node);
-      if (gauges === undefined) return [];
-      const commitsQueued = Math.max(0, gauges.commitsQueued! - this.#deletionsOfStart(node));
-      return [{ atMs, node, gauges: { ...gauges, commitsQueued } }];
+      return gauges === undefined ? [] : [{ atMs, node, gauges }];
     });
-  }
-
-  /** A start queues up to three deletions for each slot whose GC watermarks it could not read. */
-  #deletionsOfStart(node: string): number {
-    const { parts } = this.#cluster.machine(node);
-    if (parts === undefined) return 0;
-    const { committedSeq } = parts.committer;
-    // They have committed, or are in the batch on its way or in the next one.
-    const lastSeq = this.#lastSeqOfStart.get(parts) ?? committedSeq + 2;
-    this.#lastSeqOfStart.set(parts, lastSeq);
-    return committedSeq < lastSeq ? 3 * parts.gcWatermarks.unreadable.length : 0;
   }
 }
 
