@@ -1,6 +1,7 @@
 /** Faults must leave an intact copy of every key, since no store survives the loss of all. */
 import t from 'tap';
 import { definite } from '../../src/base/errors.js';
+import { CLOCK_KEY } from '../../src/storage/keyspace.js';
 import { Cluster } from '../support/cluster.js';
 import type { Stage } from './fault.js';
 import { FORGETTING_FAULTS } from './forgetting-faults.js';
@@ -8,8 +9,11 @@ import { FORGETTING_FAULTS } from './forgetting-faults.js';
 const TRIES = 30;
 
 /** The key was on a and b, and has moved to b and c. @returns the nodes whose disk the fault may take. */
-async function victimsAfter(harm: (cluster: Cluster) => void): Promise<string[]> {
-  const cluster = await Cluster.formed();
+async function victimsAfter(
+  harm: (cluster: Cluster) => void,
+  storage: 'level' | 'log' = 'level',
+): Promise<string[]> {
+  const cluster = await Cluster.formed({ storage });
   await cluster.until(cluster.client('a').set('k', 'v', { quorum: 3 }));
   harm(cluster);
   const victims = new Set<string>();
@@ -51,4 +55,13 @@ t.test('an unreadable record counts as corrupt', async (t) => {
     };
   };
   t.strictSame(await victimsAfter(makeUnreadable), ['a']);
+});
+
+t.test('a stopped node with a nameless entry in its open log counts as lost', async (t) => {
+  const loseName = (cluster: Cluster): void => {
+    cluster.crash('b');
+    // The key's own record stays intact.
+    cluster.disk('b').loseEntry(CLOCK_KEY);
+  };
+  t.strictSame(await victimsAfter(loseName, 'log'), ['a']);
 });

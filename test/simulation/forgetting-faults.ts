@@ -83,15 +83,22 @@ export function hasDamagedReplica(stage: Stage, key: string): boolean {
   return hasLostReplica(stage, key) || stage.replicas(key).some((name) => hasFailingWrites(stage, name));
 }
 
-function hasLostReplica({ cluster, replicas, lost, off, lacksPages }: Stage, key: string): boolean {
+function hasLostReplica(stage: Stage, key: string): boolean {
+  const { cluster, replicas, lost, off, lacksPages } = stage;
   return replicas(key).some(
     (name) =>
       lost.has(name) ||
       off.has(name) ||
       cluster.losses.has(name) ||
+      (!cluster.isRunning(name) && startsWithLoss(stage, name)) ||
       !cluster.isSound(name, key) ||
       lacksPages(name, key),
   );
+}
+
+/** A nameless entry in the open log of a node that is down is a loss in all its slots, because no read can find it first. */
+export function mayLoseName(stage: Stage, name: string): boolean {
+  return stage.cluster.isRunning(name) || (mayTakeDamage(stage, name) && !isBesideDamage(stage, name));
 }
 
 /** True from the damage of a key in the open log until a read has found it, or the log is full. */

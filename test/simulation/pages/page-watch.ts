@@ -6,7 +6,7 @@ import type { Cluster } from '../../support/cluster.js';
 import { PageAudit } from '../../support/page-audit.js';
 import type { TakenBackup } from '../checkers/backups.js';
 import { pick, type Stage } from '../fault.js';
-import { hasDamagedReplica } from '../forgetting-faults.js';
+import { hasDamagedReplica, mayLoseName } from '../forgetting-faults.js';
 import type { SimulationOptions } from '../options.js';
 
 const PAGE_BYTES = [16, 64, 128] as const;
@@ -77,6 +77,7 @@ export class PageWatch {
       const key = pick(this.#keys, random);
       if (stage.owners(key).length === 1 || hasDamagedReplica(stage, key)) continue;
       const [name, how] = [pick(stage.replicas(key), random), pick(['damage', 'lose'] as const, random)];
+      if (how === 'lose' && !mayLoseName(stage, name)) continue;
       if (!this.#audits.get(name)!.harm(key, random.u32(), how)) continue;
       this.#harmed[how]++;
       if (!stage.damagedSince.has(key)) stage.damagedSince.set(key, this.#now);
