@@ -18,7 +18,7 @@
  * The stored times do not change while the storage has failed. The task that asks for it ends with its generation.
  */
 import { encodeU64, readU64, viewOf } from '../../base/bytes.js';
-import { assert, requireKvError } from '../../base/errors.js';
+import { assert } from '../../base/errors.js';
 import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
 import { ALL_SLOTS, isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { readChunks } from '../chunks.js';
@@ -32,6 +32,7 @@ import {
   WATERMARK_RANGE,
   watermarkKey,
 } from '../keyspace.js';
+import { readMetadata } from '../read-metadata.js';
 import type { Storage } from '../storage.js';
 
 /**
@@ -199,13 +200,8 @@ async function loadTimes(
   // An entry whose key is unreadable may be that of any other slot. The engine's index still finds it by that key.
   for (const slot of nameless.length > 0 ? ALL_SLOTS : []) {
     if (times.has(slot)) continue;
-    try {
-      const value = engine.getSync(keyOf(slot));
-      if (value !== undefined) add(slot, value);
-    } catch (error) {
-      requireKvError(error);
-      corrupt.push(slot);
-    }
+    const value = readMetadata(engine, keyOf(slot));
+    if (value !== undefined) add(slot, value);
   }
   return { times, corrupt };
 }
