@@ -1,5 +1,4 @@
 /** Bugs that the audit must see at their first wrong state. Those of the first list were in a release, and long soaks missed them. */
-
 import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.js';
 import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
 import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
@@ -66,6 +65,22 @@ function loadsOnce(prototype: { load(): Promise<void> }): () => void {
   });
 }
 
+/** For a bug that shows only while an acceptor answers a prepare request. */
+function withPromiseWatch(plant: (isPromising: () => boolean) => () => void): () => void {
+  const { promise } = Acceptor.prototype;
+  let isPromising = false;
+  return undoAll(
+    patch(Acceptor.prototype, {
+      promise(...args) {
+        isPromising = true;
+        promise.apply(this, args);
+        isPromising = false;
+      },
+    }),
+    plant(() => isPromising),
+  );
+}
+
 const FAILED_WRITES = dense({ faults: ['failed-write'], aims: true });
 const LOST_DISKS = dense({ faults: ['lost-disk'], virtualSeconds: 25 });
 
@@ -108,20 +123,12 @@ export const RELEASED_BUGS: readonly PlantedBug[] = [
     }),
     violation: /^audit: reply/,
     plant() {
-      const [{ promise }, { findWhole }] = [Acceptor.prototype, LocalRecords.prototype];
-      let isPromising = false;
-      return undoAll(
-        patch(Acceptor.prototype, {
-          promise(...args) {
-            isPromising = true;
-            promise.apply(this, args);
-            isPromising = false;
-          },
-        }),
+      const { findWhole } = LocalRecords.prototype;
+      return withPromiseWatch((isPromising) =>
         patch(LocalRecords.prototype, {
           findWhole(key) {
             const state = findWhole.call(this, key);
-            return isPromising && state === CORRUPT ? this.noteFound(key, MISSING) : state;
+            return isPromising() && state === CORRUPT ? this.noteFound(key, MISSING) : state;
           },
         }),
       );
@@ -184,20 +191,14 @@ export const STATE_BUGS: readonly PlantedBug[] = [
     }),
     violation: /^audit: reply: .* the version in the request/,
     plant() {
-      const [{ promise }, { held }] = [Acceptor.prototype, Replier.prototype];
-      let isPromising = false;
-      return undoAll(
-        patch(Acceptor.prototype, {
-          promise(...args) {
-            isPromising = true;
-            promise.apply(this, args);
-            isPromising = false;
-          },
-        }),
+      const { held } = Replier.prototype;
+      return withPromiseWatch((isPromising) =>
         patch(Replier.prototype, {
           held(...args) {
             const reply = held.apply(this, args);
-            return isPromising && reply.kind === 'version' && reply.time === 0 ? reply.plain('same') : reply;
+            return isPromising() && reply.kind === 'version' && reply.time === 0
+              ? reply.plain('same')
+              : reply;
           },
         }),
       );
