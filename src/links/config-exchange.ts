@@ -2,10 +2,10 @@
  * Spreads the cluster configuration: when two nodes find that their epochs differ, the older side receives the newer
  * configuration.
  */
-import { messageOf } from '../base/errors.js';
 import type { Admission } from '../membership/changes/admission.js';
 import type { ClusterState } from '../membership/cluster-state.js';
 import { CONFIG_PULL, CONFIG_PUSH } from '../membership/rpcs.js';
+import { messageOrCrash } from '../ports/fatal-assertion.js';
 import type { Log } from '../ports/log.js';
 import { RING } from '../wire/message-type.js';
 import { readRequest } from '../wire/peer-rpc.js';
@@ -73,7 +73,7 @@ export class ConfigExchange {
       .catch((error) =>
         this.#options.log.debug('configuration exchange failed', {
           peer,
-          error: messageOf(error),
+          error: messageOrCrash(this.#options.ports.clock, error),
         }),
       )
       .finally(() => this.#peers.delete(peer));

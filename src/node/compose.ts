@@ -1,5 +1,4 @@
 /** Builds the parts of a node and connects them: storage, replica, coordinator, membership and peer links. */
-
 import { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import { ConfigExchange } from '../links/config-exchange.js';
 import { Handshake } from '../links/handshake.js';
@@ -14,6 +13,7 @@ import { Admission } from '../membership/changes/admission.js';
 import { ClusterState } from '../membership/cluster-state.js';
 import { featureLevelOf, ownSupport } from '../membership/config/feature-level.js';
 import { NO_CREDENTIALS } from '../ports/credentials.js';
+import { messageOrCrash } from '../ports/fatal-assertion.js';
 import { LastBackup } from '../replication/backup/last-backup.js';
 import { BackupViews } from '../replication/backup/views.js';
 import { hasQuorumWithRoom, noMajorityRoomError } from '../replication/coordinator/room.js';
@@ -159,7 +159,9 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   recovery.attach(coordinator, replica);
   const state: ClusterState = new ClusterState(stored.identity, stored.notes, log, node.onConfigChange);
   storeStateAgain = () =>
-    void state.storeAgain().catch((error) => log.warn('background task failed', { error: String(error) }));
+    void state
+      .storeAgain()
+      .catch((error) => log.warn('background task failed', { error: messageOrCrash(clock, error) }));
   const peers = new Peers();
   space.onChange = () => {
     coordinator.admission.cache.refresh();

@@ -1,5 +1,5 @@
 /** Keeps a `catch` that retries, logs or replies from hiding a broken invariant. */
-import { AssertionFailure, asKvError, FatalError, type KvError } from '../base/errors.js';
+import { AssertionFailure, asKvError, FatalError, type KvError, messageOf } from '../base/errors.js';
 import type { Clock } from './clock.js';
 
 /** Ends the node if `error` is a failed assertion. It is thrown from the event loop, where no outer `catch` can swallow it. */
@@ -14,4 +14,10 @@ export function crashOnAssertion(clock: Pick<Clock, 'defer'>, error: unknown): v
 export function asKvErrorOrCrash(clock: Pick<Clock, 'defer'>, error: unknown): KvError {
   crashOnAssertion(clock, error);
   return asKvError(error);
+}
+
+/** For a `catch` in background work, which logs any other error and tries again. */
+export function messageOrCrash(clock: Pick<Clock, 'defer'>, error: unknown): string {
+  crashOnAssertion(clock, error);
+  return messageOf(error);
 }

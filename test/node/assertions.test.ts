@@ -5,6 +5,7 @@ import { KEY_BYTES_MAX } from '../../src/base/limits.js';
 import { CALL_FATE } from '../../src/legacy-retries/rpcs.js';
 import { Agreement } from '../../src/membership/agreement.js';
 import { SlotOwners } from '../../src/membership/config/slot-owners.js';
+import { Vouching } from '../../src/replication/anti-entropy/vouching.js';
 import { HintCredit } from '../../src/replication/hints/hint-credit.js';
 import { HintSession } from '../../src/replication/hints/hint-session.js';
 import { RecoveryQuorum } from '../../src/replication/recovery/recovery-quorum.js';
@@ -13,6 +14,7 @@ import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
 import { SLOT_BYTES } from '../../src/storage/keyspace.js';
+import { SlotTrees } from '../../src/storage/trees/slot-trees.js';
 import { Forwarder, type Offer } from '../../src/transactions/forwarding/forwarder.js';
 import { Lanes } from '../../src/transactions/protocol/lanes.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
@@ -38,6 +40,11 @@ async function missWrite(cluster: Cluster): Promise<void> {
   await cluster.run(100);
   await cluster.until(cluster.client('a').set('k', 'v'));
   await cluster.until(cluster.start('c'));
+}
+
+async function crashWithData(cluster: Cluster): Promise<void> {
+  await cluster.until(cluster.client('c').set('k', 'old'));
+  await missWrite(cluster);
 }
 
 async function loseDisk(cluster: Cluster): Promise<void> {
@@ -108,6 +115,8 @@ const CASES: [
   ["a reader's resolution of an intent", Resolver.prototype, 'outcomeOf', meetIntent, ['a']],
   ["a reader's cleanup of a transaction", Resolver.prototype, 'cleanUp', meetIntent, ['a']],
   ['the transaction sweeper', Resolver.prototype, 'sweep', leaveIntents, ['a']],
+  ['an anti-entropy exchange', Vouching.prototype, 'confirm', loseDisk],
+  ['the building of Merkle trees', SlotTrees.prototype, 'finishBuilding', crashWithData],
   ['replica recovery', RecoveryQuorum.prototype, 'decide', loseDisk],
   [
     'tombstone GC',

@@ -8,8 +8,10 @@
  * So an older version is never a member at the new level, nor a proposer or an acceptor of the configuration that introduces it. The
  * first phase is idempotent: after a crash any member starts over.
  */
-import { definite, messageOf } from '../../base/errors.js';
+import { definite } from '../../base/errors.js';
 import type { StatusPart } from '../../base/node-status.js';
+import type { Clock } from '../../ports/clock.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { Agreement, MemberRpc } from '../agreement.js';
@@ -31,6 +33,7 @@ export interface LevelUpgradeOptions {
   readonly agreement: Agreement;
   readonly members: MemberRpc;
   readonly log: Log;
+  readonly clock: Pick<Clock, 'defer'>;
   /** This node's own support. */
   readonly support: LevelSupport;
   /** The support that another member advertised on its current link; undefined while that link is not live. */
@@ -124,7 +127,10 @@ export class LevelUpgrade {
       // Never batch this on top of another change, which might remove an unguarded member that is still an acceptor.
       await agreement.change((base) => (base === state.config ? raiseLevel(base, level, guarded) : base));
     } catch (error) {
-      log.info('the feature level could not be raised yet', { featureLevel: level, error: messageOf(error) });
+      log.info('the feature level could not be raised yet', {
+        featureLevel: level,
+        error: messageOrCrash(this.#options.clock, error),
+      });
     }
   }
 

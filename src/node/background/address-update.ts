@@ -2,10 +2,10 @@
  * Keeps the configured address of this node's identity with the right process. After a restart at a different address
  * the node records the new one, unless another process with its identity runs at the configured one. Then it gives way.
  */
-import { messageOf } from '../../base/errors.js';
 import { Locator, type Sighting } from '../../links/locate.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
 import { relocate } from '../../membership/config/config-changes.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { NodeParts } from '../node-parts.js';
 import type { BackgroundTask } from './background-task.js';
@@ -122,7 +122,9 @@ export class AddressUpdate implements BackgroundTask {
       if (memberNamed(chosen, name)?.address === moved.address)
         log.info('updated the address in the cluster configuration', { before, address: moved.address });
     } catch (error) {
-      log.debug('could not update the address; will retry', { error: messageOf(error) });
+      log.debug('could not update the address; will retry', {
+        error: messageOrCrash(this.#options.clock, error),
+      });
     }
   }
 }

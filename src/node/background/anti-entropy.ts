@@ -35,6 +35,7 @@ export function antiEntropyOf(
   });
   const epoch = (): number => state.epoch;
   const ports = {
+    clock,
     storage,
     store,
     committer,
@@ -66,7 +67,6 @@ export function antiEntropyOf(
   });
   const handlers = new AntiEntropyHandlers({
     ...ports,
-    clock,
     random,
     votes: parts.votes,
     ...recovery,

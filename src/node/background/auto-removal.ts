@@ -2,10 +2,11 @@
  * Force-removes a member that has been dead for the configured time, so that its slots are re-replicated without an
  * operator. Off by default, because a machine under maintenance comes back with its data.
  */
-import { messageOf } from '../../base/errors.js';
 import type { Admission } from '../../membership/changes/admission.js';
 import { isUnfinished } from '../../membership/changes/rebalancing.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
+import type { Clock } from '../../ports/clock.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { BackgroundTask } from './background-task.js';
 
@@ -15,6 +16,7 @@ export interface AutoRemovalOptions {
   readonly state: ClusterState;
   readonly admission: Pick<Admission, 'onChange'>;
   readonly log: Log;
+  readonly clock: Pick<Clock, 'defer'>;
   /** How long a member must have been dead; 0 disables removal. */
   readonly afterMs: number;
   /** The failure detector's verdict on a member, and its age. */
@@ -76,7 +78,7 @@ export class AutoRemoval implements BackgroundTask {
     } catch (error) {
       log.warn('cannot remove a member that has been dead for too long', {
         member: name,
-        error: messageOf(error),
+        error: messageOrCrash(this.#options.clock, error),
       });
     }
   }

@@ -5,9 +5,9 @@
  *
  * A node that kept its address never searches: the members that moved find it.
  */
-import { messageOf } from '../../base/errors.js';
 import { Locator } from '../../links/locate.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { Address } from '../../ports/network.js';
 import type { NodeParts } from '../node-parts.js';
@@ -52,7 +52,12 @@ export class MemberSearch implements BackgroundTask {
     for (const address of addresses) {
       if (this.#asking.has(address)) continue;
       const asked = this.#ask(address)
-        .catch((error) => this.#options.log.debug('search failed', { address, error: messageOf(error) }))
+        .catch((error) =>
+          this.#options.log.debug('search failed', {
+            address,
+            error: messageOrCrash(this.#options.clock, error),
+          }),
+        )
         .finally(() => this.#asking.delete(address));
       this.#asking.set(address, asked);
     }

@@ -5,8 +5,8 @@
  * While records are being written, the node logs one step a second (about 50 bytes) and then reports it to its witnesses: its machine,
  * and every live peer. Each handshake carries the last step that the sender remembers of the receiver.
  */
-import { messageOf } from '../../base/errors.js';
 import type { PeerLink } from '../../links/peer-link.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import {
   logPosition,
@@ -27,7 +27,7 @@ const STEP_MS = 1000;
 const TIMEOUT_MS = 5000;
 
 export interface RollbackDetectionOptions
-  extends Pick<NodeParts, 'history' | 'accepted' | 'storage' | 'peers' | 'state'>,
+  extends Pick<NodeParts, 'clock' | 'history' | 'accepted' | 'storage' | 'peers' | 'state'>,
     Pick<NodePorts, 'positionNote'> {
   readonly recovery: ReplicaRecovery;
   readonly log: Log;
@@ -112,7 +112,7 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
     link.call(REMEMBER, { run, step: this.#stored }, TIMEOUT_MS).catch((error) => {
       this.#options.log.debug('could not report the log position to a peer', {
         peer: link.name,
-        error: messageOf(error),
+        error: messageOrCrash(this.#options.clock, error),
       });
     });
   }

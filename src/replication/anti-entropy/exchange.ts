@@ -12,8 +12,10 @@
  * The peer's lack of a key means nothing unless the caller passes `vouched`. Only then can an exchange remove records, or return a report
  * other than `lost`.
  */
-import { assert, definite, messageOf } from '../../base/errors.js';
+import { assert, definite } from '../../base/errors.js';
 import { BLOCKED_BY_CORRUPTION } from '../../base/node-status.js';
+import type { Clock } from '../../ports/clock.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Commits } from '../../storage/commit/group-committer.js';
 import { noSpaceMessage, type Space } from '../../storage/space/space.js';
@@ -33,6 +35,7 @@ export type { ExchangeDirection } from './key-comparison.js';
 export interface ExchangePorts extends LeafKeysPorts, RecordMoverPorts, ExchangeRpcPorts {
   readonly trees: SlotTrees;
   readonly committer: Commits;
+  readonly clock: Pick<Clock, 'defer'>;
   readonly space: Pick<Space, 'refusesCopies' | 'message'>;
 }
 
@@ -130,7 +133,8 @@ export async function exchange(
   const run = new ExchangeRun(ports, peer, options);
   let problem: string | undefined;
   const onError = (error: unknown): void => {
-    problem ??= messageOf(error);
+    const message = messageOrCrash(ports.clock, error);
+    problem ??= message;
   };
   // A copy ends at the first refused record, before it has dropped the dead ones that take the room.
   if (ports.space.refusesCopies && options.vouched?.deadUpTo !== undefined && options.equalOnly !== true)

@@ -2,8 +2,7 @@
  * Deletes, in the background, the records of slots that have moved to other nodes, once all their new owners vote. If a
  * slot returns to this node first, the remaining records stay, and catch-up removes those that were deleted in between.
  */
-
-import { messageOf } from '../../base/errors.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
@@ -13,7 +12,9 @@ import { keepsSlot, type Placement } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 
 export interface SlotPurgeOptions
-  extends Parts<'scheduler' | 'log' | 'hasher' | 'storage' | 'committer' | 'trees' | 'replica' | 'isSound'> {
+  extends Parts<
+    'clock' | 'scheduler' | 'log' | 'hasher' | 'storage' | 'committer' | 'trees' | 'replica' | 'isSound'
+  > {
   readonly coordinator: Coordinator;
 }
 
@@ -42,7 +43,9 @@ export class SlotPurge {
     this.#isBusy = true;
     this.#running = this.#purge(slots)
       .catch((error) =>
-        this.#options.log.debug('could not purge moved slots; will retry', { error: messageOf(error) }),
+        this.#options.log.debug('could not purge moved slots; will retry', {
+          error: messageOrCrash(this.#options.clock, error),
+        }),
       )
       .finally(() => {
         this.#isBusy = false;

@@ -7,10 +7,9 @@
  * A record that fails its checksum is repaired by `corrupt-recovery.ts`, and an entry whose key is unreadable by
  * `doubtful-slots.ts`.
  */
-
 import { encodeU64, u64At } from '../../base/bytes.js';
-import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ChunkSize } from '../../storage/chunks.js';
 import { SCRUB_KEY, slotRange, wholeSlot } from '../../storage/keyspace.js';
@@ -66,7 +65,7 @@ export class RecordScrub {
     this.#pass = this.#readAll()
       .catch((error) => {
         this.#nextMs = this.#options.clock.monotonicMs() + RETRY_MS;
-        this.#options.log.debug('scrub ended early', { error: messageOf(error) });
+        this.#options.log.debug('scrub ended early', { error: messageOrCrash(this.#options.clock, error) });
       })
       .finally(() => {
         this.#pass = undefined;

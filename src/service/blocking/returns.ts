@@ -2,6 +2,7 @@
 import type { BlockingCounters } from '../../base/counters.js';
 import { asKvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import { pause } from '../../ports/pause.js';
 import type { FlushFences } from '../../replication/coordinator/flush-fences.js';
@@ -43,7 +44,7 @@ export class Returns {
     } catch (error) {
       counts.dropped++;
       log.warn('could not put back elements that were popped for a disconnected client', {
-        error: asKvError(error).message,
+        error: messageOrCrash(clock, error),
       });
     } finally {
       memory.addBlocked(-taken.bytes);

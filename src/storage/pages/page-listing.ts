@@ -2,8 +2,8 @@
  * Finds the pages that no ledger knows: after a start or a storage failure, below an unreadable page, after the ledgers were full,
  * and once a day. It only adds their names to the ledgers, and leaves the decision to the sweep.
  */
-import { messageOf } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { hashedKey } from '../../ring/key-ref.js';
@@ -56,7 +56,9 @@ export class PageListing {
     }
     if (pages.slots.unlistedCount === 0) return;
     this.#running = this.#listSome()
-      .catch((error) => log.debug("could not list a slot's pages", { error: messageOf(error) }))
+      .catch((error) =>
+        log.debug("could not list a slot's pages", { error: messageOrCrash(this.#options.clock, error) }),
+      )
       .finally(() => {
         this.#running = undefined;
       });

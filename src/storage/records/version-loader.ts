@@ -2,8 +2,8 @@
  * Reads the stored records after a start, and after logged versions were dropped. It fills the record cache if the store fits in it, and
  * otherwise the {@link LoggedVersions}. It skips a small store that fits, whose records are soon read anyway.
  */
-
-import { messageOf } from '../../base/errors.js';
+import type { Clock } from '../../ports/clock.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { EngineEntry, StorageEngine } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
@@ -35,6 +35,7 @@ export interface VersionLoaderOptions {
   readonly scheduler: Pick<Scheduler, 'turn'>;
   readonly hasher: KeyHasher;
   readonly log: Log;
+  readonly clock: Pick<Clock, 'defer'>;
 }
 
 export class VersionLoader {
@@ -53,7 +54,11 @@ export class VersionLoader {
     if ((engine.use?.liveBytes ?? 0) <= Math.min(cache.limitBytes, SMALL_STORE_BYTES))
       return versions.unloaded.clear();
     this.#running = this.#loadAll()
-      .catch((error) => log.debug('cannot load the versions of records', { error: messageOf(error) }))
+      .catch((error) =>
+        log.debug('cannot load the versions of records', {
+          error: messageOrCrash(this.#options.clock, error),
+        }),
+      )
       .finally(() => {
         this.#running = undefined;
       });

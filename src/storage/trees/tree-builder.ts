@@ -11,9 +11,8 @@
  * A slot with an entry whose record or key is unreadable is *in doubt*. It gets no tree, because that would pass for the
  * slot's whole content, and it is retried later. The provisional records that a sweep reads are added to their index.
  */
-
-import { messageOf } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -97,7 +96,7 @@ export class TreeBuilder {
         await this.#build(slots);
       } catch (error) {
         // Storage has failed or is closing.
-        log.debug('cannot build Merkle trees', { error: messageOf(error) });
+        log.debug('cannot build Merkle trees', { error: messageOrCrash(this.#options.clock, error) });
         this.#abandon(slots);
         return;
       }
