@@ -81,3 +81,19 @@ t.test(
     }
   },
 );
+
+t.test('a read prefers a replica that lags to one that has stopped replying', async (t) => {
+  const clock = new VirtualClock();
+  const [lagging, frozen] = [10, 1].map(
+    (latencyMs) => ({ latencyMs, roundTripMs: 0, replyTimes: new ReplyTimes(clock) }) as ReplicaPeer,
+  ) as [ReplicaPeer, ReplicaPeer];
+  const order = () => [isBetterToAsk(lagging, frozen, false), isBetterToAsk(frozen, lagging, false)];
+  lagging.replyTimes.lag.onReported(0);
+  frozen.replyTimes.onRequest();
+  await clock.advanceAsync(79);
+  t.strictSame(order(), [false, true], 'within the hedge delay of the lagging one');
+  await clock.advanceAsync(1);
+  t.strictSame(order(), [true, false]);
+  frozen.replyTimes.onAnswer();
+  t.strictSame(order(), [false, true], 'after a reply');
+});

@@ -32,8 +32,14 @@ export function isBetterToAsk(peer: ReplicaPeer, other: ReplicaPeer, isExploring
   if (isFarther(peer, other) || isFarther(other, peer))
     return Math.max(peer.latencyMs, peer.roundTripMs) < Math.max(other.latencyMs, other.roundTripMs);
   // The latency of a peer that is seldom asked may still show a fault that has ended. Its lag is current.
-  const { isLagging } = other.replyTimes.lag;
-  return peer.replyTimes.lag.isLagging === isLagging ? peer.latencyMs < other.latencyMs : isLagging;
+  const { isLagging } = peer.replyTimes.lag;
+  if (isLagging === other.replyTimes.lag.isLagging) return peer.latencyMs < other.latencyMs;
+  return isLagging ? isOverdue(other, peer) : !isOverdue(peer, other);
+}
+
+/** Whether a peer has owed a reply for as long as a read would wait for the lagging one. It may have frozen, while that one still replies. */
+function isOverdue(peer: ReplicaPeer, lagging: ReplicaPeer): boolean {
+  return peer.replyTimes.unansweredMs >= hedgeDelayMs(lagging);
 }
 
 /** How long to wait for this peer before asking another replica. */
