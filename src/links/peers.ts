@@ -46,9 +46,10 @@ export class Peers implements MemberRpc {
   /**
    * Opens links to new members. Closes those to members that were removed, or whose identity or address changed,
    * unless the link already leads to the new address.
+   *
+   * Every other member has a link afterwards, because the placement is made of them. While the node stops, a new one is closed at once.
    */
   update(config: ClusterConfig, ownName: string, context: LinkContext<PeerLink>): void {
-    if (this.#isClosed) return;
     for (const link of [...this.#links.values()]) {
       const member = config.members.find(({ name }) => name === link.name);
       if (member?.identity === link.member.identity) {
@@ -65,7 +66,8 @@ export class Peers implements MemberRpc {
       if (member.name === ownName || this.#links.has(member.name)) continue;
       const link = new PeerLink(member, context);
       this.#links.set(member.name, link);
-      link.start();
+      if (this.#isClosed) link.stop();
+      else link.start();
     }
   }
 

@@ -1,6 +1,6 @@
 /** This node's membership in its cluster: bootstrapping or joining, applying each new configuration, and removal. */
 
-import { definite } from '../base/errors.js';
+import { assert, definite } from '../base/errors.js';
 import { type JoinWait, joinWaitsOf } from '../base/join-waits.js';
 import { ClientHold } from '../gateway/client-hold.js';
 import { requestOnce } from '../links/request-once.js';
@@ -172,7 +172,11 @@ export class OwnMembership {
     const slots = new SlotOwners(config, ports.hasher);
     parts.slots = slots;
     parts.peers.update(config, options.name, parts.links);
-    const members = config.members.map((member): ReplicaPeer => parts.peers.get(member.name) ?? parts.self);
+    const members = config.members.map(({ name }): ReplicaPeer => {
+      const peer = name === options.name ? parts.self : parts.peers.get(name);
+      assert(peer !== undefined, 'every other member has a link');
+      return peer;
+    });
     const placement = this.#placements.of(config, slots, members);
     this.#background.intake.enter(placement);
     if (placement.epoch > 0) parts.promises.onPlacement(placement);

@@ -1,6 +1,8 @@
 /** A node that stops is through with everything, and a link that is closed leaves no RPC pending. */
 import t from 'tap';
 import { readStatus } from '../../src/base/node-status.js';
+import { SlotPurge } from '../../src/replication/moving/slot-purge.js';
+import { ALL_SLOTS } from '../../src/ring/slot.js';
 import { timeToWallMs } from '../../src/version/version.js';
 import { writeGet, writeSet } from '../../src/wire/client-messages.js';
 import { PING, REPAIR, typeName } from '../../src/wire/message-type.js';
@@ -128,4 +130,33 @@ t.test('a node that is stopped while it opens its storage does not go on to serv
     t.equal((await cluster.status('b').then(readStatus)).connections?.peers, 1, `after ${delayMs} ms`);
     cluster.crash('a');
   }
+});
+
+t.test('a stopping node does not take itself for a member that joins meanwhile', async (t) => {
+  const cluster = await Cluster.formed();
+  let finishTask = () => {};
+  const task = new Promise<void>((resolve) => (finishTask = resolve));
+  t.intercept(SlotPurge.prototype, 'stop', { value: () => task });
+  const stopping = cluster.stop('c');
+  await cluster.run(200);
+  cluster.add('d');
+  await cluster.until(cluster.start('d'));
+  await cluster.run(200);
+  const [inC, inA] = ['c', 'a'].map((name) => {
+    const { placement } = cluster.machine(name).parts!.coordinator;
+    const replicas = (slot: number) => [...placement.owners(slot), ...placement.incomingOwners(slot)];
+    return new Set(
+      ALL_SLOTS.map((slot) =>
+        replicas(slot)
+          .map((peer) => peer.name)
+          .join(''),
+      ),
+    );
+  });
+  t.ok([...inA!].some((names) => names.includes('d')));
+  t.strictSame(inC, inA);
+  finishTask();
+  await stopping;
+  await cluster.run(20_000);
+  t.equal(cluster.machine('c').clock.pendingTimers, 0, 'it does not dial the new member');
 });
