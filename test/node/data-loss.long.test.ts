@@ -1,5 +1,6 @@
 /** What a replica may have forgotten costs its vote, however it came about and whatever happens next; and it heals. */
 import t from 'tap';
+import { ALL_SLOTS } from '../../src/ring/slot.js';
 import { Cluster } from '../support/cluster.js';
 import { codeOf } from '../support/code-of.js';
 import { brief } from '../support/frame-client.js';
@@ -126,6 +127,30 @@ t.test('a replica that reopens an empty log is non-voting, also after a restart'
     await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
     t.strictSame(await readAll(cluster, 'c'), ['new']);
   }
+});
+
+t.test('a reopen that drops the log does not bring back the trees of the last shutdown', async (t) => {
+  const cluster = await Cluster.joined();
+  await setAll(cluster, 'a', 'old', 3);
+  await cluster.stop('c');
+  await cluster.until(cluster.start('c'));
+  await cluster.linked();
+  const disk = cluster.disk('c');
+  disk.damageLog(true);
+  // The engine reports the damage twice, and a start that hears of it distrusts the checkpoint anyway.
+  for (let reopens = 0; reopens < 2; reopens++) {
+    disk.failure = 'input/output error';
+    await cluster.until(cluster.client('c').set('other', 'x', { budgetMs: 100 }));
+    disk.failure = undefined;
+    await cluster.run(5000);
+    await cluster.eventually(async () => (await stateOf(cluster, 'c')) === 'serving');
+  }
+  await setAll(cluster, 'a', 'new', 3);
+  cluster.crash('c');
+  await cluster.until(cluster.start('c'));
+  const [inA, inC] = ['a', 'c'].map((name) => cluster.machine(name).parts!.trees);
+  await cluster.eventually(() => inC!.builtCount === ALL_SLOTS.length);
+  t.strictSame(inC!.digest(ALL_SLOTS), inA!.digest(ALL_SLOTS));
 });
 
 t.test('damage that was recovered does not cost the vote again after a kill', async (t) => {

@@ -41,6 +41,12 @@ export async function openTrees(
 ): Promise<SlotTrees> {
   const trees = new SlotTrees(young);
   storage.mirror(trees);
+  const writer = storage.mirror({
+    // A reopen that drops part of the log can drop the marker's deletion too.
+    resume() {
+      if (readMetadata(storage.engine, TREES_KEY) !== undefined) writer.delete(TREES_KEY);
+    },
+  });
   const { generation } = storage;
   const isLoaded = await loadCheckpoint(trees, storage);
   if (hasLostWrites) trees.forgetMemory();
