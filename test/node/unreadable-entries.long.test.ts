@@ -2,6 +2,7 @@
 import t from 'tap';
 import type { NodeStatus } from '../../src/base/node-status.js';
 import { SlotPurge } from '../../src/replication/moving/slot-purge.js';
+import { WAIT_MS } from '../../src/replication/recovery/corrupt-recovery.js';
 import { exclusionKey, PROMISE_RANGE, slotOfEngineKey } from '../../src/storage/keyspace.js';
 import { REPAIR, SCAN } from '../../src/wire/message-type.js';
 import { patch } from '../simulation/planted/planted-bug.js';
@@ -330,3 +331,17 @@ for (const isCached of [true, false])
         t.strictSame(cluster.storedValues(KEY), ['value', 'value', 'value']);
       },
     );
+
+t.test('an entry that no other replica has is removed as soon as its wait is over', async (t) => {
+  const { cluster, damage, start, count } = await started({ options: { hintsMax: 0 } });
+  await cluster.stop('a');
+  await cluster.stop('b');
+  await cluster.until(cluster.client('c').set(KEY, 'v', { quorum: 1 }));
+  await damage('c', KEY);
+  await start('a', 'b', 'c');
+  await cluster.eventually(() => count('unreadable records found') > 0);
+  await cluster.run(WAIT_MS - 500);
+  t.equal(count('removing unreadable records'), 0);
+  await cluster.run(1500);
+  t.equal(count('removing unreadable records'), 1);
+});

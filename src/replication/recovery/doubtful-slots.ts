@@ -221,6 +221,9 @@ export class DoubtfulSlots {
       else if (found.corrupt.length + found.nameless.length > 0) {
         const added = this.#note(slot, doubt, found);
         if (added.length > 0) fresh.set(slot, added);
+        // A merge that moves an entry restarts its wait, so a long pause after the wait could keep it from ever being removed.
+        for (const foundMs of doubt.foundMs.values())
+          if (!this.hasWaited(foundMs)) doubt.nextPassMs = Math.min(doubt.nextPassMs, foundMs + WAIT_MS);
         const unnamed = found.nameless.filter(({ id }) => this.hasWaited(doubt.foundMs.get(id)!));
         comparisons.set(slot, { unnamed, reports: new RecoveryQuorum() });
       }
