@@ -3,10 +3,10 @@
  * and peer RPCs to their handlers. Malformed frames are rejected or dropped here.
  */
 
-import { asKvError, definite, type KvError } from '../base/errors.js';
+import { definite, type KvError } from '../base/errors.js';
 import { KEY_BYTES_MAX } from '../base/limits.js';
 import { checkPage } from '../collections/tree/refs.js';
-import { crashOnAssertion } from '../ports/fatal-assertion.js';
+import { asKvErrorOrCrash } from '../ports/fatal-assertion.js';
 import type { ReplicaPeer } from '../replication/peer.js';
 import { Reply } from '../replication/reply.js';
 import { KeyRef } from '../ring/key-ref.js';
@@ -298,8 +298,7 @@ async function onRpc<L extends FrameLink>(
     const result = rpc.reply.write(await run(readRequest(rpc, body), link));
     respond = () => writeBody(link.outbox, RESULT, id, result);
   } catch (error) {
-    crashOnAssertion(clock, error);
-    const known = asKvError(error);
+    const known = asKvErrorOrCrash(clock, error);
     respond = () => writeError(link.outbox, id, known.code, known.message, known.definite);
   }
   // Id 0 expects no response. The link may have dropped or reconnected meanwhile.

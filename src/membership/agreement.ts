@@ -37,7 +37,7 @@
 
 import { assert, definite, indefinite, type KvError, messageOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
-import { crashOnAssertion } from '../ports/fatal-assertion.js';
+import { crashOnAssertion, messageOrCrash } from '../ports/fatal-assertion.js';
 import type { Log } from '../ports/log.js';
 import { pause } from '../ports/pause.js';
 import type { Random } from '../ports/random.js';
@@ -170,8 +170,7 @@ export class Agreement {
         return;
       }
     } catch (error) {
-      crashOnAssertion(clock, error);
-      problem = messageOf(error);
+      problem = messageOrCrash(clock, error);
     }
     for (const pending of batch) pending.attempts++;
     const exhausted = batch.filter(({ attempts }) => attempts >= ATTEMPTS_MAX);
@@ -242,8 +241,9 @@ export class Agreement {
     } catch (error) {
       if (!(error instanceof AbstentionError)) throw error;
       await this.#requireLatestBase(base, gone).catch((cause) => {
-        crashOnAssertion(this.#options.clock, cause);
-        throw new Error(`${error.message}, so every member must respond or be removed: ${messageOf(cause)}`);
+        throw new Error(
+          `${error.message}, so every member must respond or be removed: ${messageOrCrash(this.#options.clock, cause)}`,
+        );
       });
       return this.#runBallot(base, next, batch, unanimous(electorate.names));
     }
@@ -324,8 +324,7 @@ export class Agreement {
             if (!reply.agreed) this.#onRejected(name, reply).then(countFailure, countFailure);
           },
           (error) => {
-            crashOnAssertion(this.#options.clock, error);
-            countFailure(`${name}: ${messageOf(error)}`);
+            countFailure(`${name}: ${messageOrCrash(this.#options.clock, error)}`);
           },
         );
       }

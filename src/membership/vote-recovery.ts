@@ -5,9 +5,8 @@
  * undecided at the loss. So every forgotten vote is for an instance that has now ended. Copying the votes of the other
  * acceptors would not suffice, because a proposer may hold a forgotten promise that none of them has seen.
  */
-import { messageOf } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
-import { crashOnAssertion } from '../ports/fatal-assertion.js';
+import { messageOrCrash } from '../ports/fatal-assertion.js';
 import type { Log } from '../ports/log.js';
 import type { Agreement, MemberRpc } from './agreement.js';
 import type { ClusterState } from './cluster-state.js';
@@ -42,8 +41,7 @@ export class VoteRecovery {
     if (nowMs < this.#dueMs || !this.#reachesQuorum()) return;
     this.#attempt = this.#recover()
       .catch((error) => {
-        crashOnAssertion(clock, error);
-        log.debug('this node cannot vote on cluster changes yet', { error: messageOf(error) });
+        log.debug('this node cannot vote on cluster changes yet', { error: messageOrCrash(clock, error) });
       })
       .finally(() => {
         this.#attempt = undefined;

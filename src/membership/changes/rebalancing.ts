@@ -4,9 +4,9 @@
  * The oldest reachable member is the driver. Two members may both act as the driver, which is harmless: a step applies
  * only to the configuration from which it was computed. No timer runs while there is nothing to do.
  */
-import { assert, messageOf } from '../../base/errors.js';
+import { assert } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
 import type { Agreement, MemberRpc } from '../agreement.js';
@@ -60,8 +60,7 @@ export class Rebalancing {
     this.#isBusy = true;
     this.#running = this.#step()
       .catch((error) => {
-        crashOnAssertion(this.#options.clock, error);
-        this.waitsFor = messageOf(error);
+        this.waitsFor = messageOrCrash(this.#options.clock, error);
         return false;
       })
       .then((hasChanged) => {

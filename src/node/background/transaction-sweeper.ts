@@ -6,9 +6,8 @@
  * A tick costs one step per transaction, and nothing while the index is empty.
  */
 import { latin1Bytes } from '../../base/bytes.js';
-import { messageOf } from '../../base/errors.js';
 import { REPLICAS_MAX } from '../../base/limits.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { hashedKey } from '../../ring/key-ref.js';
@@ -200,8 +199,9 @@ export class TransactionSweeper implements BackgroundTask {
     try {
       return (await this.#parts.transactions.sweep(key)) === 'busy' ? 'busy' : 'swept';
     } catch (error) {
-      crashOnAssertion(this.#parts.clock, error);
-      this.#parts.log.debug('cannot finish a transaction yet; will retry', { error: messageOf(error) });
+      this.#parts.log.debug('cannot finish a transaction yet; will retry', {
+        error: messageOrCrash(this.#parts.clock, error),
+      });
       return 'failed';
     }
   }

@@ -1,12 +1,11 @@
 /** Excuses a member that has held up tombstone GC for long, once waiting is expensive (`src/docs/outages.md`). */
-import { messageOf } from '../../base/errors.js';
 import type { Agreement } from '../../membership/agreement.js';
 import { isUnfinished } from '../../membership/changes/rebalancing.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { isExcused, isExcusedIn } from '../../membership/config/absence.js';
 import { excuse } from '../../membership/config/absence-changes.js';
 import { holdersOf, type Member, majority, memberNamed } from '../../membership/config/cluster-config.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import { ALL_SLOTS } from '../../ring/slot.js';
 import { COUNTER_LIMIT } from '../../version/version.js';
 import type { Coordinator } from '../coordinator.js';
@@ -114,8 +113,10 @@ export class Excusal {
         ...backlog,
       });
     } catch (error) {
-      crashOnAssertion(clock, error);
-      log.debug('cannot excuse an absent member yet', { member: member.name, error: messageOf(error) });
+      log.debug('cannot excuse an absent member yet', {
+        member: member.name,
+        error: messageOrCrash(clock, error),
+      });
     }
   }
 }

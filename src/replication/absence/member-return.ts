@@ -2,7 +2,6 @@
  * Takes this member from its absence mark back to voting (`src/docs/outages.md`). It resyncs a few parts at a time, so that the
  * others keep collecting in the rest. The mark holds all progress.
  */
-import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Agreement } from '../../membership/agreement.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
@@ -14,7 +13,7 @@ import {
   slotsLeftMax,
 } from '../../membership/config/absence-changes.js';
 import { hasPart, maskOf, partOf, partsOf } from '../../membership/config/move.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
 import type { Coordinator } from '../coordinator.js';
@@ -85,8 +84,7 @@ export class MemberReturn {
     if (this.#options.space.refusesCopies && nowMs < this.#excusedMs + FULL_WAIT_MS) return;
     this.#running = this.#run()
       .catch((error: unknown) => {
-        crashOnAssertion(this.#options.clock, error);
-        this.#onProblem(messageOf(error));
+        this.#onProblem(messageOrCrash(this.#options.clock, error));
       })
       .finally(() => {
         this.#running = undefined;

@@ -3,9 +3,9 @@
  * were collected meanwhile (`src/docs/outages.md`). `member-return.ts` chooses the slots.
  */
 import { nearestFirst } from '../../base/distance.js';
-import { assert, messageOf } from '../../base/errors.js';
+import { assert } from '../../base/errors.js';
 import { type Absence, behindSinceOf, isBehindIn } from '../../membership/config/absence.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Slot } from '../../ring/slot.js';
 import type { Exclusion } from '../../storage/due/slot-watermarks.js';
 import type { Generation } from '../../storage/generation.js';
@@ -57,8 +57,7 @@ export class Resync {
       const slots = [...this.#left].filter((slot) => this.#sourcesOf(slot).includes(peer));
       if (!peer.isLive || slots.length === 0) continue;
       await this.#resyncFrom(peer, slots).catch((error: unknown) => {
-        crashOnAssertion(clock, error);
-        this.problem = `${peer.name}: ${messageOf(error)}`;
+        this.problem = `${peer.name}: ${messageOrCrash(clock, error)}`;
       });
     }
     this.keepLastCopies();

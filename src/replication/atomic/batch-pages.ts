@@ -5,9 +5,9 @@
  * A load serves many operations. Once one has failed, only the first operation's pages are loaded at a time, so that an
  * operation whose pages are lost or too many fails alone.
  */
-import { asKvError, type KvError } from '../../base/errors.js';
+import type { KvError } from '../../base/errors.js';
 import { type PageSource, PagesMissing } from '../../collections/tree/page-source.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
 import type { RequestContext } from '../coordinator/request.js';
@@ -53,8 +53,7 @@ export class BatchPages {
       await this.#scope.load(PagesMissing.merge(missing));
       return undefined;
     } catch (error) {
-      crashOnAssertion(this.#context.clock, error);
-      return asKvError(error);
+      return asKvErrorOrCrash(this.#context.clock, error);
     }
   }
 }

@@ -2,8 +2,7 @@
  * Schedules hint delivery. Shortly after a target comes back, it runs one session at a time for it (`hint-session.ts`)
  * until no hints are left. It also loads the hints of the previous run, and drops those for former or excused members.
  */
-import { messageOf } from '../../base/errors.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { Work } from '../../scheduling/scheduler.js';
 import type { HintTarget } from '../../storage/hints/hint-store.js';
@@ -152,8 +151,9 @@ export class HintDrainer {
   #track(work: Promise<void>): void {
     const watched: Promise<void> = work
       .catch((error) => {
-        crashOnAssertion(this.#options.clock, error);
-        this.#options.log.debug('hinted handoff task ended early', { error: messageOf(error) });
+        this.#options.log.debug('hinted handoff task ended early', {
+          error: messageOrCrash(this.#options.clock, error),
+        });
       })
       .finally(() => this.#inFlight.delete(watched));
     this.#inFlight.add(watched);

@@ -22,7 +22,7 @@
  */
 
 import { isFarther, nearestFirst } from '../../base/distance.js';
-import { assert, messageOf } from '../../base/errors.js';
+import { assert } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { majority, markedHolder } from '../../membership/config/cluster-config.js';
@@ -30,7 +30,7 @@ import { isDead } from '../../membership/config/config-changes.js';
 import { isSameLayout, type Layout } from '../../membership/config/layout.js';
 import { firstSlotOf, hasPart, PARTS, partOf, partsOf } from '../../membership/config/move.js';
 import { mustCatchUp } from '../../membership/config/slot-owners.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { crashOnAssertion, messageOrCrash } from '../../ports/fatal-assertion.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
@@ -248,8 +248,7 @@ export class SlotIntake {
         continue;
       }
       const hasProgressed = await this.#step().catch((error) => {
-        crashOnAssertion(this.#options.clock, error);
-        this.problem = messageOf(error);
+        this.problem = messageOrCrash(this.#options.clock, error);
         return false;
       });
       this.#backoff.onAttempt(hasProgressed);

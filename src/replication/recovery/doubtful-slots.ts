@@ -14,11 +14,10 @@
  * - While an owner cannot answer, or if there is none, the doubt stays until the operator releases the slot.
  */
 import { nearestFirst } from '../../base/distance.js';
-import { messageOf } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { isDead } from '../../membership/config/config-changes.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { NamelessEntry } from '../../ports/storage-engine.js';
 import { hashedKey } from '../../ring/key-ref.js';
 import type { Slot } from '../../ring/slot.js';
@@ -94,8 +93,9 @@ export class DoubtfulSlots {
     if (due.length === 0 || !this.#isReady()) return;
     this.#running = this.#pass(due.slice(0, SLOTS_MAX))
       .catch((error: unknown) => {
-        crashOnAssertion(clock, error);
-        log.debug('cannot compare the slots with unreadable records', { error: messageOf(error) });
+        log.debug('cannot compare the slots with unreadable records', {
+          error: messageOrCrash(clock, error),
+        });
       })
       .finally(() => {
         this.#running = undefined;

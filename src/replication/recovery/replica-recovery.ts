@@ -15,13 +15,12 @@
 
 import { isFarther, nearestFirst } from '../../base/distance.js';
 import { formatDuration } from '../../base/duration.js';
-import { messageOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { type ClusterConfig, memberNamed } from '../../membership/config/cluster-config.js';
 import { isDead } from '../../membership/config/config-changes.js';
 import { SlotOwners } from '../../membership/config/slot-owners.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { UNSYNCED_KEY } from '../../storage/keyspace.js';
@@ -374,8 +373,7 @@ export class ReplicaRecovery {
   }
 
   #onError(error: unknown): void {
-    crashOnAssertion(this.#options.clock, error);
-    this.#onProblem(messageOf(error));
+    this.#onProblem(messageOrCrash(this.#options.clock, error));
   }
 
   #onProblem(problem: string): void {

@@ -3,11 +3,10 @@
  * so a second leader or a stale replica only wastes work. A hash whose step fails stays due, and the next pass finds it again.
  */
 
-import { messageOf } from '../../base/errors.js';
 import { isCollection } from '../../collections/collection.js';
 import { expireFields, hasHiddenFields } from '../../ops/field-expiry.js';
 import type { Clock } from '../../ports/clock.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { type Slot, slotOf } from '../../ring/slot.js';
@@ -66,8 +65,7 @@ export class FieldSweep {
     this.#pass = this.#expireAll(slots)
       .then((backlog) => this.#purge(backlog))
       .catch((error) => {
-        crashOnAssertion(clock, error);
-        log.debug('field expiry pass failed', { error: messageOf(error) });
+        log.debug('field expiry pass failed', { error: messageOrCrash(clock, error) });
       })
       .finally(() => {
         this.#pass = undefined;

@@ -16,13 +16,13 @@
  * back to the others, and a later round removes them. `src/docs/outages.md` describes the rounds without an excused replica.
  */
 
-import { definite, messageOf } from '../../base/errors.js';
+import { definite } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import { ABSENCE_LEVEL } from '../../membership/config/feature-level.js';
 import type { CheckedClock } from '../../membership/time/checked-clock.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { MemoryMonitor } from '../../storage/space/memory-monitor.js';
@@ -133,8 +133,7 @@ export class TombstoneCollector {
     this.#nextPassMs = nowMs + PASS_INTERVAL_MS;
     this.#pass = this.#runPass(nowMs)
       .catch((error) => {
-        crashOnAssertion(this.#options.clock, error);
-        log.debug('tombstone GC round failed', { error: messageOf(error) });
+        log.debug('tombstone GC round failed', { error: messageOrCrash(this.#options.clock, error) });
       })
       .finally(() => {
         this.#pass = undefined;

@@ -1,10 +1,10 @@
 /** The leases that one transfer has on the replicas of its key (`tree-leases.ts`). */
 
-import { asKvError, definite, type KvError } from '../../base/errors.js';
+import { definite, type KvError } from '../../base/errors.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import type { Clock } from '../../ports/clock.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
 import { pause, within } from '../../ports/pause.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
@@ -157,8 +157,7 @@ export class LeasedTree {
       if (name !== self.name) return (await peers.call(name, TREE_LEASE, request, CALL_TIMEOUT_MS)).done;
       return await within(clock, CALL_TIMEOUT_MS, leases.onRequest(request));
     } catch (error) {
-      crashOnAssertion(clock, error);
-      return asKvError(error);
+      return asKvErrorOrCrash(clock, error);
     }
   }
 }

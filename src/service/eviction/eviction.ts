@@ -5,11 +5,10 @@
 
 import { latin1 } from '../../base/bytes.js';
 import { EVICTION_COUNTERS, newCounters } from '../../base/counters.js';
-import { messageOf } from '../../base/errors.js';
 import { type KeyRange, prefixRange } from '../../base/key-range.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import { collectorsOf, hasSelf } from '../../replication/peer.js';
 import { ALL_SLOTS, slotOf } from '../../ring/slot.js';
 import type { Resource } from '../../storage/space/space.js';
@@ -134,8 +133,7 @@ export class Eviction {
     this.#isRunning = true;
     this.#run(cache)
       .catch((error) => {
-        crashOnAssertion(clock, error);
-        log.debug('an eviction round failed', { error: messageOf(error) });
+        log.debug('an eviction round failed', { error: messageOrCrash(clock, error) });
       })
       .finally(() => {
         this.#isRunning = false;

@@ -1,8 +1,7 @@
 /** Follows the size of one prefix on this node, as `kvcli du` counts it. It lists the keys once, and then sees every change of a record. */
 import { type ByteSlice, hasPrefix } from '../../base/bytes.js';
-import { messageOf } from '../../base/errors.js';
 import { type KeyRange, prefixRange, storedKeyAt, storedKeysAt } from '../../base/key-range.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
@@ -38,8 +37,7 @@ export class SizeMeter {
     this.#prefix = storedKeyAt(from);
     this.#index = parts.orderedKeys.index;
     this.#list(prefixRange(from)).catch((error) => {
-      crashOnAssertion(parts.clock, error);
-      parts.log.debug('measuring a cache failed', { error: messageOf(error) });
+      parts.log.debug('measuring a cache failed', { error: messageOrCrash(parts.clock, error) });
       this.stop();
     });
   }
