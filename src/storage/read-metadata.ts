@@ -1,4 +1,5 @@
 /** Reads metadata that a node can do without, so that one unreadable record does not keep it from starting. */
+import { requireKvError } from '../base/errors.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
 
 /** An unreadable record reads as an empty value, which the caller must treat like any other malformed one. */
@@ -8,7 +9,8 @@ export function readMetadata(
 ): Uint8Array | undefined {
   try {
     return engine.getSync(key);
-  } catch {
+  } catch (error) {
+    requireKvError(error);
     return new Uint8Array(0);
   }
 }
