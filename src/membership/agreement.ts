@@ -35,7 +35,7 @@
  * See `src/docs/membership.md`.
  */
 
-import { assert, definite, indefinite, type KvError, messageOf } from '../base/errors.js';
+import { assert, definite, indefinite, type KvError } from '../base/errors.js';
 import type { Clock } from '../ports/clock.js';
 import { crashOnAssertion, messageOrCrash } from '../ports/fatal-assertion.js';
 import type { Log } from '../ports/log.js';
@@ -412,13 +412,13 @@ export class Agreement {
    * misses it sees the higher epoch in the next heartbeat and fetches the configuration.
    */
   async #publish(base: ClusterConfig, config: ClusterConfig): Promise<void> {
-    const { name: own, state, members, log } = this.#options;
+    const { name: own, clock, state, members, log } = this.#options;
     const push = (name: string): void => {
       if (name === own || members.connection(name) === 'down') return;
       members.call(name, CONFIG_PUSH, { config }, RPC_TIMEOUT_MS).catch((error) => {
         log.debug('could not push the new configuration to a member', {
           member: name,
-          error: messageOf(error),
+          error: messageOrCrash(clock, error),
         });
       });
     };

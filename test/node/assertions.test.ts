@@ -14,6 +14,8 @@ import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
 import { SLOT_BYTES } from '../../src/storage/keyspace.js';
+import { OrderedKeys } from '../../src/storage/ordered/ordered-keys.js';
+import { StoredIndex } from '../../src/storage/ordered/stored-index.js';
 import { SlotTrees } from '../../src/storage/trees/slot-trees.js';
 import { Forwarder, type Offer } from '../../src/transactions/forwarding/forwarder.js';
 import { Lanes } from '../../src/transactions/protocol/lanes.js';
@@ -50,6 +52,11 @@ async function crashWithData(cluster: Cluster): Promise<void> {
 async function loseDisk(cluster: Cluster): Promise<void> {
   cluster.loseDisk('c');
   await cluster.until(cluster.start('c'));
+}
+
+async function loseIndex(cluster: Cluster, t: Test): Promise<void> {
+  t.intercept(StoredIndex, 'load', { value: async () => undefined });
+  await crashWithData(cluster);
 }
 
 async function join(cluster: Cluster): Promise<void> {
@@ -117,6 +124,7 @@ const CASES: [
   ['the transaction sweeper', Resolver.prototype, 'sweep', leaveIntents, ['a']],
   ['an anti-entropy exchange', Vouching.prototype, 'confirm', loseDisk],
   ['the building of Merkle trees', SlotTrees.prototype, 'finishBuilding', crashWithData],
+  ['a build of the ordered index', OrderedKeys.prototype, 'completeIndex', loseIndex],
   ['replica recovery', RecoveryQuorum.prototype, 'decide', loseDisk],
   [
     'tombstone GC',

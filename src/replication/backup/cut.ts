@@ -4,9 +4,11 @@
  *
  * Only members that replied before the first BACKUP_RESUME was sent can count, because only their holds overlap.
  */
-import { definite, messageOf } from '../../base/errors.js';
+
+import { definite } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import type { Clock, Timer } from '../../ports/clock.js';
+import { crashOnAssertion, messageOrCrash } from '../../ports/fatal-assertion.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import type { RpcMembers } from '../../wire/peer-rpc.js';
 import type { Coordinator } from '../coordinator.js';
@@ -122,7 +124,10 @@ export class CutAttempt {
       for (const name of names) {
         this.#members.call(name, BACKUP_HOLD, body, HOLD_MS_MAX).then(
           ({ voteless }) => onReply(name, () => this.#counted.set(name, new Set(voteless))),
-          (error: unknown) => onReply(name, () => this.#problems.set(name, messageOf(error))),
+          (error: unknown) => {
+            const problem = messageOrCrash(clock, error);
+            onReply(name, () => this.#problems.set(name, problem));
+          },
         );
       }
     });
@@ -135,7 +140,7 @@ export class CutAttempt {
     const ask = ({ name }: ReplicaPeer) =>
       this.#members.call(name, BACKUP_RESUME, { backup: this.#id }, 2 * HOLD_MS_MAX).then(
         ({ versionTime }) => confirmed.set(name, versionTime),
-        (error: unknown) => this.#problems.set(name, messageOf(error)),
+        (error: unknown) => this.#problems.set(name, messageOrCrash(this.#clock, error)),
       );
     const isCovered = () => this.#uncoveredSlot((name) => confirmed.has(name)) === undefined;
     await this.#waits.stragglers.askAll(held, ask, isCovered);
@@ -148,7 +153,9 @@ export class CutAttempt {
   #release(names: readonly string[]): void {
     // A member that misses this ends its hold and its view by itself.
     for (const name of names)
-      this.#members.call(name, BACKUP_RELEASE, { backup: this.#id }, HOLD_MS_MAX).catch(() => {});
+      this.#members
+        .call(name, BACKUP_RELEASE, { backup: this.#id }, HOLD_MS_MAX)
+        .catch((error) => crashOnAssertion(this.#clock, error));
   }
 
   #uncoveredSlot(isIncluded = (_name: string) => true): number | undefined {

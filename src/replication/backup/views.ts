@@ -6,9 +6,10 @@
  * replica that holds its commits neither changes its storage nor acknowledges anything new.
  */
 
-import { definite, messageOf, stoppingError } from '../../base/errors.js';
+import { definite, stoppingError } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Timer } from '../../ports/clock.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Deadline } from '../../scheduling/deadline.js';
 import type { Generation } from '../../storage/generation.js';
 import { SLOT_BYTES } from '../../storage/keyspace.js';
@@ -206,7 +207,9 @@ export class BackupViews {
       .get(id)
       ?.view.close()
       .catch((error: unknown) =>
-        this.#options.log.warn('cannot close the view of a backup', { error: messageOf(error) }),
+        this.#options.log.warn('cannot close the view of a backup', {
+          error: messageOrCrash(this.#options.clock, error),
+        }),
       );
     this.#leases.get(id)?.trees.release();
     this.#leases.delete(id);

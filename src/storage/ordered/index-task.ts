@@ -2,8 +2,10 @@
  * The background work of the ordered index: rewrite passes, and builds. A build deletes the previous index, starts the journal,
  * adds the key of every record, and stores the head after a last pass. After a restart it begins again.
  */
-import { definite, messageOf } from '../../base/errors.js';
+
+import { definite } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
 import type { EngineEntry, EngineRange } from '../../ports/storage-engine.js';
 import type { Slot } from '../../ring/slot.js';
@@ -174,7 +176,7 @@ export class IndexTask {
     const { orderedKeys, scheduler, clock, log } = this.#options;
     if (!this.#isCurrent() || scheduler.isStopped) return;
     if (error instanceof UnreadableIndex) return orderedKeys.onError(error);
-    const problem = messageOf(error);
+    const problem = messageOrCrash(clock, error);
     if (problem !== this.#lastProblem) log.warn('cannot build the ordered index yet; retrying', { problem });
     this.#lastProblem = problem;
     this.#retryAtMs = clock.monotonicMs() + RETRY_MS;
