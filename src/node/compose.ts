@@ -107,6 +107,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     ...held,
     legacyTable: legacy.table,
     flushFences: stored.flushFences,
+    diskBacklog: options.diskBacklog,
     clock,
     recentRepairs: new RecentRepairs(clock, !stored.isNew, options.rememberedMax),
     hasMajorityWithRoom: (key, growth) =>

@@ -1,5 +1,7 @@
 /** The options of a node: those of `options/table.ts`, the values that `server/serve.ts` derives, and limits that tests lower. */
+
 import type { ServerOptions } from '../options/table.js';
+import type { BacklogLimits } from '../replication/replica/disk-backlog.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
 import type { SurveyLimits } from '../service/space/survey.js';
 import type { WatchLimits } from '../service/watch/limits.js';
@@ -74,6 +76,8 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly orderedLimits?: OrderedLimits | undefined;
   /** The maximum number of operations in a storage batch; 1000 by default. Tests lower it. */
   readonly batchOpsMax?: number | undefined;
+  /** How far a replica's disk may fall behind before it refuses requests. Tests lower it. */
+  readonly diskBacklog?: BacklogLimits | undefined;
   /** The longest pause between two attempts to reopen failed storage. Tests lower it. */
   readonly reopenDelayMsMax?: number | undefined;
   /** Committed records that did not fit in the cache are dropped from this count on; 256 by default. Tests lower it. */

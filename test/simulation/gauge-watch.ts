@@ -26,6 +26,10 @@ const RESAMPLE_MS = 170;
 const ROUNDS_MAX = 2;
 /** The same, of a replica whose slow disk ends a log and begins the next: ten calls of the disk come before any write. */
 const ROUNDS_OF_LOG_MAX = 4;
+/** How long those calls may take. The other replicas serve the clients meanwhile. */
+const SLOW_COMMIT_MS = 6000;
+/** The promises and records of a transaction on four keys. */
+const WRITES_OF_OPERATION_MAX = 20;
 /** Keys and values are short, but for those of large keys. */
 const REQUEST_BYTES_MAX = 100;
 /** An upload, a copy or a step of the sweep queues a whole tree of tiny pages. */
@@ -121,12 +125,17 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     : 0;
   const pages = options.pages ? TRANSACTION_CLIENTS * TREE_PAGES_MAX : 0;
   const recent = history.mostWithin(2 * REQUEST_TIMEOUT_MS_MAX);
+  // No run's load reaches the default limit of a replica's backlog. A lowered limit must hold without this allowance.
+  const backlog =
+    options.faults.includes('slow-disk') && options.limits?.diskBacklog === undefined
+      ? history.mostWithin(SLOW_COMMIT_MS) * WRITES_OF_OPERATION_MAX
+      : 0;
   return {
     requestsInFlight: asked + perKey,
     requestBytes: (asked + perKey) * REQUEST_BYTES_MAX + large + pages * PAGE_BYTES,
     rememberedVersions: Math.ceil(recent / 4) + perKey,
-    answersWaiting: written + perKey * nodes,
-    commitsQueued: written + promised + perKey * nodes + pages,
+    answersWaiting: written + perKey * nodes + backlog,
+    commitsQueued: written + promised + perKey * nodes + pages + backlog,
     outboxBytes: nodes * OUTBOX_BYTES_MAX + large * options.replicas + pages * PAGE_BYTES,
     pendingCalls: nodes * (clients + CALLS_OF_LINK_MAX),
     // A scan that not enough members answered waits a moment before it asks again.

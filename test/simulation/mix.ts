@@ -21,6 +21,7 @@ export type Limits = Pick<
   | 'batchOpsMax'
   | 'cachedRecordBytesMax'
   | 'cacheGrowthBytes'
+  | 'diskBacklog'
   | 'firstScrubMs'
   | 'namedRecordBytesMin'
   | 'pageBytes'
@@ -63,6 +64,8 @@ const ABSENCES = ['crash', 'crash', 'stop', 'isolate', 'cut', 'one-way', 'pause'
 /** Most lost writes need a fault of each of these groups. A dense run leaves each group out now and then. */
 const FAULT_GROUPS: readonly (readonly string[])[] = [LOSSES, DAMAGE, FAILED_WRITES, ABSENCES, FAULT_NAMES];
 const GROUP_CHANCE = 0.8;
+/** A slow disk fills it, so that replicas refuse requests. */
+export const SMALL_BACKLOG = { bytes: 4096, waitMs: 200 };
 
 export function drawMix(seed: number, mix: Mix): GivenOptions {
   const random = randomStream(seed, 'mix');
@@ -77,6 +80,7 @@ export function drawMix(seed: number, mix: Mix): GivenOptions {
     limits: {
       ...drawLimits(random, shape.faults!.includes('slow-disk')),
       ...(randomStream(seed, 'named records').next() < 0.5 && { namedRecordBytesMin: 0 }),
+      ...(randomStream(seed, 'disk backlog').next() < 0.5 && { diskBacklog: SMALL_BACKLOG }),
     },
     retiredKeys: 24,
     isCrowded: chance(0.6),

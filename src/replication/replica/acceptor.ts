@@ -78,6 +78,7 @@ export class Acceptor {
     // An inherited promise does not prevent this: only an atomic operation can resolve it.
     const vote = votes.onSlot(slotOf(hashHi));
     if (vote !== 'granted') return replier.refuseVote(client, id, vote);
+    if (replier.isBacklogged(client)) return replier.refuse(client, id, 'backlogFull');
     // Every release retries after this reply, and takes no higher time than it would anyway.
     if (flushFences.holds(key))
       return client.onReply(id, replier.reply.named('barred', ballotTime, ballotNode));

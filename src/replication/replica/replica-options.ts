@@ -14,6 +14,7 @@ import type { SlotTrees } from '../../storage/trees/slot-trees.js';
 import type { LegacyTable } from '../legacy-hooks.js';
 import type { AcceptedBound } from './accepted-bound.js';
 import type { KeyPromises } from './acceptor/key-promises.js';
+import type { BacklogLimits } from './disk-backlog.js';
 import type { IncompleteKeys } from './incomplete-keys.js';
 import type { NonVotingSlots } from './non-voting-slots.js';
 import type { RecentRepairs } from './recent-repairs.js';
@@ -51,6 +52,7 @@ export interface FlushGuard {
 
 export interface ReplicaOptions extends ReplicaParts {
   readonly flushFences: FlushGuard;
+  readonly diskBacklog?: BacklogLimits | undefined;
   /** Whether the replicas of a slot that are not short of space form a quorum. */
   readonly hasQuorumWithRoom: (slot: number) => boolean;
   /** Whether coordinators let an atomic operation add this key, or bytes to it. */

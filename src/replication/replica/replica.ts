@@ -39,7 +39,14 @@ import { unreachable } from '../../base/errors.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
-import { COLD, COMMITTED, CORRUPT, type FindState, MISSING } from '../../storage/records/record-store.js';
+import {
+  COLD,
+  COMMITTED,
+  CORRUPT,
+  type FindState,
+  MISSING,
+  QUEUED,
+} from '../../storage/records/record-store.js';
 import type { Space } from '../../storage/space/space.js';
 import { holdsRoot, isTombstone } from '../../version/record.js';
 import type { RecordRef } from '../../version/record-ref.js';
@@ -207,6 +214,7 @@ export class Replica {
     id: number,
   ): void {
     const replier = this.replier;
+    if (state === QUEUED && replier.isBacklogged(client)) return replier.refuse(client, id, 'backlogFull');
     if (state !== CORRUPT) {
       const reply = replier.held(haveTime, haveNode, (flags & FLAG_VERSION_ONLY) !== 0);
       if ((flags & FLAG_WITH_WATERMARK) !== 0)
@@ -244,17 +252,18 @@ export class Replica {
     else if (!hasRoom) {
       this.pageGate.dropStaged(key);
       this.replier.refuseGrowth(client, id);
-    } else if (!isPaged || this.pageGate.admits(key, record, sourceOf(client, isRepair), client.peer))
+    } else if (this.replier.isBacklogged(client)) this.replier.refuse(client, id, 'backlogFull');
+    else if (!isPaged || this.pageGate.admits(key, record, sourceOf(client, isRepair), client.peer))
       this.#store(key, record, client, id);
     else this.replier.refuse(client, id, 'lacksPages');
   }
 
   /**
    * Takes verified pages, ahead of the record that refers to them.
-   * @returns whether they are queued for the log; not if the node is short of space, or the slot belongs to others.
+   * @returns whether they are queued for the log; not if the node is short of space, its disk is far behind, or the slot belongs to others.
    */
   storePages(key: KeyRef, pages: readonly NamedPage[]): boolean {
-    return this.pageGate.store(key, pages);
+    return !this.replier.backlog.isFull && this.pageGate.store(key, pages);
   }
 
   /** About the size of the key's record; 0 if that is unknown. */

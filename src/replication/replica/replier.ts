@@ -7,6 +7,7 @@ import type { KeyRef } from '../../ring/key-ref.js';
 import { type FindState, QUEUED, type RecordStore } from '../../storage/records/record-store.js';
 import type { Space } from '../../storage/space/space.js';
 import { Reply } from '../reply.js';
+import { DiskBacklog } from './disk-backlog.js';
 import type { LocalRecords } from './local-records.js';
 import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';
@@ -29,6 +30,7 @@ const REFUSALS = {
   lacksPages: ['SYNCING', 'this replica is still copying the pages of this collection'],
   fenced: ['EPOCH_MISMATCH', 'the cluster configuration changed while this replica read its disk'],
   readsFull: ['BUSY', 'this replica has too many large reads waiting for its disk'],
+  backlogFull: ['BUSY', 'the disk of this replica is too far behind'],
   promisesFull: ['BUSY', 'this replica has too many atomic operations in flight'],
 } as const satisfies Record<string, readonly [ErrorCode, string]>;
 
@@ -36,12 +38,14 @@ export class Replier {
   /** Reused for every reply. */
   readonly reply = new Reply();
   readonly afterCommit: RepliesAfterCommit;
+  readonly backlog: DiskBacklog;
   readonly #store: RecordStore;
   readonly #space: Space;
   readonly #records: LocalRecords;
 
-  constructor({ committer, store, space }: ReplicaOptions, records: LocalRecords) {
+  constructor({ committer, store, space, diskBacklog }: ReplicaOptions, records: LocalRecords) {
     this.afterCommit = new RepliesAfterCommit(committer);
+    this.backlog = new DiskBacklog(committer, this.afterCommit, diskBacklog);
     this.#store = store;
     this.#space = space;
     this.#records = records;
@@ -49,8 +53,15 @@ export class Replier {
 
   /** Replies once the record just found is in the log. Newer records queued meanwhile do not delay the reply. */
   whenDurable(state: FindState, client: ReplicaClient, id: number, reply: Reply): void {
-    if (state === QUEUED) this.afterCommit.add(this.#store.seq, client, id, reply);
-    else client.onReply(id, reply);
+    if (state !== QUEUED) client.onReply(id, reply);
+    // As after a failed commit. A refusal could deny a record that the replica has.
+    else if (this.isBacklogged(client)) client.onReply(id, this.reply.plain('lost'));
+    else this.afterCommit.add(this.#store.seq, client, id, reply);
+  }
+
+  /** Whether no further request of this client may wait for the disk. */
+  isBacklogged(client: ReplicaClient): boolean {
+    return this.backlog.isFull && !client.isBackground;
   }
 
   /** The record just found, or only its version if the requester has the same or a newer one, or asked for no more. */

@@ -10,11 +10,14 @@ import type { ReplicaClient } from './replica-client.js';
 const POOL_MAX = 4096;
 /** The copy of a larger record is not pooled. */
 const RECORD_BYTES_KEPT = 1024;
+/** About the memory of a waiting reply, without its record. */
+const REPLY_BYTES = 256;
 
 /** A copy of one reply, and its recipient. */
 class Waiting implements CommitListener {
   client: ReplicaClient | undefined;
   id = 0;
+  bytes = 0;
   readonly reply = new Reply();
   readonly #onCommit: (waiting: Waiting, ok: boolean) => void;
 
@@ -32,9 +35,11 @@ export class RepliesAfterCommit {
   readonly #pool: Waiting[] = [];
   readonly #lost = new Reply().plain('lost');
   #size = 0;
+  #bytes = 0;
   readonly #send = (waiting: Waiting, ok: boolean): void => {
     const { client, id, reply } = waiting;
     this.#size--;
+    this.#bytes -= waiting.bytes;
     client!.onReply(id, ok ? reply : this.#lost);
     waiting.client = undefined;
     if (reply.record.length > RECORD_BYTES_KEPT) recycleMemory(reply.record.bytes);
@@ -49,13 +54,20 @@ export class RepliesAfterCommit {
     return this.#size;
   }
 
+  /** About the memory that the waiting replies take. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Sends the reply once batch `seq` is in the log. The reply is copied. */
   add(seq: number, client: ReplicaClient, id: number, reply: Reply): void {
     const waiting = this.#pool.pop() ?? new Waiting(this.#send);
     waiting.client = client;
     waiting.id = id;
     waiting.reply.copyFrom(reply);
+    waiting.bytes = REPLY_BYTES + (reply.kind === 'record' ? reply.record.length : 0);
     this.#size++;
+    this.#bytes += waiting.bytes;
     this.#committer.wait(seq, waiting, 0, 0);
   }
 }

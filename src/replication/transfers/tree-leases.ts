@@ -159,6 +159,7 @@ export class TreeLeases {
       throw definite('BAD_REQUEST', 'a page fails its checksum');
     if (space.shortage !== undefined && !admitted)
       throw definite('NO_SPACE', noSpaceMessage(this.#name, space.shortage));
+    if (replica.replier.backlog.isFull) throw definite('BUSY', 'its disk is too far behind');
     if (!replica.pageGate.store(key, pages, admitted))
       throw definite('CONFIG_CHANGING', 'it does not store this key now');
     await committer.whenCommitted();

@@ -3,6 +3,7 @@
  * between batches, so a waiting write costs three array stores and no allocation.
  */
 import { assert } from '../../base/errors.js';
+import { FLOAT_ZERO } from '../../base/float-zero.js';
 import type { EngineBatch, EngineCallback, NamelessEntry } from '../../ports/storage-engine.js';
 
 /** Notified once per `wait`. `a` and `b` are the values passed to `wait`, which avoids a closure per write. */
@@ -14,6 +15,8 @@ export interface CommitListener {
 export class CommitBatch {
   seq = 0;
   operations: EngineBatch | undefined;
+  /** When it took its first operation. */
+  begunAtMs = FLOAT_ZERO;
   operationCount = 0;
   operationBytes = 0;
   /** Whether the batch must be fsynced before it commits. */
@@ -28,12 +31,13 @@ export class CommitBatch {
   #waiterCount = 0;
   readonly #callbacks: EngineCallback[] = [];
 
-  begin(seq: number, operations: EngineBatch): void {
+  begin(seq: number, operations: EngineBatch, nowMs: number): void {
     assert(
       this.operations === undefined && this.#waiterCount === 0,
       'a batch is reused only after it has ended',
     );
     this.seq = seq;
+    this.begunAtMs = nowMs;
     this.nameless = undefined;
     this.operations = operations;
     this.operationCount = 0;

@@ -160,6 +160,12 @@ export class GroupCommitter {
     return this.#queue.reduce((sum, { operationCount }) => sum + operationCount, inFlight);
   }
 
+  /** How long the oldest operation that is not in the log has been queued; 0 if there is none. */
+  get longestWaitMs(): number {
+    const oldest = this.#inFlight ?? this.#queue[0];
+    return oldest === undefined ? 0 : this.#clock.monotonicMs() - oldest.begunAtMs;
+  }
+
   /** Copies a put into the open batch. Returns the batch number, or 0 if the committer has failed or is closed. */
   put(key: Uint8Array, value: Uint8Array): number {
     if (this.#isFailed || this.#closing !== undefined) return 0;
@@ -358,7 +364,7 @@ export class GroupCommitter {
 
   #beginBatch(): CommitBatch {
     const batch = this.#spare.pop() ?? new CommitBatch();
-    batch.begin(this.#nextSeq++, this.#engine.batch());
+    batch.begin(this.#nextSeq++, this.#engine.batch(), this.#clock.monotonicMs());
     this.#queue.push(batch);
     return batch;
   }
