@@ -33,7 +33,7 @@ import {
 import type { Storage } from '../../../storage/storage.js';
 import { checkRecord, recordNode, recordTime } from '../../../version/record.js';
 import { compareVersions, NO_VERSION, VERSION_BYTES, type Version } from '../../../version/version.js';
-import { isReplicaOf, type Placement } from '../../peer.js';
+import { hasSelf, isReplicaOf, type Placement } from '../../peer.js';
 import { RecentKeys } from '../../recent-keys.js';
 import { RoundTrips } from '../../round-trips.js';
 import { KeyPromise } from './key-promise.js';
@@ -221,12 +221,24 @@ export class KeyPromises {
     return this.#nonVoting.size > 0 && this.#entries.get(hashHi, hashLo, this.#isNonVoting) !== undefined;
   }
 
+  /**
+   * The non-voting keys in the slots that this node owns. A rewrite does not reach a previous owner, so nothing may wait for the others.
+   * They are dropped when the move ends, and a node that regains a slot catches up first.
+   */
   *nonVotingKeys(): Iterable<KeyRef> {
-    for (const promise of this.#nonVoting) yield keyOf(promise);
+    for (const promise of this.#ownedNonVoting()) yield keyOf(promise);
   }
 
+  /** The slots of {@link nonVotingKeys}. */
   get slotsWithNonVotingKeys(): ReadonlySet<Slot> {
-    return new Set([...this.#nonVoting].map(({ hashHi }) => slotOf(hashHi)));
+    return new Set(this.#ownedNonVoting().map(({ hashHi }) => slotOf(hashHi)));
+  }
+
+  #ownedNonVoting(): KeyPromise[] {
+    const placement = this.#placement;
+    return [...this.#nonVoting].filter(
+      ({ hashHi }) => placement === undefined || hasSelf(placement.owners(slotOf(hashHi))),
+    );
   }
 
   /**
