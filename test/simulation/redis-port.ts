@@ -2,7 +2,7 @@
  * A simulated client that speaks the Redis protocol: one connection, on which everything is a pipeline. An error reply says in
  * words whether the command may have happened; a connection that ends, or is too slow, leaves all that it owes unknown.
  */
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../src/base/limits.js';
+import { defaultTimeoutMs } from '../../src/base/limits.js';
 import type { SeededRandom } from '../../src/base/seeded-random.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import type { Reply } from '../clients/resp-reply.js';
@@ -13,13 +13,13 @@ import { GRACE_MS, isNodesFault, type Port, SCAN_TRIES, withPatience } from './p
 import type { Failure } from './transactions/port.js';
 
 /** DEL looks first and deletes then, and what is pipelined on one key waits for each other. */
-const PATIENCE_MS = 2 * REQUEST_TIMEOUT_MS_DEFAULT + GRACE_MS;
+const patienceMsAt = (roundTripMs: number): number => 2 * defaultTimeoutMs(roundTripMs) + GRACE_MS;
 const MAY_HAVE_HAPPENED = 'it may have happened';
 
 export class RedisPort implements Port {
   where: string;
-  /** Whether a command waits as long as its reply grows. In tiny pieces, a streamed reply takes several round trips per element. */
-  waitsForSlowReplies = false;
+  #waitsForSlowReplies = false;
+  #patienceMs = patienceMsAt(0);
   readonly #cluster: Cluster;
   readonly #random: SeededRandom;
   readonly #host: string;
@@ -30,6 +30,15 @@ export class RedisPort implements Port {
     this.#random = random;
     this.#host = host;
     this.where = node;
+  }
+
+  /**
+   * From now on a command waits for the timeout that nodes have at this round trip, and as long as its reply grows. In tiny pieces, a
+   * streamed reply takes several round trips per element.
+   */
+  waitForSlowReplies(roundTripMs: number): void {
+    this.#waitsForSlowReplies = true;
+    this.#patienceMs = patienceMsAt(roundTripMs);
   }
 
   get(key: string, { quorum = 0 }: AskOptions): Promise<Answer> {
@@ -120,7 +129,7 @@ export class RedisPort implements Port {
     const hasProgressed = () => {
       const before = seenBytes;
       seenBytes = connection?.partialBytes ?? 0;
-      return this.waitsForSlowReplies && seenBytes > before;
+      return this.#waitsForSlowReplies && seenBytes > before;
     };
     const asked = client.then(async (open) => {
       if (open === undefined) return REFUSED;
@@ -129,7 +138,7 @@ export class RedisPort implements Port {
       if (reply === undefined) return LOST;
       return reply.kind === 'error' ? errorAnswer(reply.text) : read(reply);
     });
-    const answer = await withPatience(clock, PATIENCE_MS, asked, hasProgressed);
+    const answer = await withPatience(clock, this.#patienceMs, asked, hasProgressed);
     if (answer.kind === 'error' && isNodesFault(answer.code) && this.#client === client) this.#moveOn();
     return answer;
   }

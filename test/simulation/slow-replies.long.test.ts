@@ -18,7 +18,9 @@ t.test('a hash in tiny pieces, through a node that is no replica and has no cach
   await cluster.run(1000);
   const node = cluster.names.find((name) => cluster.storedBytes(name, 'hash') === undefined)!;
   const read = async (waitsForSlowReplies: boolean) => {
-    const reply = await Object.assign(open(node), { waitsForSlowReplies }).command(['HGETALL', 'hash']);
+    const port = open(node);
+    if (waitsForSlowReplies) port.waitForSlowReplies(0);
+    const reply = await port.command(['HGETALL', 'hash']);
     return 'code' in reply ? reply.code : itemsOf(reply).length;
   };
 

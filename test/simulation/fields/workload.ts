@@ -1,10 +1,12 @@
 /** The clients of a run with `--fields`, the wait for the sweep, and the final requests through every node. */
+
 import type { SeededRandom } from '../../../src/base/seeded-random.js';
 import { isTimedHash } from '../../../src/collections/collection.js';
 import { foundByRead } from '../../../src/ops/key-view.js';
 import { pause } from '../../../src/ports/pause.js';
 import { randomStream } from '../../support/random-stream.js';
 import { pick } from '../fault.js';
+import { roundTripMs } from '../options.js';
 import { RedisPort } from '../redis-port.js';
 import type { Values } from '../values.js';
 import type { WorkloadContext } from '../workload.js';
@@ -90,7 +92,7 @@ export class FieldWorkload {
   async #retry(node: string, command: () => FieldCommand): Promise<string[]> {
     for (let attempts = 1; ; attempts++) {
       const port = new RedisPort(this.#context.cluster, this.#random, 'last', node);
-      port.waitsForSlowReplies = true;
+      port.waitForSlowReplies(roundTripMs(this.#context.options));
       const client = new FieldClient('last', port, this.#context, this.#random);
       const sent = command();
       const failure = await client.runAlone(sent);

@@ -33,6 +33,11 @@ async function finalTransactions(given: GivenOptions, pieceBytes?: number) {
     const outcome = await cluster.until(port.runAlone({ kind: 'append', key, value: 'x'.repeat(ELEMENTS) }));
     if (isFailure(outcome)) throw new Error(outcome.message);
   }
+  const { latencyMs } = options;
+  if (latencyMs !== undefined) {
+    cluster.network.distanceMs = (a, b) => (a.length + b.length === 2 ? latencyMs / 2 : 0);
+    await cluster.run(10_000);
+  }
   const transcript = new Transcript(cluster.clock, undefined);
   const context = { options, cluster, keys: keysOf(options), history: new History(3), transcript, endMs: 0 };
   const workload = new TransactionWorkload(context, new Values());
@@ -73,4 +78,9 @@ t.test('the reads of a failed attempt add nothing, so retries cannot postpone th
     'an attempt read a collection before its EXEC failed',
   );
   t.equal(allowed, fixed);
+});
+
+t.test('across regions, the final client waits as long as the nodes may take', async (t) => {
+  const { problems } = await finalTransactions({ latencyMs: 400 });
+  t.strictSame(problems, []);
 });

@@ -7,6 +7,7 @@ import { SCAN } from '../../../src/wire/message-type.js';
 import type { Answer, FrameClient } from '../../support/frame-client.js';
 import { valueText } from '../../support/watch-recorder.js';
 import { pick } from '../fault.js';
+import { roundTripMs } from '../options.js';
 import { LibraryCollectionPort } from '../pages/library-port.js';
 import { openLibrary, withPatience } from '../port.js';
 import { RedisPort } from '../redis-port.js';
@@ -96,7 +97,7 @@ export class TransactionWorkload {
     };
     for (const node of this.#context.cluster.names) {
       const port = this.#redisPort('last', node);
-      port.waitsForSlowReplies = true;
+      port.waitForSlowReplies(roundTripMs(this.#context.options));
       const client = this.#client('last', new RedisTransactionPort(port, onElements));
       for (const group of this.#groups)
         for (const run of [() => client.readAll(group), () => client.update(group)]) {
