@@ -81,7 +81,7 @@ t.test('a write that needs the replica learns the cause', async (t) => {
   for (let round = 0; round < 40; round++) await cluster.until(set(cluster, 'a', round));
   await cluster.run(BACKLOG.waitMs);
   const answer = await cluster.until(cluster.client('a').set('k', 'v', { quorum: 3 }));
-  t.match(answer, { kind: 'error', message: /the disk of this replica is too far behind/ });
+  t.matchStrict(answer, { kind: 'error', message: /the disk of this replica is too far behind/ });
 });
 
 t.test('a burst above the limit is not refused while the disks keep up', async (t) => {
