@@ -3,8 +3,9 @@
 import { definite } from '../base/errors.js';
 import { spend } from '../base/work-meter.js';
 import { arrayField, type Body } from '../wire/body.js';
-import { bitEvents, bitsOf, writeBit } from './bits.js';
+import { bitsOf, writeBit } from './bits.js';
 import { requireInt64, requireInteger } from './fields.js';
+import { eventsOfChange } from './key-events.js';
 import type { Exists, OperationType } from './operation-type.js';
 import { editString, readString, type StringEditor, type StringReader } from './string-value.js';
 
@@ -49,18 +50,26 @@ export const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
 /** Applies the field operations in order. The value is first extended to cover every field that may be written. */
 export const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
   access: 'write',
-  events: bitEvents,
   featureLevel: 2,
   parse: parseFields,
-  apply({ fields }, found) {
+  apply({ fields }, found, _nowMs, listsEvents) {
     const end = fields.reduce(
       (most, { kind, offset, bits }) => (kind === 'get' ? most : Math.max(most, offset + bits)),
       0,
     );
-    return editString(found, Math.ceil(end / 8), (string) => {
+    const lengthMin = Math.ceil(end / 8);
+    const grows = (found.value?.length ?? 0) < lengthMin;
+    // As in Redis, a change has an event even if a later field undoes it, and the padding alone has none.
+    let hasChanged = false;
+    const onWrite = (differs: boolean): void => {
+      hasChanged ||= differs || grows;
+    };
+    const outcome = editString(found, lengthMin, (string) => {
       prefetchFields(string, fields);
-      return { numbers: fields.map((field) => applyField(field, string)?.toString() ?? null) };
+      return { numbers: fields.map((field) => applyField(field, string, onWrite)?.toString() ?? null) };
     });
+    if (!listsEvents) return outcome;
+    return { ...outcome, events: eventsOfChange(found, outcome.next, hasChanged ? ['setbit'] : []) };
   },
 };
 
@@ -92,7 +101,11 @@ function prefetchFields(string: StringReader, fields: readonly BitField[]): void
   string.prefetch(fields.map(({ offset, bits }) => [Math.floor(offset / 8), Math.ceil((offset + bits) / 8)]));
 }
 
-function applyField(operation: FieldOperation, string: StringEditor): bigint | undefined {
+function applyField(
+  operation: FieldOperation,
+  string: StringEditor,
+  onWrite: (differs: boolean) => void,
+): bigint | undefined {
   const { kind, isSigned } = operation;
   const before = fieldIn(string, operation);
   if (kind === 'get') return before;
@@ -101,6 +114,7 @@ function applyField(operation: FieldOperation, string: StringEditor): bigint | u
   const wanted = kind === 'add' ? before + operand : isSigned ? operand : BigInt.asUintN(64, operand);
   const after = fitting(wanted, operation);
   if (after === undefined) return undefined;
+  onWrite(after !== before);
   writeField(string, operation, after);
   return kind === 'add' ? after : before;
 }

@@ -151,7 +151,7 @@ const BITS_IN_BYTE = Uint8Array.from({ length: 256 }, (_, byte) => {
 });
 
 /** As in Redis, a write that changes no bit has no event. */
-export function bitEvents(_args: unknown, { value }: KeyState, next: KeyState): readonly KeyEvent[] {
+function bitEvents(_args: unknown, { value }: KeyState, next: KeyState): readonly KeyEvent[] {
   const isSame =
     value instanceof Uint8Array
       ? Buffer.compare(value, next.value as Uint8Array) === 0

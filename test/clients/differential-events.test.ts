@@ -20,6 +20,7 @@ const KEY_CASES = cases(`
   incr @k; decr @k; incrby @k 0; decrby @k 2; incrbyfloat @k 0.5; incr @k; incr @h
   append @k ''; append @k a; setrange @k 1 b; setrange @k 1 ''; setrange @k2 1 ''
   setbit @k 1 0; setbit @k 1 0; setbit @k 1 1; bitfield @k set u8 0 1; bitfield @k set u8 0 1; bitfield @k get u8 0
+  set @k a; bitfield @k set u8 0 1 set u8 0 97; bitfield @k set u8 0 97 incrby u8 0 0; bitfield @k set u8 8 0; bitfield @k2 overflow fail set u2 0 9
   set @k 1; bitop not @k2 @k; bitop or @k2 @absent; bitop or @k2 @absent
   set @k 1; expire @k 900; expire @k 900 nx; persist @k; persist @k; pexpireat @k 1; expire @k 900
   set @k 1; getex @k; getex @k ex 900; getex @k persist; getex @k persist; getex @k pxat 1

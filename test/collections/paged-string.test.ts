@@ -89,6 +89,15 @@ t.test('random operations give the results and events of a plain string', async 
   }
 });
 
+t.test('a field that undoes an earlier one has an event in both forms, as in Redis', async (t) => {
+  const [shelf, plain] = [new PageShelf(16), Uint8Array.of(7)];
+  const setTo = (operand: string) => ({ kind: 'set', offset: 0, bits: 8, operand, overflow: 'WRAP' });
+  for (const value of [plain, shelf.write(pageString(plain, shelf))]) {
+    t.strictSame(run({ op: 'changeFields', fields: ['1', '7'].map(setTo) }, value).events, ['setbit']);
+    t.strictSame(run({ op: 'changeFields', fields: ['7', '7'].map(setTo) }, value).events, []);
+  }
+});
+
 t.test('a small operation on 16 MB reads and writes one path', async (t) => {
   const shelf = new PageShelf(2048);
   const tree = shelf.write(pageString(new Uint8Array(16_000_000).fill(0x55), shelf));
