@@ -3,11 +3,10 @@
 import { definite } from '../base/errors.js';
 import { spend } from '../base/work-meter.js';
 import { arrayField, type Body } from '../wire/body.js';
-import { bitsOf, writeBit } from './bits.js';
+import { bitsOf, editBits, type OnWrite, writeBit } from './bits.js';
 import { requireInt64, requireInteger } from './fields.js';
-import { eventsOfChange } from './key-events.js';
 import type { Exists, OperationType } from './operation-type.js';
-import { editString, readString, type StringEditor, type StringReader } from './string-value.js';
+import { readString, type StringEditor, type StringReader } from './string-value.js';
 
 /** On overflow: wrap around, saturate, or skip the write. */
 export type Overflow = 'WRAP' | 'SAT' | 'FAIL';
@@ -57,19 +56,10 @@ export const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
       (most, { kind, offset, bits }) => (kind === 'get' ? most : Math.max(most, offset + bits)),
       0,
     );
-    const lengthMin = Math.ceil(end / 8);
-    const grows = (found.value?.length ?? 0) < lengthMin;
-    // As in Redis, a change has an event even if a later field undoes it, and the padding alone has none.
-    let hasChanged = false;
-    const onWrite = (differs: boolean): void => {
-      hasChanged ||= differs || grows;
-    };
-    const outcome = editString(found, lengthMin, (string) => {
+    return editBits(found, Math.ceil(end / 8), listsEvents, (string, onWrite) => {
       prefetchFields(string, fields);
       return { numbers: fields.map((field) => applyField(field, string, onWrite)?.toString() ?? null) };
     });
-    if (!listsEvents) return outcome;
-    return { ...outcome, events: eventsOfChange(found, outcome.next, hasChanged ? ['setbit'] : []) };
   },
 };
 
@@ -101,11 +91,7 @@ function prefetchFields(string: StringReader, fields: readonly BitField[]): void
   string.prefetch(fields.map(({ offset, bits }) => [Math.floor(offset / 8), Math.ceil((offset + bits) / 8)]));
 }
 
-function applyField(
-  operation: FieldOperation,
-  string: StringEditor,
-  onWrite: (differs: boolean) => void,
-): bigint | undefined {
+function applyField(operation: FieldOperation, string: StringEditor, onWrite: OnWrite): bigint | undefined {
   const { kind, isSigned } = operation;
   const before = fieldIn(string, operation);
   if (kind === 'get') return before;

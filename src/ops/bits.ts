@@ -1,11 +1,12 @@
 /** Bit operations. Bit 0 is the most significant bit of the first byte, and bits past the end are 0. */
 
 import { spend } from '../base/work-meter.js';
+import type { Body } from '../wire/body.js';
 import { requireInteger } from './fields.js';
-import type { KeyEvent } from './key-events.js';
+import { eventsOfChange } from './key-events.js';
 import type { KeyState } from './key-view.js';
-import type { Exists, OperationType } from './operation-type.js';
-import { editString, readString, type StringReader } from './string-value.js';
+import type { Exists, OperationType, Outcome } from './operation-type.js';
+import { editString, readString, type StringEditor, type StringReader } from './string-value.js';
 import { GET_RANGE, type Range, rangeWithin } from './strings.js';
 
 type Bit = { readonly bit: number };
@@ -19,14 +20,14 @@ const SEARCH_GROWTH = 8;
 /** The result is the previous bit. */
 export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
   access: 'write',
-  events: bitEvents,
   featureLevel: 2,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0), bit: requireInteger(body, 'bit', 0, 1) }),
-  apply({ offset, bit }, found) {
+  apply({ offset, bit }, found, _nowMs, listsEvents) {
     const at = Math.floor(offset / 8);
-    return editString(found, at + 1, (string) => {
+    return editBits(found, at + 1, listsEvents, (string, onWrite) => {
       const byte = string.read(at, at + 1);
       const previous = bitAt(byte, offset % 8);
+      onWrite(previous !== bit);
       writeBit(byte, offset % 8, bit === 1);
       string.write(at, byte);
       return { bit: previous };
@@ -90,6 +91,30 @@ export const FIND_BIT: OperationType<
   },
 };
 
+/** Reports a write, and whether it changes a bit. */
+export type OnWrite = (differs: boolean) => void;
+
+/**
+ * {@link editString} with the event of the bit operations. As in Redis, a write has it if it changes a bit or the string grows, even if a
+ * later write undoes the change. The padding alone has none.
+ */
+export function editBits<Result extends Body>(
+  found: KeyState,
+  lengthMin: number,
+  listsEvents: boolean | undefined,
+  edit: (string: StringEditor, onWrite: OnWrite) => Result,
+): Outcome<Result> {
+  const grows = (found.value?.length ?? 0) < lengthMin;
+  let hasChanged = false;
+  const outcome = editString(found, lengthMin, (string) =>
+    edit(string, (differs) => {
+      hasChanged ||= differs || grows;
+    }),
+  );
+  if (!listsEvents) return outcome;
+  return { ...outcome, events: eventsOfChange(found, outcome.next, hasChanged ? ['setbit'] : []) };
+}
+
 /** The bytes that hold the bits in [from, to), and the offset of their first bit. */
 export function bitsOf(string: StringReader, from: number, to: number): { bytes: Uint8Array; start: number } {
   const first = Math.floor(from / 8);
@@ -149,12 +174,3 @@ const BITS_IN_BYTE = Uint8Array.from({ length: 256 }, (_, byte) => {
   for (let rest = byte; rest > 0; rest >>>= 1) count += rest & 1;
   return count;
 });
-
-/** As in Redis, a write that changes no bit has no event. */
-function bitEvents(_args: unknown, { value }: KeyState, next: KeyState): readonly KeyEvent[] {
-  const isSame =
-    value instanceof Uint8Array
-      ? Buffer.compare(value, next.value as Uint8Array) === 0
-      : value === next.value;
-  return isSame ? [] : ['setbit'];
-}
