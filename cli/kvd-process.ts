@@ -39,8 +39,8 @@ const serve: Serve = async (options) => {
   const limitBytes = maxMemory === 'auto' ? (ownShareOfContainer(options.memoryReserve) ?? 0) : maxMemory;
   restartWithAllocator(limitBytes);
   const keepsCode = canKeepCode(limitBytes);
-  releaseReducer();
   if (keepsCode) stopReducer();
+  else releaseReducer();
   const loaded = await import('../src/server/index.js');
   // Replaying the log compiles code too.
   freeFinishedCompilations();

@@ -20,7 +20,7 @@ const NEVER_MS = -1000;
 const nodeMajor = Number.parseInt(process.versions.node, 10);
 const DEFAULT_DELAY_MS = nodeMajor >= 26 ? 30_000 : 8000;
 
-/** Keeps the reducer from setting its timer until {@link releaseReducer}, by when the node's memory limit is known. */
+/** Keeps the reducer from setting its timer until {@link releaseReducer} or {@link stopReducer}, by when the node's memory limit is known. */
 export function holdReducer(): void {
   setFlag('--no-memory-reducer-for-small-heaps');
 }
@@ -34,9 +34,11 @@ export function canKeepCode(limitBytes: number, major = nodeMajor): boolean {
   return major <= NODE_MAJOR_MAX && (limitBytes === 0 || limitBytes >= LIMIT_BYTES_MIN);
 }
 
-/** Stops the reducer of this thread for good. Call it straight after {@link releaseReducer}, before the first full collection. */
+/** Stops the held reducer of this thread for good. Call it before the first full collection. */
 export function stopReducer(): void {
+  // The delay comes first: once the reducer is released, any allocation can make it set its timer.
   setFlag(`--gc-memory-reducer-start-delay-ms=${NEVER_MS}`);
+  releaseReducer();
   // V8 copies a property name into the old generation, so the reducer sets its timer now.
   Reflect.set({}, 'x'.repeat(MIB), 0);
   setFlag(`--gc-memory-reducer-start-delay-ms=${DEFAULT_DELAY_MS}`);

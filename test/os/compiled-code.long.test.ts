@@ -18,11 +18,22 @@ const REDUCER_FLAG = process.versions.node.startsWith('20.')
   ? '--trace-gc-verbose'
   : '--trace-memory-reducer';
 
+/** Grows the old generation right after the reducer's release, as an ordinary allocation does in a few of 1,000 starts. */
+const GROW_AT_RELEASE = `
+  const v8 = require('node:v8');
+  const { setFlagsFromString } = v8;
+  // A preloaded file delays kvd's own hold.
+  setFlagsFromString('--no-memory-reducer-for-small-heaps');
+  v8.setFlagsFromString = (flag) => {
+    setFlagsFromString(flag);
+    if (flag === '--memory-reducer-for-small-heaps') Reflect.set({}, 'y'.repeat(${MIB}), 0);
+  };`;
+
 /** Resolves once the node serves. `output` returns what it has printed so far. */
-async function startTraced(t: Test, data: string, maxMemory: string, traceFlag = REDUCER_FLAG) {
+async function startTraced(t: Test, data: string, maxMemory: string, flags = [REDUCER_FLAG]) {
   const address = await freeAddress();
   const args = [
-    traceFlag,
+    ...flags,
     KVD,
     ...['--name', 'n1', '--listen', address, '--data', data, '--max-memory', maxMemory],
   ];
@@ -68,19 +79,22 @@ async function discardsCode(setUp: string): Promise<boolean> {
 }
 
 if (canKeepCode(0)) {
-  const directory = t.testdir();
+  const directory = t.testdir({ 'grow.cjs': GROW_AT_RELEASE });
 
   t.test('kvd stops the memory reducer, unless its memory limit is small', async (t) => {
     const large = await startTraced(t, `${directory}/large`, '1GiB');
+    const growing = [REDUCER_FLAG, '--require', `${directory}/grow.cjs`];
+    const grown = await startTraced(t, `${directory}/grown`, '1GiB', growing);
     const small = await startTraced(t, `${directory}/small`, '192MiB');
-    // The large node started first, so its reducer would also run first.
+    // The large nodes started first, so their reducers would also run first.
     await until("the small node's reducer runs", () => small.output().includes(REDUCER_TRACE));
     t.notOk(large.output().includes(REDUCER_TRACE));
+    t.notOk(grown.output().includes(REDUCER_TRACE), 'also if the heap grows at the release');
     t.notOk(/unrecognized flag|illegal value/.test(large.output()));
   });
 
   t.test('the compilers free their finished jobs while a new node is busy', async (t) => {
-    const { address, output } = await startTraced(t, `${directory}/busy`, '128MiB', '--trace-zone-stats');
+    const { address, output } = await startTraced(t, `${directory}/busy`, '128MiB', ['--trace-zone-stats']);
     const loadingLength = output().length;
     const redis = new Redis(`redis://${address}`);
     t.teardown(() => redis.disconnect());
