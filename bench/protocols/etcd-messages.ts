@@ -104,7 +104,7 @@ export function rangeValue(response: Uint8Array): Uint8Array | null {
 
 export function rangeEntries(response: Uint8Array): KeyValue[] {
   const entries: KeyValue[] = [];
-  for (let rest = response; ; ) {
+  for (let rest = response; ;) {
     const pair = field(rest, RESPONSE.kvs);
     if (pair === undefined) return entries;
     entries.push({ key: field(pair, KEY_VALUE.key)!, value: field(pair, KEY_VALUE.value) });

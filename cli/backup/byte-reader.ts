@@ -13,7 +13,7 @@ export class ByteReader {
   /** Resolves with fewer than `length` bytes only at the end of the stream. */
   async read(length: number): Promise<Buffer> {
     const parts: Uint8Array[] = [];
-    for (let missing = length; missing > 0; ) {
+    for (let missing = length; missing > 0;) {
       if (this.#pending.length === 0) {
         const { done, value } = await this.#chunks.next();
         if (done) break;

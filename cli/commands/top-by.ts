@@ -23,7 +23,7 @@ export async function topBy(session: Session, options: TopByOptions): Promise<Ex
   else if (!output.isTerminal) await output.write(renderLoad(first, output));
   else {
     const repaint = new Repaint(output);
-    for (let text = renderLoad(first, output); !signal.aborted; ) {
+    for (let text = renderLoad(first, output); !signal.aborted;) {
       await repaint.show(text);
       await pause(clock, options.every, signal);
       try {

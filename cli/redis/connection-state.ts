@@ -153,7 +153,7 @@ export function withLogin(access: Endpoint['access'], login: Login | undefined):
 function helloOptions(args: Words): { login: Login | undefined; clientName: string | undefined } {
   let login: Login | undefined;
   let clientName: string | undefined;
-  for (let i = 2; i < args.length; ) {
+  for (let i = 2; i < args.length;) {
     const [option = '', first = '', password = ''] = args.slice(i, i + 3);
     const isLogin = option.toLowerCase() === 'auth';
     if (isLogin) login = { username: first, password };

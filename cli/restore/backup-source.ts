@@ -83,7 +83,7 @@ export class BackupSource {
 
 /** @param from null for a pipe, which has no positions. */
 async function* chunksOf(file: FileHandle, from: number | null): AsyncGenerator<Uint8Array> {
-  for (let position = from; ; ) {
+  for (let position = from; ;) {
     const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, position);
     if (bytesRead === 0) return;
     if (position !== null) position += bytesRead;

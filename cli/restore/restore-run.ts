@@ -211,7 +211,7 @@ export class RestoreRun {
 
   async #write(block: number, records: readonly BackupRecord[]): Promise<void> {
     const { run, onProgress } = this.#options;
-    for (let rest = records; rest.length > 0; ) {
+    for (let rest = records; rest.length > 0;) {
       const { done, expired } = await this.#sender.send(
         { step: 'write', run, block, records: packRecords(rest) },
         rest,

@@ -48,7 +48,7 @@ export async function countKeys(send: Send, options: CountOptions): Promise<numb
   checkNames(options, 'count');
   const range = rangeOf(options);
   let count = 0;
-  for (let cursor: Uint8Array | null | undefined; cursor !== null; ) {
+  for (let cursor: Uint8Array | null | undefined; cursor !== null;) {
     const page: ListPage = await send(
       pageRequest({ ...range, cursor, limit: LIST_LIMIT_MAX, returns: 'count' }),
     );

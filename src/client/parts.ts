@@ -120,7 +120,7 @@ export class PartTransfers {
       let index = 0;
       for await (const part of parts)
         await this.#send({ step: 'add', transfer: id, index: index++, part }, transfer);
-      for (let sealed = false; !sealed; )
+      for (let sealed = false; !sealed;)
         [{ sealed }] = await this.#send({ step: 'seal', transfer: id }, transfer);
       const [{ version }] = await this.#send({ step: 'commit', transfer: id, options: fields }, transfer);
       return version && { time: version[0], node: version[1] };
@@ -135,7 +135,7 @@ export class PartTransfers {
   }
 
   async *#parts(transfer: Transfer, section: number): AsyncGenerator<Uint8Array> {
-    for (let rank = 0; ; ) {
+    for (let rank = 0; ;) {
       const [{ part, next }] = await this.#send(
         { step: 'read', transfer: transfer.id, section, rank },
         transfer,

@@ -24,7 +24,7 @@ export function* piecesOf(
   [from, to]: readonly [number, number],
   bytesMax = PIECE_BYTES,
 ): Generator<string[]> {
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const count = section.countAtEnd([at, to], bytesMax, false);
     if (at === from && at + count < to) section.prefetchRange(from, to);
     const strings = section.slice(at, at + count);

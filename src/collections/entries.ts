@@ -129,7 +129,7 @@ export class Entries implements SectionEditor {
   }
 
   removeRange(from: number, to: number): void {
-    for (let left = Math.min(to, this.count) - from; left > 0; ) {
+    for (let left = Math.min(to, this.count) - from; left > 0;) {
       const { at, index } = this.#locate(from);
       const before = this.count;
       if (index === 0 && this.#pages[at]!.count <= left) this.#dropPages(at, left);
@@ -190,14 +190,14 @@ export class Entries implements SectionEditor {
     const pages = this.#pages;
     if (pages.length === 0) return { at: 0, index: 0 };
     let at = 0;
-    for (let last = pages.length - 1; at < last; ) {
+    for (let last = pages.length - 1; at < last;) {
       const middle = (at + last + 1) >>> 1;
       if (pages[middle]!.first() <= key) at = middle;
       else last = middle - 1;
     }
     const strings = pages[at]!.strings();
     let index = 0;
-    for (let end = pages[at]!.count; index < end; ) {
+    for (let end = pages[at]!.count; index < end;) {
       const middle = (index + end) >>> 1;
       if (strings[middle * this.#width]! < key) index = middle + 1;
       else end = middle;

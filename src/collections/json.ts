@@ -26,9 +26,7 @@ import { streamBytesMin, streamFromJson } from './stream/from-json.js';
 import { checkStreamText, type StreamContents, streamJsonPieces } from './stream/to-json.js';
 
 export type CollectionContents =
-  | readonly string[]
-  | Readonly<Record<string, string | number>>
-  | StreamContents;
+  readonly string[] | Readonly<Record<string, string | number>> | StreamContents;
 
 export type CollectionJson = {
   readonly type: CollectionType;

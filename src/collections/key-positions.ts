@@ -46,7 +46,7 @@ export function streamKeyRange(
   start: number,
   end: number,
 ): [from: number, to: number] {
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const option = latin1(argumentAt(at).subarray(0, OPTION_BYTES_MAX)).toUpperCase();
     if (option === 'STREAMS' && (end - at) % 2 === 1) return [at + 1, (at + 1 + end) / 2];
     at += OPTION_LENGTHS.get(option) ?? end;

@@ -99,7 +99,7 @@ export function readPart(
 function stringsWithin(entries: SectionEditor, width: Width, from: number, bytesMax: number): string[] {
   const strings = from < entries.count ? entries.slice(from, entries.endWithin(from, bytesMax)) : [];
   spend(strings.length * STEPS_PER_STRING);
-  for (let bytes = bytesOf(strings); bytes > bytesMax && strings.length > width; )
+  for (let bytes = bytesOf(strings); bytes > bytesMax && strings.length > width;)
     bytes -= bytesOf(strings.splice(-width));
   return strings;
 }

@@ -60,7 +60,7 @@ export function stringAt(source: Uint8Array, at: number, lengthMax = source.leng
 /** Appends the strings in [start, end) to `strings`. */
 export function readStrings(source: Uint8Array, start: number, end: number, strings: string[]): string[] {
   const text = latin1(source, start, end - start);
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const length = lengthAt(source, start + at, end);
     at += varintBytes(length) + length;
     strings.push(text.slice(at - length, at));

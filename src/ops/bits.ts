@@ -147,7 +147,7 @@ function findBit(value: Uint8Array, bit: number, from: number, to: number): numb
   const skipped = bit === 1 ? 0 : 0xff;
   let at = from;
   // The bit may come early, so each chunk is paid for when it is reached.
-  for (let end = at; at >= end && at < to; ) {
+  for (let end = at; at >= end && at < to;) {
     end = Math.min(to, at + CHUNK_BITS);
     spend((end - at) / BITS_PER_STEP);
     while (at < end && bitAt(value, at) !== bit) at += at % 8 === 0 && value[at / 8] === skipped ? 8 : 1;
@@ -159,7 +159,7 @@ function findBit(value: Uint8Array, bit: number, from: number, to: number): numb
 function countBits(value: Uint8Array, from: number, to: number): number {
   spend((to - from) / BITS_PER_STEP);
   let count = 0;
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const inByte = at % 8;
     const width = Math.min(8 - inByte, to - at);
     const bits = (value[(at - inByte) / 8]! >>> (8 - inByte - width)) & ((1 << width) - 1);

@@ -27,7 +27,7 @@ export function commonSubsequence(a: Uint8Array, b: Uint8Array): Match[] {
   spend(a.length * width + 2 * (a.length + b.length));
   const table = tableOf(a, b, width);
   const matches: Match[] = [];
-  for (let i = a.length, j = b.length; i > 0 && j > 0; ) {
+  for (let i = a.length, j = b.length; i > 0 && j > 0;) {
     let length = 0;
     for (; i > 0 && j > 0 && a[i - 1] === b[j - 1]; i--, j--) length++;
     if (length > 0) matches.push({ startInA: i, startInB: j, length });

@@ -96,7 +96,7 @@ export class RecentKeys<E extends KeyEntry> {
 
   /** Oldest first. The caller may delete the current entry. Allocates at each step, so hot paths follow `newer` instead. */
   *[Symbol.iterator](): Generator<E> {
-    for (let entry = this.#oldest; entry !== undefined; ) {
+    for (let entry = this.#oldest; entry !== undefined;) {
       const { newer } = entry;
       yield entry;
       entry = newer;

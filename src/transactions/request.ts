@@ -73,8 +73,7 @@ export interface InputSize {
 
 /** Not committed: a watched key has changed. */
 export type TransactionOutcome<R> =
-  | { readonly isCommitted: true; readonly result: R }
-  | { readonly isCommitted: false };
+  { readonly isCommitted: true; readonly result: R } | { readonly isCommitted: false };
 
 /** For a transaction without watched keys. */
 export function resultOf<R>(outcome: TransactionOutcome<R>): R {

@@ -78,7 +78,7 @@ export function packRecords(records: readonly BackupRecord[]): Uint8Array {
  */
 export function unpackRecords(bytes: Uint8Array): BackupRecord[] {
   const records: BackupRecord[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const keyAt = at + HEADER_BYTES;
     if (keyAt > bytes.length) throw malformed(at);
     const keyLength = (bytes[at]! << 8) | bytes[at + 1]!;

@@ -42,7 +42,7 @@ function writeFrame(outbox: Outbox, key: Uint8Array, pages: readonly NamedPage[]
 export function readReplicaPages({ bytes, view, bodyStart, bodyLength }: Frame): NamedPage[] | undefined {
   const pages: NamedPage[] = [];
   const end = bodyStart + bodyLength;
-  for (let at = bodyStart; at < end; ) {
+  for (let at = bodyStart; at < end;) {
     const start = at + PREFIX_BYTES;
     if (start > end || at - bodyStart > BODY_BYTES_MAX) return undefined;
     const name = latin1(bytes, at, PAGE_NAME_BYTES);

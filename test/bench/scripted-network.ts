@@ -200,7 +200,7 @@ export class ScriptedLink implements Connection {
   /** Delivers `bytes` in chunks of random length. */
   #deliver(bytes: Uint8Array, delayMs: number, take: (piece: Uint8Array) => void): void {
     this.#node.clock.setTimer(delayMs, () => {
-      for (let at = 0; at < bytes.length && this.#isOpen; ) {
+      for (let at = 0; at < bytes.length && this.#isOpen;) {
         const length = 1 + this.#node.network.random.below(bytes.length - at);
         const piece = bytes.slice(at, at + length);
         take(piece);

@@ -67,7 +67,7 @@ t.test('the source is read no faster than the cluster answers', async (t) => {
     };
     let read = 0;
     function* source(): Generator<[string, string]> {
-      for (; read < 1000; ) yield [`${read++}`, 'v'];
+      for (; read < 1000;) yield [`${read++}`, 'v'];
     }
     async function* slowSource(): AsyncGenerator<[string, string]> {
       yield* source();

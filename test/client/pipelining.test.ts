@@ -23,7 +23,7 @@ t.test('requests of one turn leave in one write, and replies come in any order',
     const asked = Array.from({ length: 50 }, (_, i) => kv.get(`key ${i}`));
     await cluster.pass(2);
     t.strictSame(node.writes, [50], `seed ${seed}: one write`);
-    for (; held.length > 0; ) {
+    for (; held.length > 0;) {
       const [request] = held.splice(cluster.random.below(held.length), 1);
       request!.value(`value of ${request!.key}`);
     }

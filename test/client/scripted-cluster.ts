@@ -252,7 +252,7 @@ export class ScriptedLink implements Connection {
   /** Sends bytes to the client, cut at random places. */
   send(bytes: Uint8Array): void {
     const { cluster } = this.node;
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const to = Math.min(bytes.length, from + 1 + cluster.random.below(40));
       const chunk = bytes.slice(from, to);
       cluster.later(() => {

@@ -40,7 +40,7 @@ await testWith(t, ['redis-server'], 'streams behave as in Redis', async (t) => {
   });
 
   await t.test('ids and numbers in every position', async (t) => {
-    for (const left = cases(STREAM_ARGUMENT_CASES); left.length > 0; )
+    for (const left = cases(STREAM_ARGUMENT_CASES); left.length > 0;)
       await compareCases(t, await Pair.open(t, redis, usual, 2), left.splice(0, CASES_PER_DUMP), 'plain');
   });
 

@@ -70,7 +70,7 @@ for (const [name, pipelines] of [
 ] as const) {
   await t.test(`${name}: three clients that pipeline around a lock lose no update`, async (t) => {
     const update = async (pipeline: Pipeline): Promise<void> => {
-      for (let done = 0; done < UPDATES; ) {
+      for (let done = 0; done < UPDATES;) {
         const [acquired, count] = await pipeline(`set ${name}:lock t NX`, `get ${name}:n`);
         if (acquired === null) continue;
         await pipeline(`set ${name}:n ${Number(count) + 1}`, `del ${name}:lock`);

@@ -184,7 +184,7 @@ t.test('a textual cursor returns each lasting element once, whatever else change
     const any = () => String(random.below(200));
     runner.run(['zadd', 'z', ...lasting.flatMap((member) => [any(), member, any(), `${member}x`])]);
     const seen: string[] = [];
-    for (let cursor = '@'; cursor !== '0'; ) {
+    for (let cursor = '@'; cursor !== '0';) {
       runner.flush();
       const [next, ...page] = runner.strings(['zscan', 'z', cursor, 'count', '7']);
       cursor = next!;

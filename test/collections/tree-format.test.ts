@@ -24,7 +24,7 @@ function sampleOf(type: CollectionType, size: number): Collection {
 
 function* partsOf(collection: Collection, bytesMax: number): Generator<Uint8Array> {
   for (const section of WIDTHS[collection.type].keys())
-    for (let rank = 0; rank < collection.size; ) {
+    for (let rank = 0; rank < collection.size;) {
       const { part, count } = loading(() => readPart(collection, section, rank, bytesMax));
       assert.ok(count === 1 || (count > 1 && part.length <= PART_HEADER_BYTES + bytesMax));
       yield part;

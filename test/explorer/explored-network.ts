@@ -155,7 +155,7 @@ export class ConnectionEnd implements Connection {
     if (this.isClosed || this.#isEnding || this.#peer.isClosed) return true;
     const copy = Uint8Array.from(bytes);
     const view = new DataView(copy.buffer);
-    for (let at = 0; at < copy.length; ) {
+    for (let at = 0; at < copy.length;) {
       const end = at + LENGTH_BYTES + view.getUint32(at);
       const frame = copy.subarray(at, end);
       this.#network.send(this.#peer, { frame, news: '', arrive: () => this.#peer.#receive(frame) });

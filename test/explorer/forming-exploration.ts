@@ -201,7 +201,7 @@ class FormingExploration {
 
   /** Runs what follows from a step without a choice, and checks the disks. */
   async #finishStep(): Promise<void> {
-    for (let hasWork = true; hasWork; ) {
+    for (let hasWork = true; hasWork;) {
       await new Promise((resolve) => setImmediate(resolve));
       const busy = this.#sites.filter(({ clock }) => clock.isWithinTurn);
       for (const { clock } of busy) clock.endTurn();

@@ -10,7 +10,7 @@ export async function shrink(
   triesMax = 2000,
 ): Promise<readonly string[]> {
   let [left, tries] = [schedule, 0];
-  for (let size = Math.ceil(left.length / 2); size >= 1; ) {
+  for (let size = Math.ceil(left.length / 2); size >= 1;) {
     let hasShrunk = false;
     // From the end: what comes last rests on what comes first.
     for (let end = left.length; end > 0; end -= size) {

@@ -221,7 +221,7 @@ function runRound(seed: number): void {
     { onFrame, onRefused: (error, id) => log.onRefused(error, id) },
     FRAME_BYTES_MAX,
   );
-  for (let at = 0; at < stream.length; ) {
+  for (let at = 0; at < stream.length;) {
     const end = at + 1 + random.below(random.below(2) === 0 ? 9 : 200);
     // A copy in memory of its own, so that reads beyond its end are found out.
     decoder.push(stream.slice(at, end));

@@ -59,7 +59,7 @@ async function all<T>(items: AsyncIterable<T>, limit = Infinity): Promise<T[]> {
 async function backUp(client: KvClient): Promise<BackupRecord[]> {
   const [backup, records] = [await client.beginBackup(), [] as BackupRecord[]];
   try {
-    for (let cursor: Uint8Array | undefined; ; ) {
+    for (let cursor: Uint8Array | undefined; ;) {
       const page = await backup.page(cursor, new AbortController().signal);
       records.push(...unpackRecords(page.records).filter(({ key }) => key.length === 1));
       cursor = page.cursor;

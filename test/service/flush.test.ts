@@ -187,7 +187,7 @@ longTest('counters that every node increments throughout are reset exactly once'
   const counting = cluster.names.map(async (name, i) => {
     const session = sessionOn(cluster, name);
     const drops: number[] = [];
-    for (let last = 1000; !isOver; ) {
+    for (let last = 1000; !isOver;) {
       const { result } = await session.execute(bytes(OLD[i]!), { op: 'increment', by: '1' });
       if (Number(result.value) !== last + 1) drops.push(Number(result.value));
       last = Number(result.value);

@@ -63,7 +63,7 @@ export class BackupTaker {
 
   async #readPages(node: string, backup: unknown, entries: [string, string][]): Promise<Answer> {
     let cursor: unknown;
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const answer = await this.#call(node, { op: 'page', backup, cursor });
       if (answer.kind !== 'result') {
         if (++failures === PAGE_ATTEMPTS) return answer;

@@ -23,7 +23,7 @@ export async function incremented(world: World, node: string): Promise<string> {
 /** Increments through a node at once and then every few seconds. Each attempt must be refused. */
 export async function expectRefusals(world: World, node: string, when: string): Promise<void> {
   let outcome = 'refused';
-  for (const endMs = world.nowMs + REFUSAL_MS; outcome === 'refused' && world.nowMs < endMs; ) {
+  for (const endMs = world.nowMs + REFUSAL_MS; outcome === 'refused' && world.nowMs < endMs;) {
     outcome = await incremented(world, node);
     await world.cluster.run(3000);
   }

@@ -87,7 +87,7 @@ export class FramePort implements Port {
   async scan(prefix: string, limit: number): Promise<string[] | undefined> {
     const keys: string[] = [];
     let cursor: Uint8Array | undefined;
-    for (let tries = 0; tries < SCAN_TRIES; ) {
+    for (let tries = 0; tries < SCAN_TRIES;) {
       const page = await this.#page({ prefix: Buffer.from(prefix), cursor, limit });
       if (page === undefined) {
         tries++;

@@ -82,7 +82,7 @@ export class RedisPort implements Port {
   async scan(prefix: string, pageSize: number): Promise<string[] | undefined> {
     const keys: string[] = [];
     let cursor = '0';
-    for (let tries = 0; tries < SCAN_TRIES; ) {
+    for (let tries = 0; tries < SCAN_TRIES;) {
       const words = ['SCAN', cursor, 'MATCH', `${prefix}*`, 'COUNT', String(pageSize)];
       const page = await this.#ask(words, (reply) => ({ kind: 'result', body: { replies: itemsOf(reply) } }));
       if (page.kind !== 'result') {

@@ -208,7 +208,7 @@ export class LinearizabilitySearch {
   /** One pass over what is available. False when it has found nothing. */
   #placeFreeWrites(): boolean {
     let hasPlaced = false;
-    for (let i = this.#firstCall; this.#isAvailable(i); ) {
+    for (let i = this.#firstCall; this.#isAvailable(i);) {
       const step = this.#stepOf(i);
       if (step === undefined || this.#mayBeWantedLater(step)) {
         i = this.#nextCall[i]!;

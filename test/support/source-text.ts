@@ -145,7 +145,7 @@ class Scanner {
   /** The last code on the way here, to tell a regular expression from a division. */
   #before(): string {
     let code = '';
-    for (let at = this.#at, span = this.#spans.length - 1; at > 0 && code.length < 20; ) {
+    for (let at = this.#at, span = this.#spans.length - 1; at > 0 && code.length < 20;) {
       if (this.#spans[span]?.end === at) at = this.#spans[span--]!.start;
       // Runs of white space count once, or deep indentation would hide the code before it.
       else code = (this.#text[--at] + code).replace(/^\s+/, ' ');
@@ -190,7 +190,7 @@ class Scanner {
 
   #regex(): void {
     this.#take('code');
-    for (let isInClass = false; this.#at < this.#text.length; ) {
+    for (let isInClass = false; this.#at < this.#text.length;) {
       const char = this.#text[this.#at]!;
       if (char === '\n' || (char === '/' && !isInClass)) break;
       if (char === '[') isInClass = true;

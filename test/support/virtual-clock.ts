@@ -88,7 +88,7 @@ export class VirtualClock implements ClusterClock {
 
   /** Runs what was deferred, and what that defers in turn. */
   runDeferred(): void {
-    for (let calls = 0; this.#deferred.length > 0; ) {
+    for (let calls = 0; this.#deferred.length > 0;) {
       const batch = this.#deferred;
       this.#deferred = [];
       calls += batch.length;

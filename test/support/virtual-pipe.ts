@@ -90,7 +90,7 @@ export class VirtualPipe {
     const { pieceBytesMax } = this.#network;
     if (pieceBytesMax === 0) return [bytes];
     const parts: Uint8Array[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const most = Math.min(bytes.length - at, pieceBytesMax);
       const length = this.#random.below(4) === 0 ? 1 + this.#random.below(most) : most;
       parts.push(bytes.subarray(at, at + length));

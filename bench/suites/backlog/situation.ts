@@ -50,7 +50,7 @@ export async function fill(
   count: number,
   wordsOf: (index: number) => readonly (string | number)[],
 ): Promise<void> {
-  for (let index = 0; index < count; ) {
+  for (let index = 0; index < count;) {
     const words: string[] = [];
     for (let bytes = 0; index < count && bytes < BYTES_PER_WRITE && words.length < WORDS_PER_WRITE; index++)
       for (const word of wordsOf(index).map(String)) {

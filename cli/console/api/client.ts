@@ -54,7 +54,7 @@ export async function requestJsonUpTo<T>(
 ): Promise<T | undefined> {
   const reader = (await request(path, options)).body!.getReader();
   const chunks: Uint8Array<ArrayBuffer>[] = [];
-  for (let bytes = 0; bytes <= bytesMax; ) {
+  for (let bytes = 0; bytes <= bytesMax;) {
     const { value } = await orUnreachable(reader.read(), options);
     if (value === undefined) return orUnreachable(new Response(new Blob(chunks)).json(), options);
     chunks.push(value);

@@ -112,7 +112,7 @@ export function* allPartsOf(collection: AnyCollection): Generator<Uint8Array> {
 
 function* partsOf(collection: AnyCollection, section: number): Generator<Uint8Array> {
   if (collection instanceof SpooledCollection) return yield* collection.sections[section]!.blocks();
-  for (let rank = 0, end = partCounts(collection, true)[section]!; rank < end; ) {
+  for (let rank = 0, end = partCounts(collection, true)[section]!; rank < end;) {
     const { part, count } = readPart(collection, section, rank, PART_BYTES, true);
     yield part;
     rank += count;

@@ -56,7 +56,7 @@ function tooLate(): KeyProblem {
 
 /** Splits the field names of a hash into the arguments of several commands. */
 function* fieldPieces(source: RedisServer, pairs: readonly Reply[]): Generator<string[]> {
-  for (let at = 0; at < pairs.length; ) {
+  for (let at = 0; at < pairs.length;) {
     const fields: string[] = [];
     for (let bytes = 0; at < pairs.length && bytes < pieceBytes(source); at += 2) {
       const field = stringIn(pairs[at]);

@@ -63,7 +63,7 @@ async function readHead(reader: PieceReader): Promise<StreamDescription> {
 async function* otherEntries(reader: PieceReader, head: StreamDescription): AsyncGenerator<Piece> {
   const { lastId } = head.state;
   let missing = head.length - head.entries.length;
-  for (let id = head.entries[0]?.id ?? lastId, count = 1; id < lastId; ) {
+  for (let id = head.entries[0]?.id ?? lastId, count = 1; id < lastId;) {
     const items = await reader.ask([
       'XRANGE',
       reader.key,
@@ -94,7 +94,7 @@ async function requireValidEnd(reader: PieceReader): Promise<void> {
  */
 async function* pendingAfter(reader: PieceReader, first: Pending, consumer?: string): AsyncGenerator<Piece> {
   const { group } = first;
-  for (let known = first, count = 1; ; ) {
+  for (let known = first, count = 1; ;) {
     const items = await reader.ask([
       ...pageFrom(reader, known, count),
       ...(consumer === undefined ? [] : [consumer]),
@@ -115,7 +115,7 @@ async function* pendingAfter(reader: PieceReader, first: Pending, consumer?: str
 /** XPENDING cannot select the released entries, so this pages through all of the group. */
 async function* releasedAfter(reader: PieceReader, first: Pending, holder: string): AsyncGenerator<Piece> {
   const { group } = first;
-  for (let known = first, count = 1; ; ) {
+  for (let known = first, count = 1; ;) {
     const items = (await reader.ask(pageFrom(reader, known, count))).slice(1);
     yield pieceOf({ pending: releasedIn(group, holder, items) });
     if (items.length < count) return;

@@ -22,8 +22,7 @@ import type { Converter } from './results.js';
 
 /** The arguments of a command after its name, and then optionally its options. */
 export type CommandArguments<Options = ReadOptions> =
-  | readonly CommandArgument[]
-  | readonly [...CommandArgument[], Options];
+  readonly CommandArgument[] | readonly [...CommandArgument[], Options];
 
 export abstract class CommandMethods<Read extends object> {
   /**

@@ -33,7 +33,7 @@ export async function* scanElements<T>(
   const count = integerOr(pageSize, PAGE_SIZE_DEFAULT, 1, PAGE_SIZE_MAX, 'pageSize');
   const filter = match === undefined ? [] : ['MATCH', match];
   const pageAt = (cursor: BytesLike) => send([cursor, 'COUNT', count, ...filter], read);
-  for (let cursor: BytesLike = FIRST_CURSOR; ; ) {
+  for (let cursor: BytesLike = FIRST_CURSOR; ;) {
     // An older node knows only numeric cursors, and returns everything at once.
     const reply: Reply = await pageAt(cursor).catch((error: unknown) =>
       hasReason(error, 'invalidCursor') ? pageAt(LAST_CURSOR) : Promise.reject(error),

@@ -74,7 +74,7 @@ export class Renewals {
     };
     if (call.signal.aborted) return undefined;
     call.signal.addEventListener('abort', end);
-    for (let failures = 0; !signal.aborted && clock.monotonicMs() < deadlineMs; ) {
+    for (let failures = 0; !signal.aborted && clock.monotonicMs() < deadlineMs;) {
       const ownTurn = new AbortController();
       turn = ownTurn;
       const target = { key, options: { ...settings, signal }, timeoutMs: dispatcher.timeouts.requestMs };
@@ -119,7 +119,7 @@ export class Renewals {
   /** A turn is extended while the node keeps confirming earlier renewals. Duplicates would only add to that backlog. */
   async #untilOverdue(request: Request, turnMs: number, signal: AbortSignal): Promise<void> {
     const { clock, pauses } = this.#ports;
-    for (let waitMs = turnMs; waitMs > 0 && !signal.aborted; ) {
+    for (let waitMs = turnMs; waitMs > 0 && !signal.aborted;) {
       await pauses.wait(waitMs, signal);
       const last = request.connection && this.#lastReplies.get(request.connection.node);
       if (last === undefined || last.sentAtMs > request.sentAtMs) return;

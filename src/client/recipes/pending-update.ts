@@ -9,8 +9,7 @@ export type Updated = BytesLike | null | undefined;
 
 /** The expiry to store: `keep` the existing one, or set a new one. An object with neither field means no expiry. */
 export type NewExpiry =
-  | 'keep'
-  | { readonly ttlMs?: number | undefined; readonly expiresAtMs?: number | undefined };
+  'keep' | { readonly ttlMs?: number | undefined; readonly expiresAtMs?: number | undefined };
 
 export interface UpdateCall {
   /** Names the key in errors. */

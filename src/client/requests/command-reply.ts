@@ -6,12 +6,7 @@ import type { Reply } from '../../wire/resp/reply-reader.js';
  * element is null, and a map, such as the fields of HGETALL, is an object.
  */
 export type CommandReply =
-  | string
-  | number
-  | bigint
-  | null
-  | CommandReply[]
-  | { [field: string]: CommandReply };
+  string | number | bigint | null | CommandReply[] | { [field: string]: CommandReply };
 
 /** The result of `commandBuffer`: elements are bytes, and the fields of HGETALL are `[field, value]` pairs. `'OK'` stays text. */
 export type CommandBufferReply = Uint8Array | string | number | bigint | null | CommandBufferReply[];

@@ -82,7 +82,7 @@ export function decodeEntry(id: string, value: string): StreamEntry {
   spend(DECODE_STEPS);
   const run = latin1Bytes(value);
   const fields: string[] = [];
-  for (let at = 0; at < run.length; ) {
+  for (let at = 0; at < run.length;) {
     spend(FIELD_STEPS);
     const length = lengthAt(run, at);
     at += varintBytes(length) + length;

@@ -46,7 +46,7 @@ export class Leaf extends Node<Entry> {
   /** The index of the first entry whose key is not below this one. */
   search(key: string): number {
     let index = 0;
-    for (let end = this.size; index < end; ) {
+    for (let end = this.size; index < end;) {
       const middle = (index + end) >>> 1;
       if (this.compare(middle, key) < 0) index = middle + 1;
       else end = middle;
@@ -76,7 +76,7 @@ export class Leaf extends Node<Entry> {
 
   /** Appends the strings of the entries in [from, to) to `strings`. */
   collect(from: number, to: number, strings: string[]): void {
-    for (let i = from; i < to; ) {
+    for (let i = from; i < to;) {
       const slot = this.slots[i++]!;
       if (typeof slot !== 'number') strings.push(...slot);
       else {

@@ -92,7 +92,7 @@ export abstract class Node<Item extends object = object> {
   writeItems(target: Target, start: number): number {
     const { slots } = this;
     let at = start;
-    for (let i = 0; i < slots.length; ) {
+    for (let i = 0; i < slots.length;) {
       const slot = slots[i++]!;
       if (typeof slot !== 'number') at = this.write(target, at, slot);
       else {

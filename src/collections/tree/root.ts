@@ -64,7 +64,7 @@ export function topPages(root: Uint8Array): Uint8Array[] {
   if (end <= HEADER_BYTES || u32At(root, MARKER_AT) !== ROOT_MARKER || u32At(root, end) !== root.length)
     throw malformed('a root is incomplete');
   const pages: Uint8Array[] = [];
-  for (let at = HEADER_BYTES; at < end; ) {
+  for (let at = HEADER_BYTES; at < end;) {
     const page = pageAt(root, at, end);
     pages.push(page);
     at += LENGTH_BYTES + page.length;
@@ -93,7 +93,7 @@ export function unpack(packed: Uint8Array): { root: Uint8Array; pages: PagesByNa
   const end = packed.length - u32At(packed, packed.length - LENGTH_BYTES);
   if (end < HEADER_BYTES) throw malformed('a root is incomplete');
   const pages = new Map<PageName, Uint8Array>();
-  for (let at = HEADER_BYTES; at < end; ) {
+  for (let at = HEADER_BYTES; at < end;) {
     const page = pageAt(packed, at + PAGE_NAME_BYTES, end);
     pages.set(latin1(packed, at, PAGE_NAME_BYTES), copyBytes(page));
     at += PACKED_PAGE_BYTES + page.length;

@@ -159,7 +159,7 @@ export function countKeysWithin(
   let bytes = 0;
   for (const [count, key] of keys.entries()) {
     spend(top.height * LEVEL_STEPS + key.length / SCANNED_BYTES_PER_STEP);
-    for (let node: Node | undefined = top; node instanceof Inner; ) {
+    for (let node: Node | undefined = top; node instanceof Inner;) {
       const index = childIndexOf(reader, node, key);
       if (index === undefined) return count;
       if (node.height === 1) {
@@ -307,14 +307,14 @@ function childWithRank(node: Inner, rank: number): { index: number; start: numbe
     for (let end = node.countAt(0); end <= rank; end += node.countAt(++index)) start = end;
   } else {
     index = node.size - 1;
-    for (start = node.count - node.countAt(index); start > rank; ) start -= node.countAt(--index);
+    for (start = node.count - node.countAt(index); start > rank;) start -= node.countAt(--index);
   }
   return { index, start };
 }
 
 function childIndexOf(reader: NodeReader, node: Inner, key: string): number | undefined {
   let index = 0;
-  for (let last = node.size - 1; index < last; ) {
+  for (let last = node.size - 1; index < last;) {
     const middle = (index + last + 1) >>> 1;
     const order = isUndecided(node, middle, key)
       ? compareFirstKey(reader, node, middle, key)

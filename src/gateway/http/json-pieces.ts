@@ -106,7 +106,7 @@ function* checkText(bytes: Uint8Array): Generator<string, boolean> {
 
 /** Splits between characters, each of which has at most three continuation bytes. */
 function* textParts(bytes: Uint8Array): Generator<Uint8Array> {
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     let end = start + PIECE_BYTES;
     for (let i = 0; i < 3 && ((bytes[end] ?? 0) & 0xc0) === 0x80; i++) end++;
     yield bytes.subarray(start, end);

@@ -12,7 +12,7 @@ const PIECE_STEPS = 20;
 const WHOLE_BYTES_MAX = 128 * 1024;
 
 export async function* chunksOf(work: WorkBudget, pieces: Iterator<string>): AsyncGenerator<Uint8Array> {
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const text = await work.inSlices(collect(pieces));
     isLast = text.length < CHUNK_CHARACTERS;
     if (text !== '') yield Buffer.from(text);
@@ -52,7 +52,7 @@ export async function streamedResponse(
   mayHold: (bytes: number) => boolean = () => false,
 ): Promise<HttpResponse> {
   const head: Uint8Array[] = [];
-  for (let bytes = 0; bytes <= WHOLE_BYTES_MAX || mayHold(head.at(-1)!.length); ) {
+  for (let bytes = 0; bytes <= WHOLE_BYTES_MAX || mayHold(head.at(-1)!.length);) {
     const next = await chunks.next();
     if (next.done === true) return { status: 200, headers: JSON_HEADERS, body: Buffer.concat(head) };
     head.push(next.value);

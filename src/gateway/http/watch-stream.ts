@@ -22,8 +22,7 @@ const HEARTBEAT = Buffer.from(':\n\n');
 
 /** The text of an event, or the text around the JSON fields of its large value. */
 export type EncodedEvent =
-  | Uint8Array
-  | { readonly head: string; readonly value: Value; readonly tail: string };
+  Uint8Array | { readonly head: string; readonly value: Value; readonly tail: string };
 
 export class WatchStream implements WatchSink {
   readonly #clock: Clock;

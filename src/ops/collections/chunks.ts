@@ -14,7 +14,7 @@ export function* growingChunks(
   { size, bytes }: Pick<Editor, 'size' | 'bytes'>,
   countOf = ([from, to]: Ranks) => to - from,
 ): Generator<Ranks> {
-  for (let from = 0, chunkBytes = FIRST_CHUNK_BYTES; from < size; ) {
+  for (let from = 0, chunkBytes = FIRST_CHUNK_BYTES; from < size;) {
     const to = from + countOf([from, Math.min(size, from + Math.ceil((chunkBytes * size) / bytes))]);
     yield [from, to];
     from = to;

@@ -103,7 +103,7 @@ function parseAround(
   const invalidCount =
     name === 'hexpire' ? 'Parameter `numFields` should be greater than 0' : 'invalid number of fields';
   let items: string[] | undefined;
-  for (let at = 0; at < args.length; ) {
+  for (let at = 0; at < args.length;) {
     const word = keyword(args[at]);
     if (word === 'FIELDS') {
       if (items !== undefined) throw badArgument('FIELDS keyword specified multiple times');

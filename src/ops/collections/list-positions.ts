@@ -62,7 +62,7 @@ function search(keys: Workspace, query: Query, { compared, matches, chunkBytes }
   const pieceBytes = keys.pieceBytes ?? Number.POSITIVE_INFINITY;
   const ranksOf = (end: number): Ranks => (isFromTail ? [size - end, size - compared] : [compared, end]);
   const rows: number[] = [];
-  for (let readBytes = 0; compared < length; ) {
+  for (let readBytes = 0; compared < length;) {
     if (readBytes >= pieceBytes) return { rows, next: { compared, matches, chunkBytes } };
     const end = compared + list.countAtEnd(ranksOf(length), chunkBytes, isFromTail);
     const indexes = list.indexesOf(element, ranksOf(end));

@@ -331,7 +331,7 @@ const BATCHED_ELEMENT_BYTES_MAX = 2048;
 function removeEach(list: ListEditor, indexes: readonly number[], elementBytes: number): void {
   // The search has read the pages, but those of a long list may have left the worker's cache since.
   const isBatched = list.bytes > CHUNK_BYTES_MAX && elementBytes <= BATCHED_ELEMENT_BYTES_MAX;
-  for (let i = 0; i < indexes.length; ) {
+  for (let i = 0; i < indexes.length;) {
     const batch: Ranks[] = [];
     for (; i < indexes.length && batch.length < (isBatched ? REMOVALS_PER_BATCH : 1); i++) {
       const end = indexes[i]! + 1;

@@ -60,7 +60,7 @@ export function rangeReply<Type extends CollectionType>(
   return inSequence(
     (function* () {
       yield header;
-      for (let left: Selection | undefined = all; left !== undefined; ) {
+      for (let left: Selection | undefined = all; left !== undefined;) {
         const [reply, rest]: Piece = takePiece(editor, rows, left, pieceBytes);
         yield reply;
         editor.forgetReads();

@@ -159,7 +159,7 @@ function parse(name: string, args: readonly string[], allowed: readonly string[]
   if (count >= args.length) throw syntaxError();
   const sources = args.slice(1, 1 + count).map((key) => sourceOf(key, keys));
   const request: Request = { sources, aggregate: SUM, hasScores: false, limit: Number.POSITIVE_INFINITY };
-  for (let i = 1 + count; i < args.length; ) {
+  for (let i = 1 + count; i < args.length;) {
     const option = keyword(args[i++]);
     const needed = option === 'WEIGHTS' ? count : option === 'WITHSCORES' ? 0 : 1;
     if (!allowed.includes(option) || i + needed > args.length) throw syntaxError();

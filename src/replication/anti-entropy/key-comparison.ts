@@ -147,7 +147,7 @@ export class KeyComparison {
   async #compare(listing: LeafListing, page: Page<KeyVersion>): Promise<void> {
     const theirs = new Map(page.entries.map((each) => [idOfEngineKey(each.engineKey), each]));
     const toFetch: Uint8Array[] = [];
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const ours = await listing.nextPage(page.upTo);
       this.#onUnreadable('here', ours.corrupt);
       const toPush: Uint8Array[] = [];

@@ -149,7 +149,7 @@ export function packVersions(keys: readonly KeyVersion[]): Uint8Array {
 export function unpackVersions(bytes: Uint8Array): KeyVersion[] | undefined {
   const view = viewOf(bytes);
   const keys: KeyVersion[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const engineKey = takeKey(bytes, at);
     if (engineKey === undefined) return undefined;
     at += LENGTH_BYTES + engineKey.length;
@@ -174,7 +174,7 @@ export function packKeys(engineKeys: readonly Uint8Array[]): Uint8Array {
 
 export function unpackKeys(bytes: Uint8Array): Uint8Array[] | undefined {
   const keys: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const key = takeKey(bytes, at);
     if (key === undefined) return undefined;
     keys.push(key);
@@ -193,7 +193,7 @@ export function packRecords(records: readonly Uint8Array[]): Uint8Array {
 
 export function unpackRecords(bytes: Uint8Array): Uint8Array[] | undefined {
   const records: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const record = takeRecord(bytes, at);
     if (record === undefined) return undefined;
     records.push(record);
@@ -212,7 +212,7 @@ export function packKeyedRecords(records: readonly KeyedRecord[]): Uint8Array {
 
 export function unpackKeyedRecords(bytes: Uint8Array): KeyedRecord[] | undefined {
   const records: KeyedRecord[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const engineKey = takeKey(bytes, at);
     if (engineKey === undefined) return undefined;
     at += LENGTH_BYTES + engineKey.length;

@@ -45,7 +45,7 @@ export class RecordApplier {
     const { replica, hasher } = this.#options;
     const paged: PagedRecord[] = [];
     const client = new Outcomes(records.length);
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       let [end, bytes] = [at, 0];
       while (end < records.length && end - at < STEP_RECORDS && bytes < STEP_BYTES)
         bytes += records[end++]!.record.length;

@@ -55,7 +55,7 @@ export class RecordMover {
     engineKeys: readonly Uint8Array[],
     take: (records: KeyedRecord[]) => Promise<void> | void,
   ): Promise<void> {
-    for (let at = 0; at < engineKeys.length; ) {
+    for (let at = 0; at < engineKeys.length;) {
       const requested = engineKeys.slice(at, at + KEYS_PER_MESSAGE);
       const slots = [...new Set(requested.map(slotOfEngineKey))];
       const { records } = await this.#rpc.read(RECORDS, slots, { keys: requested });

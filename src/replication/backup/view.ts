@@ -156,7 +156,7 @@ export function noView(): Error {
 /** The index of the first entry at or after the key. */
 function firstFrom(entries: readonly EngineEntry[], key: Uint8Array): number {
   let low = 0;
-  for (let high = entries.length; low < high; ) {
+  for (let high = entries.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (compareBytes(entries[middle]![0], key) < 0) low = middle + 1;
     else high = middle;

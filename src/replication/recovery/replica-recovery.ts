@@ -276,7 +276,7 @@ export class ReplicaRecovery {
     const losses = this.#losses;
     const { generation } = this.#options.storage;
     if (this.#slots.lacksSkips) await this.#skipExcused();
-    for (let hasProgressed = true; hasProgressed && !this.#isStopped && losses === this.#losses; ) {
+    for (let hasProgressed = true; hasProgressed && !this.#isStopped && losses === this.#losses;) {
       hasProgressed = await generation.guard(this.#recoverFromEachPeer());
       this.#backoff.onAttempt(hasProgressed);
       const nowMs = this.#options.clock.monotonicMs();

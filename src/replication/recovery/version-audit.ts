@@ -64,7 +64,7 @@ export class VersionAudit {
     for (const peer of others) {
       if (!peer.isLive) continue;
       let waits = 0;
-      for (let from: Uint8Array | null = first; from !== null && compareBytes(from, last) <= 0; ) {
+      for (let from: Uint8Array | null = first; from !== null && compareBytes(from, last) <= 0;) {
         const response = await this.#fetchRange(peer as RemotePeer, from, after(last), entries.length);
         if (response === undefined) break;
         for (const [key, record] of response.entries) this.#check(key, own.get(idOfEngineKey(key)), record);

@@ -99,7 +99,7 @@ class Run {
   async read(iterator: EngineIterator, deadline: Deadline): Promise<Uint8Array | null> {
     const { limit, finishesSlot, to } = this.#request;
     const size = new ChunkSize();
-    for (let last: Uint8Array | undefined; ; ) {
+    for (let last: Uint8Array | undefined; ;) {
       // Without `finishesSlot`, one record beyond the limit shows whether there is a next page.
       const missing = isFiltered(this.#request) || this.#isFull() ? limit : limit - this.#found();
       let count = Math.min(size.records, finishesSlot === true ? missing : missing + 1);

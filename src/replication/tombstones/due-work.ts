@@ -65,7 +65,7 @@ export class DueWork {
     const chunk = new ChunkSize();
     if (keys.length > 0) this.keyBytes = keys.reduce((sum, key) => sum + key.length, 0) / keys.length;
     let [changed, bytes, allowed, queuedBytes] = [0, 0, 0, 0];
-    for (let at = 0; at < keys.length; ) {
+    for (let at = 0; at < keys.length;) {
       if (allowed === 0 || bytes > STEP_BYTES) {
         const charged = Math.min(STEP, keys.length - at);
         await scheduler.turn('collection', { read: charged, written: charged, bytes });

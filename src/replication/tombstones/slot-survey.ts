@@ -38,7 +38,7 @@ export async function surveySlots(
     });
     if (keys !== undefined) found.set(slot, keys);
   };
-  for (let at = 0, count = 1; at < slots.length && records < READS_PER_REQUEST; ) {
+  for (let at = 0, count = 1; at < slots.length && records < READS_PER_REQUEST;) {
     for (const result of await Promise.allSettled(slots.slice(at, at + count).map(survey)))
       if (result.status === 'rejected') throw result.reason;
     at += count;

@@ -243,7 +243,7 @@ class Reader {
   }
 
   skipNumbers(count: number): void {
-    for (let left = count; left > 0; ) if (!(this.#bytes[this.at++]! >= 0x80)) left--;
+    for (let left = count; left > 0;) if (!(this.#bytes[this.at++]! >= 0x80)) left--;
   }
 
   take(length: number): Uint8Array {

@@ -73,7 +73,7 @@ function pushContent(lua: LuaStack, value: Tagged, protocol: 2 | 3): void {
     case 'map':
     case 'set':
       lua.pushTable();
-      for (let i = 0; i < value.items.length; ) {
+      for (let i = 0; i < value.items.length;) {
         pushReply(lua, value.items[i++]!, protocol);
         pushReply(lua, value.type === 'map' ? value.items[i++]! : true, protocol);
         lua.setEntry(-3);

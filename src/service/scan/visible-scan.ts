@@ -82,7 +82,7 @@ async function withSafeCursor(
   slotOf: VisibleScan['slotOf'],
 ): Promise<ScanPage> {
   const from = request.cursor ?? slotCursor(0);
-  for (let { cursor } = request; ; ) {
+  for (let { cursor } = request; ;) {
     const page = await scan({ ...request, cursor });
     cursor = page.cursor;
     if (cursor === undefined) return page;

@@ -48,7 +48,7 @@ export async function* readHeads(
   keys: readonly Uint8Array[],
 ): AsyncGenerator<EntryHead[]> {
   const chunkSize = new ChunkSize();
-  for (let at = 0; at < keys.length; ) {
+  for (let at = 0; at < keys.length;) {
     const chunk = keys.slice(at, at + chunkSize.records);
     at += chunk.length;
     const heads =

@@ -34,7 +34,7 @@ export async function askOneReplicaEach<Reply extends { readonly skipped: readon
       return own;
     }
   };
-  for (let left = slots; left.length > 0; ) {
+  for (let left = slots; left.length > 0;) {
     const byMember = new Map<string, Slot[]>();
     for (const slot of left) {
       const [owners, tried] = [placement.owners(slot), triedOwners.get(slot) ?? 0];

@@ -43,7 +43,7 @@ async function slotInterval(sampling: Sampling): Promise<number> {
 async function* recordsOf({ parts }: Sampling, slot: Slot) {
   const iterator = parts.engine.iterate(slotRange(slot));
   try {
-    for (const chunkSize = new ChunkSize(); ; ) {
+    for (const chunkSize = new ChunkSize(); ;) {
       const heads = (await iterator.next(chunkSize.records)).map(([key, value]) => wholeHead(key, value));
       if (heads.length === 0) return;
       chunkSize.onRead(heads.length, bytesRead(heads));

@@ -64,13 +64,7 @@ export interface GroupCommitterOptions {
 type OwnerMethod = 'stampBatches' | 'lostCommits' | 'onReopened' | 'close';
 type RecordMethod = 'putRecord' | 'deleteRecord' | 'removeNameless';
 type WriteMethod =
-  | 'put'
-  | 'putWithin'
-  | 'delete'
-  | 'putDurable'
-  | 'deleteDurable'
-  | 'together'
-  | 'endBatchWith';
+  'put' | 'putWithin' | 'delete' | 'putDurable' | 'deleteDurable' | 'together' | 'endBatchWith';
 
 /** What every part may do with the committer: follow and await its batches. */
 export type Commits = Omit<GroupCommitter, OwnerMethod | RecordMethod | WriteMethod>;

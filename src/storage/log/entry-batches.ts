@@ -17,7 +17,7 @@ export function takeBatch(
   headWords = HEAD_WORDS,
 ): IndexEntry[] {
   const batch: IndexEntry[] = [];
-  for (let words = 0; batch.length < count && words < BATCH_WORDS; ) {
+  for (let words = 0; batch.length < count && words < BATCH_WORDS;) {
     const entry = next();
     if (entry === undefined) break;
     batch.push(entry);

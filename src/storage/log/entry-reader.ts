@@ -94,7 +94,7 @@ export class EntryReader {
    */
   async read(entries: readonly IndexEntry[], headWords = HEAD_WORDS): Promise<void> {
     const sorted = entries.toSorted(compareLocations);
-    for (let next = 0; next < sorted.length; ) {
+    for (let next = 0; next < sorted.length;) {
       // Reads from the page cache complete synchronously, so yield to the event loop.
       if (next > 0) await this.#pause();
       const step = this.#planStep(sorted, next, headWords);

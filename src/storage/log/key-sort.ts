@@ -125,7 +125,7 @@ class KeySort {
     while (batches.length > 1) {
       const [xs, ys] = batches.splice(0, 2) as [Item[], Item[]];
       const merged: Item[] = [];
-      for (let [i, j] = [0, 0]; i < xs.length || j < ys.length; ) {
+      for (let [i, j] = [0, 0]; i < xs.length || j < ys.length;) {
         merged.push(j === ys.length || (i < xs.length && xs[i]!.part < ys[j]!.part) ? xs[i++]! : ys[j++]!);
         if (++steps % MERGE_STEP === 0) await this.#parts.pause();
       }

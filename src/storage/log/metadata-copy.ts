@@ -94,7 +94,7 @@ export function decodeMetadata(words: Int32Array): Map<string, Uint8Array> | und
   if (words[0] !== MAGIC || end < HEADER_WORDS || end >= words.length || sumOf(words, 0, end) !== words[end])
     return undefined;
   const bytes = Buffer.from(words.buffer, words.byteOffset, words.byteLength);
-  for (let at = HEADER_WORDS; at + 2 <= end; ) {
+  for (let at = HEADER_WORDS; at + 2 <= end;) {
     const keyLength = words[at]! >>> 0;
     const valueLength = words[at + 1]! >>> 0;
     const keyAt = (at + 2) * 4;

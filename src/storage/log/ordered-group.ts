@@ -77,7 +77,7 @@ export class OrderedGroup {
 
   /** A binary search. It passes a key that is gone or unreadable only if a later one is still below the range. */
   async #seek(from: Uint8Array): Promise<void> {
-    for (let high = this.#sorted.tags.length; this.#position < high; ) {
+    for (let high = this.#sorted.tags.length; this.#position < high;) {
       const middle = (this.#position + high) >>> 1;
       let probe: IndexEntry | undefined;
       let at = middle;

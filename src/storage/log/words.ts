@@ -96,7 +96,7 @@ export async function fillWords(file: StoredFile, words: Int32Array, offset: num
 }
 
 async function readSectors(file: StoredFile, bytes: Uint8Array, position: number): Promise<void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     // Align the reads to the pages of the file.
     const end = Math.min(bytes.length, at + SECTOR_BYTES - ((position + at) % SECTOR_BYTES));
     const sector = bytes.subarray(at, end);

@@ -6,7 +6,7 @@ import type { Leaf } from './leaf-store.js';
 
 export function indexOfPosition(leaves: readonly Leaf[], position: string): number {
   let low = 0;
-  for (let high = leaves.length - 1; low < high; ) {
+  for (let high = leaves.length - 1; low < high;) {
     const middle = (low + high + 1) >>> 1;
     if (leaves[middle]!.fence <= position) low = middle;
     else high = middle - 1;
@@ -39,7 +39,7 @@ export function indexOfChange(leaves: readonly Leaf[], changes: Uint8Array, at: 
   let lowMatched = 0;
   let highMatched = 0;
   let low = 0;
-  for (let high = leaves.length - 1; low < high; ) {
+  for (let high = leaves.length - 1; low < high;) {
     const middle = (low + high + 1) >>> 1;
     const { fence } = leaves[middle]!;
     const end = Math.min(fence.length, length);

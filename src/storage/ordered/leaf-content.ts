@@ -158,7 +158,7 @@ const writer = new LeafWriter();
 
 /** The entries of two neighbouring leaves. */
 export function joinContents(left: LeafContent, right: LeafContent): LeafContent {
-  for (const { bytes } of [left, right]) for (reader.open(bytes); reader.next(); ) writer.add(reader);
+  for (const { bytes } of [left, right]) for (reader.open(bytes); reader.next();) writer.add(reader);
   return writer.finish();
 }
 

@@ -189,7 +189,7 @@ export class Leaves {
     const { pending, count, liveCount } = leaf;
     if (typeof pending === 'object' && pending.removalCount === 0)
       return splicer.splice({ bytes: this.#read(leaf), count, liveCount }, pending);
-    for (const merged = this.entriesOf(leaf); merged.next(); ) writer.add(merged);
+    for (const merged = this.entriesOf(leaf); merged.next();) writer.add(merged);
     return writer.finish();
   }
 

@@ -70,7 +70,7 @@ export class MergedEntries implements Entry {
   next(): boolean {
     const removals = this.#removals;
     if (removals === undefined) return this.#advance();
-    for (let shared = POSITION_BYTES_MAX; this.#advance(); ) {
+    for (let shared = POSITION_BYTES_MAX; this.#advance();) {
       this.shared = shared = Math.min(shared, this.shared);
       if (!removals.removes(this, this.#isAtStored ? -1 : this.start - CHANGE_HEADER_BYTES)) return true;
     }

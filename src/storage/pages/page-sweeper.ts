@@ -123,7 +123,7 @@ export class PageSweeper implements SweepContext {
   async #run(): Promise<void> {
     const { stored } = this.pages;
     const writtenAtStart = stored.written;
-    for (let written = writtenAtStart; this.#hasWork(); ) {
+    for (let written = writtenAtStart; this.#hasWork();) {
       const isCrowded = this.#isCrowded;
       const earned = (stored.written - written) * (isCrowded ? CROWDED_BUDGET_PER_PAGE : BUDGET_PER_PAGE);
       const budget = Math.min(STEP_BUDGET + earned, STEP_BUDGET_MAX);

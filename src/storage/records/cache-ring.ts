@@ -371,7 +371,7 @@ export class CacheRing {
 
   /** Visits the live entries, oldest first. */
   #forEachEntry(visit: (handle: number, length: number) => void): void {
-    for (let at = this.#tail, left = this.#used; left > 0; ) {
+    for (let at = this.#tail, left = this.#used; left > 0;) {
       const length = this.#words[at >>> 2]! & LENGTH_MASK;
       if ((this.#words[at >>> 2]! & LIVE) !== 0) visit(at, length);
       left -= length;

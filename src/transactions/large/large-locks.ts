@@ -322,7 +322,7 @@ export class LargeLocks extends Locks {
     if (this.#claimant.yieldsTo(holder.coordinator, key)) return giveWay();
     const cleared = resolver.clear(key, holder).then(() => true);
     const waitMs = roundTrips.waitMs(SMALL_HOLDER_MS, SMALL_HOLDER_ROUND_TRIPS);
-    for (let waits = 0; !(await within(clock, waitMs, cleared)) && !participant.hasLeft; ) {
+    for (let waits = 0; !(await within(clock, waitMs, cleared)) && !participant.hasLeft;) {
       const rank = this.#claimant.rankOf(holder.coordinator);
       if (rank === 'younger') this.#job.deadline.onProgress();
       else if (rank === 'older' || ++waits === HOLDER_WAITS_MAX) return giveWay();

@@ -71,7 +71,7 @@ export class ViewKeyspace {
   /** Successive calls go around the ring from a random position, so that they share their listings. */
   randomKey(database: number): string | undefined {
     this.#randomPosition ??= this.#options.source.randomPosition();
-    for (let ends = 0; ends < 2; ) {
+    for (let ends = 0; ends < 2;) {
       const { keys, next } = this.page(everyKeyOf(database), this.#randomPosition, 1);
       this.#randomPosition = next;
       if (keys.length > 0) return keys[0];

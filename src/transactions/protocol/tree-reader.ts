@@ -83,7 +83,7 @@ export class TreeReader implements CommittedWrites {
     const [start, end] = await this.#read(
       (entries) => [entries.countBelow(from), entries.countBelow(to)] as const,
     );
-    for (let rank = start + skipped; rank < end; ) {
+    for (let rank = start + skipped; rank < end;) {
       const strings = await this.#read((entries) =>
         entries.slice(
           rank,

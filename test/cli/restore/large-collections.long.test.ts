@@ -72,7 +72,7 @@ let blocks: BackupRecord[][];
 t.test('an older kvcli gets whole collections', async (t) => {
   const backup = await new BackupClient(source.cluster, 'a').begin();
   const sizes: Record<string, number> = {};
-  for (let cursor: unknown; cursor !== null; ) {
+  for (let cursor: unknown; cursor !== null;) {
     const page = await backup.call({ op: 'page', cursor });
     for (const { key, value } of unpackRecords(page.records as Uint8Array))
       sizes[latin1(key)] = parseCollection(encodeValue(value)).size;

@@ -41,7 +41,7 @@ async function backUp(cluster: Cluster): Promise<BackupRecord[]> {
   };
   const { backup } = await call({ op: 'begin', anyType: true, parts: true });
   const records: BackupRecord[] = [];
-  for (let cursor: unknown; cursor !== null; ) {
+  for (let cursor: unknown; cursor !== null;) {
     const page = await call({ op: 'page', backup, cursor });
     records.push(...unpackRecords(page.records as Uint8Array));
     cursor = page.cursor;

@@ -99,7 +99,7 @@ function checkReads(runner: HashRunner, rows: readonly Row[]): void {
   const names = rows.map(([name]) => name);
   assert.equal(runner.run(['hgetall', 'k']), resp(rows.flatMap((row) => row.slice(0, 2))));
   const scanned: string[] = [];
-  for (let cursor = '@'; cursor !== '0'; ) {
+  for (let cursor = '@'; cursor !== '0';) {
     const [next, ...page] = runner.strings(['hscan', 'k', cursor, 'COUNT', '3', 'NOVALUES']);
     scanned.push(...page);
     cursor = next!;

@@ -25,7 +25,7 @@ export function fieldsOf(fields: readonly string[]): string[] {
 
 export function* partsOf(hash: Collection, withTtls: boolean): Generator<Uint8Array> {
   for (const [section, end] of partCounts(hash, withTtls).entries())
-    for (let rank = 0; rank < end; ) {
+    for (let rank = 0; rank < end;) {
       const { part, count } = loading(() => readPart(hash, section, rank, 60, withTtls));
       yield part;
       rank += count;

@@ -186,7 +186,7 @@ t.test('HTTP routes take the database as a parameter', async (t) => {
   t.equal(await text('GET /redis/get/c?db=4'), '{"result":"4"}');
   t.matchStrict(await text('GET /v1/kv/a?db=16'), /db is .*16.*from 0 to 15/);
   const keys: string[] = [];
-  for (let query: string | undefined = ''; query !== undefined; ) {
+  for (let query: string | undefined = ''; query !== undefined;) {
     const answer: Answered = await http.ask(`GET /v1/kv?db=4&limit=1${query}`, {
       headers: { accept: 'application/json' },
     });

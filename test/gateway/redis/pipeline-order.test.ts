@@ -61,7 +61,7 @@ function run(mode: PipelineMode, schedule: string): string {
     shouldFollow: ({ text }) => text.includes('+'),
   });
   const rounds: string[] = [];
-  for (let next = 0; next < steps.length; ) {
+  for (let next = 0; next < steps.length;) {
     const started: TestStep[] = [];
     const shown: string[] = [];
     for (; next < steps.length; next++) {

@@ -60,7 +60,7 @@ t.test('a pipeline is answered as if its commands ran one by one, however it is 
     const model = new Map<string, string>();
     const commands = Array.from({ length: 200 }, () => randomCommand(random, model));
     const bytes = Buffer.concat(commands.map(({ words }) => encodeCommand(words)));
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = Math.min(bytes.length, at + 1 + random.below(random.below(4) === 0 ? 20 : 3000));
       client.send(bytes.subarray(at, end));
       at = end;

@@ -85,7 +85,7 @@ t.test('a stream leaves the cluster in the form that earlier releases accept', a
         .body;
     const { backup } = await call({ op: 'begin', anyType: true, parts: true });
     let found = 0;
-    for (let cursor: unknown; cursor !== null; ) {
+    for (let cursor: unknown; cursor !== null;) {
       const page = await call({ op: 'page', backup, cursor });
       for (const { value } of unpackRecords(page.records as Uint8Array)) {
         if (value instanceof Collection) check(value, 'backup');

@@ -246,7 +246,7 @@ t.test('no update is lost between WATCH and EXEC', async (t) => {
   const clients = await Promise.all(cluster.names.map((node) => RespClient.connect(cluster, node)));
   let refused = 0;
   const add = async (client: RespClient): Promise<void> => {
-    for (let done = 0; done < 20; ) {
+    for (let done = 0; done < 20;) {
       const reply = await addOne(client);
       if (reply === '[+OK]') done++;
       else if (reply === '*-1') refused++;

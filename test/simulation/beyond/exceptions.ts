@@ -3,11 +3,7 @@
  * from the disks, never from a node's log or status.
  */
 export type Exception =
-  | 'all copies lost'
-  | 'power outage'
-  | 'unwitnessed rollback'
-  | 'no cluster to join'
-  | 'forked cluster';
+  'all copies lost' | 'power outage' | 'unwitnessed rollback' | 'no cluster to join' | 'forked cluster';
 
 /** One replica of a key since the last losses. */
 export interface ReplicaFacts {

@@ -43,7 +43,7 @@ export class DiskIndex {
 function statesOf({ leaves }: StoredIndex): Map<string, IndexedState> {
   const states = new Map<string, IndexedState>();
   for (const leaf of leaves.all)
-    for (const entry = leaves.entriesOf(leaf); entry.next(); )
+    for (const entry = leaves.entriesOf(leaf); entry.next();)
       if (entry.key[entry.start] === 0)
         states.set(
           latin1(entry.key, entry.start + 1, entry.length - 1),

@@ -208,7 +208,7 @@ export class OutageWorkload {
   }
 
   async #readDeleted(forMs: number): Promise<void> {
-    for (const untilMs = this.#now + forMs; this.#now < untilMs && !this.#isOver; ) {
+    for (const untilMs = this.#now + forMs; this.#now < untilMs && !this.#isOver;) {
       await this.#client.get(pick(this.#deleted, this.#stage.random));
       await this.#pause(this.#stage.random.below(STEP_MS));
     }

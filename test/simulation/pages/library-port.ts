@@ -90,7 +90,7 @@ export class LibraryCollectionPort implements TransactionPort {
 
 function* partsOf(collection: Collection): Generator<Uint8Array> {
   for (const section of WIDTHS[collection.type].keys())
-    for (let rank = 0; rank < collection.size; ) {
+    for (let rank = 0; rank < collection.size;) {
       const { part, count } = readPart(collection, section, rank, PART_BYTES);
       yield part;
       rank += count;

@@ -10,7 +10,7 @@ export const rollbackSeenByASlowPeer: Scenario = {
     cluster.network.setDelay('a', 'b', [200, 200]);
     const started = cluster.start('a');
     let outcome = 'refused';
-    for (const endMs = world.nowMs + 2000; outcome === 'refused' && world.nowMs < endMs; ) {
+    for (const endMs = world.nowMs + 2000; outcome === 'refused' && world.nowMs < endMs;) {
       await cluster.run(10);
       outcome = await incremented(world, 'c');
     }

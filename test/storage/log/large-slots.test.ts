@@ -57,7 +57,7 @@ async function runSchedule(seed: number): Promise<void> {
   };
   const readAll = async (iterator: EngineIterator) => {
     const found: string[] = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       for (let turns = random.below(30); turns > 0; turns--) await new Promise(setImmediate);
       const entries = await iterator.next(1 + random.below(40));
       found.push(...linesOf(entries));
@@ -130,7 +130,7 @@ t.test('scans of more slots than have orders all finish, although each call give
   await store.write(slots.flatMap((slot) => ['a', 'b'].map((name) => [keyOf(slot, name), VALUE] as const)));
   const sorts = t.capture(LogSession.prototype, 'sort', LogSession.prototype.sort);
   const scan = async (slot: number) => {
-    for (let found: unknown; found === undefined; ) {
+    for (let found: unknown; found === undefined;) {
       const iterator = store.engine.iterate({ from: keyOf(slot, '') });
       found = await Promise.race([
         iterator.next(1).catch(() => {}),

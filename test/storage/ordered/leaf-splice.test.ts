@@ -37,7 +37,7 @@ function encoded(list: readonly Change[]): Changes {
 }
 
 function merged({ bytes }: LeafContent, list: readonly Change[]): LeafContent {
-  for (entries.open(bytes, removals, encoded(list)); entries.next(); ) writer.add(entries);
+  for (entries.open(bytes, removals, encoded(list)); entries.next();) writer.add(entries);
   return writer.finish();
 }
 

@@ -86,7 +86,7 @@ export async function openRig({ content = new Map(), ...options }: RigOptions = 
     },
     list(options = FORWARD, ranges: readonly KeyRange[] = EVERYTHING): string[] {
       const listed: string[] = [];
-      for (let left = ranges; ; ) {
+      for (let left = ranges; ;) {
         const { positions, boundary } =
           orderedKeys.read(left, options) ?? assert.fail('the index is not complete');
         assert.ok(positions.length <= options.limit);

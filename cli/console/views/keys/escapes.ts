@@ -7,8 +7,7 @@ import { textOf, utf8Of } from '../../../../src/base/text-bytes.js';
 
 /** The result of reading user input. `problem` is a sentence for the user. */
 export type Parsed<T> =
-  | { readonly value: T; readonly problem?: never }
-  | { readonly value?: never; readonly problem: string };
+  { readonly value: T; readonly problem?: never } | { readonly value?: never; readonly problem: string };
 
 export interface Segment {
   readonly text: string;

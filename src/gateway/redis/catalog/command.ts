@@ -245,7 +245,7 @@ export function destinationIndex(
 ): number | undefined {
   if (destination === undefined) return undefined;
   let index: number | undefined;
-  for (let i = offset + destination.from; i + 1 < args.count; ) {
+  for (let i = offset + destination.from; i + 1 < args.count;) {
     const option = keywordAt(args, i);
     if (destination.keywords.includes(option)) index = i + 1;
     i += destination.lengths.get(option) ?? 1;

@@ -77,7 +77,7 @@ function replyAll(reply: ReplyWriter, { numbers }: FieldNumbers): void {
 function parseFieldOperations(args: RequestArguments): readonly FieldOperation[] | string {
   const operations: FieldOperation[] = [];
   let overflow: Overflow = 'WRAP';
-  for (let i = 2; i < args.count; ) {
+  for (let i = 2; i < args.count;) {
     const keyword = keywordAt(args, i);
     const left = args.count - i - 1;
     if (keyword === 'OVERFLOW' && left >= 1) {

@@ -101,7 +101,7 @@ export function unpackRun(packed: PackedRun, { ranges, isReverse }: RunRequest):
   if (packed.crc !== checksumOf(bytes, boundary)) return undefined;
   if (boundary !== undefined && !precedes(isReverse ? to : from, boundary, isReverse)) return undefined;
   const entries: RunEntry[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const entry = entryAt(bytes, at);
     if (entry === undefined || entry.position < from || entry.position >= to) return undefined;
     if (at > 0 && !precedes(entries.at(-1)!.position, entry.position, isReverse)) return undefined;

@@ -455,7 +455,7 @@ export class KeyPromises {
     const entriesMax = Math.min(this.#sizeMax(), this.isDiskFull() ? ENTRIES_ON_FULL_DISK : Infinity);
     const wasFull = this.#entries.size >= entriesMax;
     this.#skipped = 0;
-    for (let next = this.#entries.oldest; next !== undefined; ) {
+    for (let next = this.#entries.oldest; next !== undefined;) {
       const promise = next;
       const { hasEnded, retainUntilMs } = promise;
       next = promise.newer;
