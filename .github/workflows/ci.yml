@@ -23,8 +23,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 45
     container:
-      # .ci/run installs Debian's packages, and the table in test/costs/ is recorded with Node.js 20. The extended run also tries other versions.
-      image: node:20-bookworm
+      # .ci/run installs Debian's packages, and the table in test/costs/ is recorded with Node.js 26.
+      image: node:26-bookworm
       # Tests wait for orphaned processes to end, so something must reap them.
       options: --init --shm-size 1g
     steps:

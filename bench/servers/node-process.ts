@@ -4,7 +4,7 @@ import { execFile, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { parseBytes } from '../../src/base/quantity.js';
-import { allocatorVariables } from '../../src/os/allocator.js';
+import { missingVariables } from '../../src/os/allocator.js';
 import type { Address } from '../../src/ports/network.js';
 import type { Shell } from '../harness/shell.js';
 import { ServerProcess } from './server-process.js';
@@ -73,7 +73,7 @@ export class NodeProcess extends ServerProcess {
   /** `kvd` sets them itself, but not while it has a channel to its parent. */
   #allocatorVariables(): NodeJS.ProcessEnv {
     const at = this.#options.indexOf('--max-memory');
-    return at < 0 || this.#kvd !== KVD ? {} : allocatorVariables(parseBytes(this.#options[at + 1]!) ?? 0);
+    return at < 0 || this.#kvd !== KVD ? {} : missingVariables(parseBytes(this.#options[at + 1]!) ?? 0);
   }
 
   /** Shuts the node down gracefully. */

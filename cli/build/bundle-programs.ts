@@ -21,7 +21,7 @@ const shared = {
   absWorkingDir: ROOT,
   bundle: true,
   platform: 'node',
-  target: 'node20.15',
+  target: 'node26',
   packages: 'external',
   sourcemap: true,
   metafile: true,

@@ -43,6 +43,6 @@ for (const name of names) {
 function transpiled(...folders: readonly string[]): Target {
   const sources = folders.map((folder) => `"${folder}/**/*.ts"`).join(' ');
   const options =
-    '--outbase=. --outdir=dist --target=es2023 --sourcemap --sources-content=false --log-level=warning';
+    '--outbase=. --outdir=dist --target=node26 --sourcemap --sources-content=false --log-level=warning';
   return { folders, command: `esbuild ${sources} ${options}` };
 }

@@ -2,15 +2,14 @@
  * Settings of glibc's malloc for a node with little memory. By default it gives each of V8's threads an arena, and keeps several MiB of freed
  * memory in each: together a sixth of the smallest limit. The settings make large buffers dearer, so a larger node does without them.
  *
- * malloc reads them only when a process starts. Node.js can replace its process from version 22.15 on.
+ * malloc reads them only when a process starts.
  */
 
 const LIMIT_BYTES_MAX = 512 * 1024 * 1024;
 const VARIABLES = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' };
 
-type Process = Pick<NodeJS.Process, 'platform' | 'env' | 'execPath' | 'execArgv' | 'argv'> & {
+type Process = Pick<NodeJS.Process, 'platform' | 'env' | 'execPath' | 'execArgv' | 'argv' | 'execve'> & {
   readonly connected?: boolean;
-  execve?(file: string, args: string[], env: NodeJS.ProcessEnv): void;
 };
 
 /**
@@ -23,14 +22,9 @@ export function missingVariables(limitBytes: number, self: Process = process): N
   return isSmall && !isSet && self.platform === 'linux' ? VARIABLES : {};
 }
 
-/** Those of them that {@link restartWithAllocator} can add. */
-export function allocatorVariables(limitBytes: number, self: Process = process): NodeJS.ProcessEnv {
-  return self.execve === undefined ? {} : missingVariables(limitBytes, self);
-}
-
 /** Starts this program again in the same process, if it needs the variables. */
 export function restartWithAllocator(limitBytes: number, self: Process = process): void {
-  const variables = allocatorVariables(limitBytes, self);
+  const variables = missingVariables(limitBytes, self);
   // A channel to a parent would not survive, and a configuration from a pipe cannot be read twice.
   const hasPipe = [...self.argv, self.env.QUORAL_CONFIG ?? ''].some((word) =>
     /\/(dev\/stdin|fd\/\d+)$/.test(word),

@@ -18,7 +18,7 @@ const LIMIT_BYTES_MIN = 1024 * MIB;
 const NEVER_MS = -1000;
 
 const nodeMajor = Number.parseInt(process.versions.node, 10);
-const DEFAULT_DELAY_MS = nodeMajor >= 26 ? 30_000 : 8000;
+const DEFAULT_DELAY_MS = 30_000;
 
 /** Keeps the reducer from setting its timer until {@link releaseReducer} or {@link stopReducer}, by when the node's memory limit is known. */
 export function holdReducer(): void {
@@ -58,7 +58,7 @@ export function retainCode(): void {
  * of them, which malloc never returns. This frees each job when its code is installed. Like {@link retainCode}, call it after loading.
  */
 export function freeFinishedCompilations(): void {
-  if (nodeMajor >= 22) setFlag('--no-maglev-destroy-on-background');
+  setFlag('--no-maglev-destroy-on-background');
 }
 
 function setFlag(flag: string): void {

@@ -2,6 +2,7 @@
  * MessagePack bodies, which all messages off the hot path use. This is the only file that imports the codec.
  *
  * Decoding never throws: an invalid body yields `undefined`, and the caller replies with BAD_REQUEST.
+ * The codec refuses the keys `__proto__`, `constructor` and `prototype`, so names from users belong in lists, never in a map's keys.
  */
 
 import { Decoder, Encoder } from '@msgpack/msgpack';

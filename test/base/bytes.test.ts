@@ -41,7 +41,7 @@ t.test('bytes compare as unsigned, a prefix first', async (t) => {
 });
 
 t.test('the order of bytes is that of Buffer.compare', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(bytes(), bytes(), (a, b) => {
       return (
         Math.sign(compareBytes(a, b)) === Buffer.compare(a, b) &&
@@ -81,7 +81,7 @@ t.test('64-bit integers', async (t) => {
     t.equal(readU64(viewOf(target), 1), value);
   }
   t.test('read as BigInt reads them', async () => {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.maxSafeNat(), (value) => {
         const view = new DataView(new ArrayBuffer(8));
         writeU64(view, 0, value);
@@ -90,7 +90,7 @@ t.test('64-bit integers', async (t) => {
     );
   });
   t.test('beyond 2^53 stay beyond it, so that callers can refuse them', async () => {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.bigInt({ min: 2n ** 53n, max: 2n ** 64n - 1n }), (value) => {
         const view = new DataView(new ArrayBuffer(8));
         view.setBigUint64(0, value);
@@ -101,7 +101,7 @@ t.test('64-bit integers', async (t) => {
 });
 
 t.test('a range is copied whole, and nothing beside it', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 600, size: 'max' }), fc.nat(9), fc.nat(9), (range, from, at) => {
       const source = Uint8Array.from([...new Uint8Array(from), ...range, 1, 2, 3, 4]);
       const target = new Uint8Array(at + range.length + 5).fill(0xee);
@@ -129,7 +129,7 @@ t.test('two ranges are equal unless a byte within them differs', async (t) => {
 });
 
 t.test('bytes become one character each, and the same bytes again', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100, size: 'max' }), fc.nat(9), (range, start) => {
       const within = Uint8Array.from([7, ...new Uint8Array(start), ...range, 1]).subarray(1);
       const text = Buffer.from(range).toString('latin1');

@@ -17,7 +17,7 @@ t.test('known vectors of CRC-32/ISO-HDLC', async (t) => {
 });
 
 t.test('a seed continues an earlier sum', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
       return crc32(b, crc32(a)) === crc32(Uint8Array.from([...a, ...b]));
     }),
@@ -26,7 +26,7 @@ t.test('a seed continues an earlier sum', async () => {
 
 t.test('different seeds give different checksums, so a record under another key is detected', async () => {
   const u32 = () => fc.integer({ min: 0, max: 0xffffffff });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uint8Array(),
       u32(),
@@ -38,7 +38,7 @@ t.test('different seeds give different checksums, so a record under another key 
 
 t.test('short and long inputs have the checksum of zlib at any offset', async () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 600 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.nat(600), fc.nat(600), fc.nat(0xffffffff), (whole, one, other, seed) => {
       const start = one % whole.length;
       const end = start + 1 + (other % (whole.length - start));

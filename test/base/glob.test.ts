@@ -91,8 +91,7 @@ t.test('any pattern matches any text as the plain recursion does', async (t) => 
   const property = fc.property(from('ab*?[]^-\\', 10), from('ab]-^\\*', 8), (pattern, text) => {
     t.equal(matches(pattern, text), naive(pattern, text), `${pattern} on ${text}`);
   });
-  const details = fc.check(property, { numRuns: 20_000 });
-  t.notOk(details.failed, fc.defaultReportMessage(details) ?? '');
+  await t.resolves(fc.assert(property, { numRuns: 20_000 }));
 });
 
 t.test('long and repetitive segments match as a regular expression does', async (t) => {
@@ -104,8 +103,7 @@ t.test('long and repetitive segments match as a regular expression does', async 
     const expression = new RegExp(pattern.replaceAll('?', '.').replaceAll('*', '.*'));
     return matches(`*${pattern}*`, text) === expression.test(text);
   });
-  const details = fc.check(property, { numRuns: 3000 });
-  t.notOk(details.failed, fc.defaultReportMessage(details) ?? '');
+  await t.resolves(fc.assert(property, { numRuns: 3000 }));
 });
 
 t.test('a pattern reads each byte of the text only a few times', async (t) => {
@@ -152,5 +150,5 @@ t.test('a range matches exactly its bytes', async (t) => {
     const isInside = tried >= Math.min(a, b) && tried <= Math.max(a, b);
     return new Glob(Uint8Array.of(0x5b, a, 0x2d, b, 0x5d)).matches(Uint8Array.of(tried)) === isInside;
   });
-  t.notOk(fc.check(property, { numRuns: 5000 }).failed);
+  await t.resolves(fc.assert(property, { numRuns: 5000 }));
 });

@@ -10,7 +10,7 @@ const step = fc.record({
 });
 
 t.test('it holds what a Map does in which each key is deleted before it is set', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
       const [map, model] = [new RecencyMap<number, number>(), new Map<number, number>()];
       for (const [value, { kind, key }] of steps.entries()) {

@@ -44,7 +44,7 @@ async function startServer(t: Test, handler: Handler): Promise<string> {
   const server = createServer();
   const sessions: Http2Session[] = [];
   server.on('session', (session) => sessions.push(session));
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
     const chunks: Buffer[] = [];
     stream.on('error', () => {});
     stream.on('data', (chunk: Buffer) => chunks.push(chunk));

@@ -124,7 +124,7 @@ t.test('equal seeds draw equal keys, other seeds others', async (t) => {
 });
 
 t.test('every draw is one of the keys, for any number of keys', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 5000 }), fc.nat(), (count, seed) => {
       for (const Chooser of [UniformKeys, ZipfianRanks, ScrambledZipfianKeys]) {
         const chooser = new Chooser(new SeededRandom(seed), count);

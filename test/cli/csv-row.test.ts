@@ -12,5 +12,5 @@ t.test('csv-parse reads back any cells', async (t) => {
     const text = written.map((row) => `${formatRow(row, delimiter)}\n`).join('');
     deepStrictEqual(parse(text, { delimiter }), written);
   });
-  t.doesNotThrow(() => fc.assert(readsBack, { numRuns: 500 }));
+  await t.resolves(fc.assert(readsBack, { numRuns: 500 }));
 });

@@ -70,7 +70,7 @@ test('bytes shown as text: different bytes never look the same, and nothing move
     ['\ufeffx', '\ufeffx'],
   ];
   for (const [bytes, shown] of cases) t.equal(showBytes(Buffer.from(bytes as string), 'text'), shown, shown);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 6 }), fc.uint8Array({ maxLength: 6 }), (a, b) => {
       const isSame = Buffer.from(a).equals(b);
       return isSame === (showBytes(a, 'text') === showBytes(b, 'text'));

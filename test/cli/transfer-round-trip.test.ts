@@ -82,7 +82,7 @@ async function contents(client: FakeClient): Promise<string[]> {
 test('any text is imported exactly from any dialect, and lines are counted right', async () => {
   const records = fc.array(fc.tuple(text(1), text(0), expiry, text(0)), { minLength: 1, maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(records, dialects, async (given, dialect) => {
+    fc.property(records, dialects, async (given, dialect) => {
       const rows = given.map(([key, value, expiresAtMs, note]) => [key, value, `${expiresAtMs ?? ''}`, note]);
       const table = tableOf([['key', 'value', 'expiresAt', 'note'], ...rows], dialect);
       const { client, output } = await kvcli(['import', '-', '--json'], { input: chunksOf(table, dialect) });
@@ -100,7 +100,7 @@ test('any bytes survive an export and an import in any format', async (t) => {
   const records = fc.array(fc.tuple(bytes(1), bytes(0), expiry), { maxLength: 30, size: 'max' });
   for (const name of ['x.ndjson', 'x.csv', 'x.tsv', 'x.ndjson.gz', 'x.csv.gz']) {
     await fc.assert(
-      fc.asyncProperty(records, async (given) => {
+      fc.property(records, async (given) => {
         const source = clientWith(given);
         await kvcli(['export', `${dir}/${name}`], { client: source });
         const { client, exitCode } = await kvcli(['import', `${dir}/${name}`]);

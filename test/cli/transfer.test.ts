@@ -13,7 +13,7 @@ test('any record round-trips through a line', async () => {
       fc.string({ unit: 'binary', minLength, maxLength: 20 }).map((text) => new TextEncoder().encode(text)),
     );
   const expiresAtMs = fc.option(fc.integer({ min: 100_000_000_000, max: EXPIRY_MS_MAX }));
-  fc.assert(
+  await fc.assert(
     fc.property(bytes(1), bytes(0), expiresAtMs, (key, value, expiry) => {
       const line = formatRecord({ key, value, expiresAtMs: expiry });
       const read = parseRecord(Buffer.from(line));

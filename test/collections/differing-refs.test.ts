@@ -27,7 +27,7 @@ t.test('it omits only children that both pages have', async (t) => {
     const [added, dropped] = differing(a, b);
     return `${a.filter((id) => !added.includes(id))}` === `${b.filter((id) => !dropped.includes(id))}`;
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await t.resolves(fc.assert(property));
 });
 
 t.test('edits at both ends leave only the changed children', async (t) => {

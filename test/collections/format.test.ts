@@ -68,7 +68,7 @@ t.test('the example in FORMAT.md is what the editor writes', async (t) => {
 
 t.test('score keys sort as their numbers do, and give them back', async (t) => {
   const score = fc.double({ noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(score, score, (a, b) => {
       assert.equal(scoreKey(a) < scoreKey(b), a < b);
       assert.equal(scoreIn(scoreKey(a)), a + 0);
@@ -118,7 +118,7 @@ t.test(
     const lines = COLLECTION_EXAMPLES.filter(({ command }) => command.keys === undefined);
     const change = fc.tuple(fc.oneof(fc.nat(20), fc.nat(5000)), fc.nat(255));
     const outcomes = { refused: 0, accepted: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...originals),
         change,
@@ -192,7 +192,7 @@ t.test('a collection survives its JSON form', async (t) => {
     fc.array(fc.oneof(text, fc.uint8Array().map(asLatin1)), { minLength: 1 }),
   );
   const forms = new Set<boolean>();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...TYPES),
       strings,

@@ -59,7 +59,7 @@ test('a key shows everything that is invisible, and is read back exactly', async
     [raw('\xff\0\xc3\xa9\xc3'), '\\xff\\x00é\\xc3'],
   ] as const)
     t.equal(escapeKey(key), text);
-  fc.assert(
+  await fc.assert(
     fc.property(anyBytes, (key) => key.length === 0 || same(parseKey(escapeKey(key)).value, key)),
     { numRuns: 500 },
   );
@@ -79,7 +79,7 @@ test('an invalid key is explained', async (t) => {
 });
 
 test('a draft restores its bytes from a text area, in every notation', async (t) => {
-  t.doesNotThrow(() =>
+  await t.resolves(
     fc.assert(
       fc.property(anyBytes, fc.constantFrom('text', 'escaped', 'hex'), (value, notation) => {
         const draft = convertDraft(draftOf(value), notation).value ?? draftOf(value);

@@ -20,7 +20,7 @@ interface Profile {
 }
 
 /** Object sizes differ between versions of V8. */
-export const IS_HEAP_COMPARABLE = process.versions.node.startsWith('20.');
+export const IS_HEAP_COMPARABLE = process.versions.node.startsWith('26.');
 export const HEAP_TOLERANCE = 0.05;
 
 /** Unoptimized code boxes every large or fractional number, which optimized code mostly avoids. They are not counted. */

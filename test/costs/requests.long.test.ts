@@ -128,7 +128,7 @@ function readTable(): Map<string, Row> {
 }
 
 function writeTable(table: ReadonlyMap<string, Row>): void {
-  assert.ok(IS_HEAP_COMPARABLE, 'record the table with Node 20');
+  assert.ok(IS_HEAP_COMPARABLE, 'record the table with Node 26');
   const rows = [...table].map(([name, costs]) => [name, ...COLUMNS.map((column) => `${costs[column]}`)]);
   writeFileSync(TABLE, [['request', ...COLUMNS], ...rows].map((row) => `${row.join('\t')}\n`).join(''));
 }

@@ -10,7 +10,7 @@ import { checkAtMost } from '../support/cost-bounds.js';
 import { bytesAllocatedBy, HEAP_TOLERANCE, IS_HEAP_COMPARABLE } from './allocations.js';
 import { CONCURRENCY, QueueJobs } from './queue-jobs.js';
 
-const HEAP_BYTES_PER_JOB = 142_000;
+const HEAP_BYTES_PER_JOB = 150_000;
 /** After these, the completed jobs are a tree, like the events. */
 const EARLIER_BATCHES = 6;
 

@@ -175,7 +175,7 @@ t.test('a parsed configuration is always within its bounds', async () => {
     },
     { requiredKeys: [] },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(loose, (given) => {
       const config = parseConfig(given);
       if (config === undefined) return true;

@@ -64,7 +64,7 @@ t.test('acceptors are spread over zones, and the oldest member of a zone comes f
 
 t.test('the acceptors survive the loss of any zone whenever some of the staying members would', async (t) => {
   const outcomes = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(MEMBER_LISTS, (members) => {
       const config = configOf(members);
       const acceptors = acceptorsOf(config);
@@ -86,7 +86,7 @@ t.test('the acceptors survive the loss of any zone whenever some of the staying 
 });
 
 t.test('below level 4 the acceptors are those of older versions, and are not stored', async (t) => {
-  for (const members of fc.sample(MEMBER_LISTS, 40)) {
+  for (const members of await fc.sample(MEMBER_LISTS, { numRuns: 40 })) {
     const config = configOf(members, 3);
     t.strictSame(
       [acceptorsOf(config), config.acceptors],

@@ -71,7 +71,7 @@ const anyClaim = fc
   });
 
 t.test('merging is commutative, associative and idempotent: the order of news does not matter', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(anyClaim, anyClaim, anyClaim, (a, b, c) => {
       t.strictSame(merge(a, b), merge(b, a));
       t.strictSame(merge(merge(a, b), c), merge(a, merge(b, c)));

@@ -9,7 +9,7 @@ import { fc } from '../support/fast-check.js';
 
 t.test('both encodings keep the highest rank of each register', async () => {
   const index = fc.oneof(fc.nat(12), fc.nat(REGISTERS - 1));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(index, fc.constantFrom(1, 1, 2, 32)), { minLength: 40 }), (raises) => {
       for (const registers of [new SparseRegisters(), new DenseRegisters()]) {
         const [expected, actual] = [new Uint8Array(REGISTERS), new Uint8Array(REGISTERS)];
@@ -38,7 +38,7 @@ t.test('a damaged value is used or refused, and never changed', async (t) => {
   const original = new Sketch(undefined);
   for (let i = 0; i < 20; i++) original.add(Uint8Array.of(i));
   const outcomes = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(80), fc.nat(255), fc.integer({ min: 10, max: 150 }), (at, byte, length) => {
       const value = original
         .encode()

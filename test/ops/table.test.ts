@@ -104,7 +104,7 @@ function plain(outcome: Outcome<Body> | undefined) {
 for (const name of OPERATION_NAMES)
   t.test(`${name} is pure, and has the same outcome after it was forwarded`, async (t) => {
     let applied = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(bodyOf(name), state, (body, held) => {
         const operation = attempt(() => parseOperation(body, NOW_MS));
         if (operation === undefined) return;

@@ -14,9 +14,7 @@ import { VirtualClock } from '../support/virtual-clock.js';
 const MIB = 1024 * 1024;
 const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
 const REDUCER_TRACE = 'Memory reducer:';
-const REDUCER_FLAG = process.versions.node.startsWith('20.')
-  ? '--trace-gc-verbose'
-  : '--trace-memory-reducer';
+const REDUCER_FLAG = '--trace-memory-reducer';
 
 /** Grows the old generation right after the reducer's release, as an ordinary allocation does in a few of 1,000 starts. */
 const GROW_AT_RELEASE = `
@@ -118,7 +116,7 @@ if (canKeepCode(0)) {
 }
 
 t.test("small nodes and unknown Node.js versions keep V8's defaults", async (t) => {
-  t.ok(canKeepCode(0, 20));
+  t.ok(canKeepCode(0, 26));
   t.ok(canKeepCode(1024 * MIB, 26));
   t.notOk(canKeepCode(511 * MIB, 26));
   t.notOk(canKeepCode(0, 99));

@@ -27,7 +27,7 @@ t.test('bytes keep their order when the socket fills up and drains', async (t) =
   const { connection, far } = await pair(t);
   const outbox = new Outbox(connection, new Flusher(new SystemClock()));
   const received: Buffer[] = [];
-  far.on('data', (bytes) => received.push(bytes));
+  far.on('data', (bytes: Buffer) => received.push(bytes));
   let words = 0;
   const send = (count: number): void => {
     for (let i = 0; i < count; i++) {

@@ -32,7 +32,7 @@ async function plainServer(t: Test, reply: string) {
   const server = createServer((socket) =>
     socket
       .on('error', () => {})
-      .once('data', (bytes) => {
+      .once('data', (bytes: Buffer) => {
         firstBytes.push(bytes[0]!);
         socket.end(reply);
       }),

@@ -7,7 +7,6 @@ import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { Test } from 'tap';
-import { LATE_OPTIMIZATION } from '../support/v8-flags.js';
 
 /** One of ours as it was built, or the path of any script. */
 export type ProgramName = 'kvd' | 'kvcli' | `/${string}`;
@@ -63,7 +62,7 @@ export class Program {
       : fileURLToPath(new URL(`../../cli/${name}.js`, import.meta.url));
     this.#label = `${name} ${args.join(' ')}`;
     const shell = files === undefined ? [] : ['sh', '-c', `ulimit -n ${files}; exec "$0" "$@"`];
-    const [program, ...words] = [...shell, process.execPath, ...LATE_OPTIMIZATION, path, ...args];
+    const [program, ...words] = [...shell, process.execPath, path, ...args];
     this.#child = spawn(program!, words, {
       stdio: ['pipe', 'pipe', 'pipe', ...(hasChannel ? (['ipc'] as const) : [])],
       env: { ...plainEnvironment(), ...env },

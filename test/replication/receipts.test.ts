@@ -228,7 +228,7 @@ const section = fc
   .map(([[retryHorizon, firstHorizon], entries]) => ({ retryHorizon, firstHorizon, entries }));
 
 t.test('the codec round-trips, and reads nothing outside a truncated section', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(section, fc.nat(), (made, cut) => {
       const { bytes, length } = encodeReceipts(made);
       const stored = bytes.slice(0, length);

@@ -4,7 +4,7 @@ import { fc } from '../support/fast-check.js';
 
 t.test('behaves like a map in the order of last use, also where hashes share their lower half', async (t) => {
   const action = fc.tuple(fc.boolean(), fc.nat(3), fc.constantFrom(0, 1, 64, 65, 0x80000000, 0xffffffff));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 200, size: 'max' }), (actions) => {
       const table = new RecentKeys(() => new KeyEntry());
       const model = new Set<string>();

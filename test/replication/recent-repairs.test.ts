@@ -105,5 +105,5 @@ t.test('no version is denied within its lifetime, and none is invented', async (
       return memory.size <= entriesMax && steps.every(isRight);
     });
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await t.resolves(fc.assert(property));
 });

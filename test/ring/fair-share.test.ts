@@ -33,7 +33,7 @@ for (const { name, replicas, zones, shares } of table) {
 }
 
 test('shares add up, fit into the slots, and stay within twice the share by weight', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(anyMembers, fc.integer({ min: 1, max: 5 }), (members, n) => {
       const holders = members.filter(({ weight }) => weight > 0);
       const replicas = Math.min(n, holders.length);

@@ -60,7 +60,7 @@ test('a name hashes to the low half of the hash of its UTF-8', async (t) => {
 test('short and long keys hash as the library does, wherever they lie', async (t) => {
   const hasher = await loadKeyHasher();
   const { h64Raw } = await xxhash();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(9), (key, start) => {
       const surrounded = new Uint8Array(start + key.length + 9).fill(0xee);
       surrounded.set(key, start);
@@ -75,7 +75,7 @@ test('short and long keys hash as the library does, wherever they lie', async (t
 test('a hash depends neither on other hashers nor on the offset', async (t) => {
   const [one, two] = await Promise.all([loadKeyHasher(), loadKeyHasher()]);
   t.not(one, two);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(20), fc.uint8Array(), (key, offset, other) => {
       one.hash(key);
       const { hi, lo } = one;

@@ -29,7 +29,7 @@ test('the ring does not depend on the order of the members', async (t) => {
   const shuffled = anyMembers.chain((members) =>
     fc.tuple(fc.constant(members), fc.shuffledSubarray(members, { minLength: members.length })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(shuffled, anyReplicas, ([members, others], replicas) => {
       const names = ownerNames(buildRing(members, replicas, hasher), members);
       t.strictSame(ownerNames(buildRing(others, replicas, hasher), others), names);
@@ -47,7 +47,7 @@ test('not even rounding depends on the order of the members', async (t) => {
 });
 
 test('every slot has N different owners of weight above 0, or all of them', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(anyMembers, anyReplicas, (members, n) => {
       const ring = buildRing(members, n, hasher);
       t.equal(ring.replicas, Math.min(n, members.filter(({ weight }) => weight > 0).length));
@@ -113,7 +113,7 @@ test('the fullest of unequal members holds at most 1.06 of its share', async (t)
 });
 
 test('no member holds more than 1.05 of its fair share, or the next whole slot', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(anyMembers, anyReplicas, (members, n) => {
       const holders = members.filter(({ weight }) => weight > 0);
       const ring = buildRing(holders, n, hasher);
@@ -208,7 +208,7 @@ test('no zone is so small that its member must hold more than twice its weight',
 });
 
 test('in any zones whose fair shares allow it every slot is in as many zones as there can be', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 6 }),
       anyReplicas,

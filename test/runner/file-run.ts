@@ -6,7 +6,6 @@ import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { FORM, type Form, inFull } from '../support/long.js';
-import { LATE_OPTIMIZATION } from '../support/v8-flags.js';
 import type { Cost } from './durations.js';
 
 export interface TestRun {
@@ -48,7 +47,6 @@ const SEMI_SPACE_MIB = 64;
 const NODE_FLAGS = [
   `--min-semi-space-size=${SEMI_SPACE_MIB}`,
   `--max-semi-space-size=${SEMI_SPACE_MIB}`,
-  ...LATE_OPTIMIZATION,
   '--import',
   new URL('../support/no-domains.js', import.meta.url).href,
 ];

@@ -12,7 +12,7 @@ import { fc } from '../support/fast-check.js';
 import { answer, engine, run, show } from './rig.js';
 
 const holds = <T>(t: Test, arbitrary: fc.Arbitrary<T>, isTrue: (value: T) => boolean) =>
-  t.doesNotThrow(() => fc.assert(fc.property(arbitrary, isTrue), { numRuns: 100 }));
+  t.resolves(fc.assert(fc.property(arbitrary, isTrue), { numRuns: 100 }));
 
 t.test('the binary is read once, on first use', async (t) => {
   let reads = 0;
@@ -129,11 +129,11 @@ t.test('any bytes survive arguments, commands and encodings', async (t) => {
   const script = `return cmsgpack.unpack(cmsgpack.pack(cjson.decode(cjson.encode({redis.call('echo', ARGV[1])}))))[1]`;
   const all = Uint8Array.from({ length: 256 }, (_, byte) => byte);
   const bytes = fc.oneof(fc.constant(all), fc.uint8Array({ maxLength: 3000, size: 'max' }));
-  holds(t, bytes, (value) => answer(script, [value]) === show(value));
+  await holds(t, bytes, (value) => answer(script, [value]) === show(value));
 });
 
 t.test('any number reaches a command without loss', async (t) => {
-  holds(t, fc.double({ noNaN: true, noDefaultInfinity: true }), (x) => {
+  await holds(t, fc.double({ noNaN: true, noDefaultInfinity: true }), (x) => {
     const { reply } = run(`return redis.call('echo', tonumber(ARGV[1]))`, { argv: [latin1Bytes(String(x))] });
     return Number(latin1(reply as Uint8Array)) === x;
   });
@@ -154,7 +154,7 @@ t.test('cjson preserves any JSON document without empty arrays and long numbers'
       fc.dictionary(fc.constant('key'), tie('value')),
     ),
   }));
-  holds(t, value, (document) => {
+  await holds(t, value, (document) => {
     const text = JSON.stringify(document);
     const { reply } = run('return cjson.encode(cjson.decode(ARGV[1]))', { argv: [Buffer.from(text)] });
     return JSON.stringify(JSON.parse(Buffer.from(reply as Uint8Array).toString())) === text;
@@ -164,5 +164,5 @@ t.test('cjson preserves any JSON document without empty arrays and long numbers'
 t.test('the decoders raise a Lua error for bad input, and never stop the script', async (t) => {
   const script = `pcall(cjson.decode, ARGV[1]) pcall(cmsgpack.unpack, ARGV[1]) pcall(struct.unpack, '!bc0sd', ARGV[1])
     pcall(struct.size, ARGV[1]) pcall(string.format, ARGV[1], 1) pcall(loadstring, ARGV[1]) return 1`;
-  holds(t, fc.uint8Array(), (bytes) => answer(script, [bytes]) === '1');
+  await holds(t, fc.uint8Array(), (bytes) => answer(script, [bytes]) === '1');
 });

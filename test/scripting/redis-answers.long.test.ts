@@ -139,7 +139,7 @@ await testWith(t, ['redis-server'], 'Redis gives the same answers', async (t) =>
 
   for (const [script, arbitrary] of PROPERTIES) {
     const differences = [];
-    for (const texts of fc.sample(arbitrary, 500)) {
+    for (const texts of await fc.sample(arbitrary, { numRuns: 500 })) {
       const argv = texts.map(latin1Bytes);
       const [ours, theirs] = [answer(script, argv), await ask(script, argv)];
       if (ours !== theirs) differences.push({ texts, ours, theirs });

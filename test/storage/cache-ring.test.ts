@@ -313,7 +313,7 @@ t.test('the cache agrees with a map in arenas that wrap and evict constantly', a
   const total = { evictions: 0, refusals: 0 };
   const arenas = fc.integer({ min: 40, max: 1500 });
   const hashes = fc.constantFrom(1, 4, 2 ** 32);
-  fc.assert(
+  await fc.assert(
     fc.property(
       arenas,
       hashes,

@@ -60,7 +60,7 @@ longTest('a table holds exactly the keys that are due before its cutoff, within 
     if (table.cutoff < Infinity) trimmed++;
     return true;
   };
-  fc.assert(fc.property(fc.nat(), fc.integer({ min: 100, max: 16_000 }), run), { numRuns: 60 });
+  await fc.assert(fc.property(fc.nat(), fc.integer({ min: 100, max: 16_000 }), run), { numRuns: 60 });
   t.ok(trimmed > 5 && trimmed < 55, `${trimmed} tables reached their bound`);
 });
 
@@ -254,7 +254,7 @@ t.test(
       }
       return true;
     };
-    fc.assert(fc.property(fc.array(change, { maxLength: 120, size: 'max' }), fc.nat(100), run), {
+    await fc.assert(fc.property(fc.array(change, { maxLength: 120, size: 'max' }), fc.nat(100), run), {
       numRuns: 40,
     });
     t.ok(answers.known > 500 && answers.unknown > 500, JSON.stringify(answers));
@@ -301,5 +301,5 @@ t.test('a rebuilt tree is right, whenever writes arrive during the build', async
     return one === other;
   };
   const writes = fc.array(write, { maxLength: 6 });
-  t.doesNotThrow(() => fc.assert(fc.property(writes, writes, fc.array(writes), run), { numRuns: 100 }));
+  await t.resolves(fc.assert(fc.property(writes, writes, fc.array(writes), run), { numRuns: 100 }));
 });

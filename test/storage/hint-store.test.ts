@@ -298,7 +298,7 @@ t.test('random operations neither lose nor resurrect a hint', async (t) => {
     );
     t.strictSame(stored.sort(), [...model].sort());
   };
-  await fc.assert(fc.asyncProperty(fc.array(action, { maxLength: 60, size: 'max' }), run), {
+  await fc.assert(fc.property(fc.array(action, { maxLength: 60, size: 'max' }), run), {
     numRuns: inLong(150, 30),
   });
 });
@@ -307,7 +307,7 @@ t.test('the hash set agrees with a Set', async (t) => {
   // Few different halves, so that many entries want the same place.
   const hash = fc.tuple(fc.constantFrom(0, 1, 0x80000001), fc.constantFrom(0, 1, 64, 65, 128, 0xffffffc0));
   const action = fc.tuple(fc.boolean(), hash);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 300, size: 'max' }), (actions) => {
       const hashes = new HintHashes();
       const model = new Set<string>();

@@ -95,7 +95,7 @@ t.test('every accessor sees the preceding write', async (t) => {
 
 t.test('no write is missed, however many precede a read', async (t) => {
   const [unseen, seen] = [emptyTrees(), emptyTrees()];
-  for (const each of fc.sample(item, { numRuns: 1000, seed: 1 })) {
+  for (const each of await fc.sample(item, { numRuns: 1000, seed: 1 })) {
     put(unseen, each);
     put(seen, each);
     seen.rootHi(SLOT);
@@ -104,8 +104,8 @@ t.test('no write is missed, however many precede a read', async (t) => {
 });
 
 t.test('the order of writes does not matter', async () => {
-  fc.assert(
-    fc.property(content, fc.infiniteStream(fc.nat()), (items, ranks) => {
+  await fc.assert(
+    fc.property(content, fc.iterator(fc.nat()), (items, ranks) => {
       const ranked = items.map((each) => ({ each, rank: ranks.next().value as number }));
       const shuffled = ranked.sort((a, b) => a.rank - b.rank).map(({ each }) => each);
       return shape(treeOf(items)) === shape(treeOf(shuffled));
@@ -119,7 +119,7 @@ t.test('trees are equal exactly where contents are', async () => {
       .map((each) => JSON.stringify(each))
       .sort()
       .join();
-  fc.assert(
+  await fc.assert(
     fc.property(content, content, (a, b) => {
       const [left, right] = [treeOf(a), treeOf(b)];
       const isSame = left.rootHi(SLOT) === right.rootHi(SLOT) && left.rootLo(SLOT) === right.rootLo(SLOT);
@@ -135,13 +135,13 @@ t.test('any change of a version or a key changes the root', async () => {
     (each) => ({ ...each, hashLo: (each.hashLo ^ 0x80000000) >>> 0 }),
     (each) => ({ ...each, hashHi: (each.hashHi ^ 0x4000) >>> 0 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(item, change, (each, changed) => shape(treeOf([each])) !== shape(treeOf([changed(each)]))),
   );
 });
 
 t.test('removing all added records leaves an empty tree', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(content, content, (kept, gone) => {
       const ids = new Set(kept.map(({ hashHi, hashLo }) => `${hashHi}:${hashLo}`));
       const others = gone.filter(({ hashHi, hashLo }) => !ids.has(`${hashHi}:${hashLo}`));
@@ -153,7 +153,7 @@ t.test('removing all added records leaves an empty tree', async () => {
 });
 
 t.test('a group is the XOR of its leaves, the root that of the groups', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(content, (items) => {
       const trees = treeOf(items);
       const xor = (bytes: Uint8Array) =>

@@ -192,23 +192,19 @@ t.test('writes during a rebuild: the trees are those of the final content', asyn
     fc.record({ kind: fc.constant('wake' as const) }),
   );
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(key, { maxLength: 40 }),
-      fc.array(step, { maxLength: 60 }),
-      async (first, steps) => {
-        const rig = await Rig.open();
-        for (const each of first) rig.put(each);
-        rig.builder.wake();
-        for (const each of steps) {
-          if (each.kind === 'put') rig.put(each.key, each.tombstone);
-          else if (each.kind === 'time') await rig.clock.advanceAsync(each.ms);
-          else if (each.kind === 'forget') rig.trees.forget(slotOfKey(each.key));
-          else rig.builder.wake();
-        }
-        while (rig.trees.builtCount < SLOT_COUNT) await rig.build();
-        return differing(rig.trees, await rig.expected()).length === 0;
-      },
-    ),
+    fc.property(fc.array(key, { maxLength: 40 }), fc.array(step, { maxLength: 60 }), async (first, steps) => {
+      const rig = await Rig.open();
+      for (const each of first) rig.put(each);
+      rig.builder.wake();
+      for (const each of steps) {
+        if (each.kind === 'put') rig.put(each.key, each.tombstone);
+        else if (each.kind === 'time') await rig.clock.advanceAsync(each.ms);
+        else if (each.kind === 'forget') rig.trees.forget(slotOfKey(each.key));
+        else rig.builder.wake();
+      }
+      while (rig.trees.builtCount < SLOT_COUNT) await rig.build();
+      return differing(rig.trees, await rig.expected()).length === 0;
+    }),
     { numRuns: inLong(60, 10) },
   );
 });

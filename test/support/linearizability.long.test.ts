@@ -190,7 +190,7 @@ for (const [name, values, family] of FAMILIES) {
       isKnown: fc.integer({ min: 0, max: 4 }).map((n) => n > 0),
     });
     let [legal, illegal] = [0, 0];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 8 }), (drawn) => {
         const history = family(historyOf(drawn));
         const expected = someOrderExplains(history);

@@ -45,7 +45,7 @@ function plain<State extends KeyState>({ value, ...rest }: State) {
 }
 
 t.test('an intent', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       id,
       fc.string({ unit: 'grapheme-ascii' }),
@@ -73,7 +73,7 @@ t.test('a transaction record', async (t) => {
       state,
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(id, writes, (id, writes) => {
       for (const state of ['pending', 'committed', 'aborted'] as const) {
         const record = { id, state, writes: new Map(state === 'committed' ? writes : []) };
@@ -94,7 +94,7 @@ t.test('a transaction record', async (t) => {
 
 t.test('a paged transaction record ends with its root', async () => {
   const root = encodeRoot(1, [new Leaf(2)]);
-  fc.assert(
+  await fc.assert(
     fc.property(id, fc.option(fc.integer({ min: 1 })), (id, round) => {
       const record = { id, state: 'committed', writes: root, ...(round !== null && { round }) } as const;
       const state = encodeTransactionRecord(record);
@@ -106,7 +106,7 @@ t.test('a paged transaction record ends with its root', async () => {
 });
 
 t.test('a record with any optional sections', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       state,
       version,

@@ -321,7 +321,7 @@ t.test(
   'no time is issued twice or in the wrong order, across crashes, jumps and a failing disk',
   async (t) => {
     let issued = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step(), { maxLength: 120, size: 'max' }), (steps) => {
         const model = new ClockModel();
         for (const step of steps) model.run(step);

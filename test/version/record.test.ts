@@ -59,7 +59,7 @@ t.test('the layout, byte by byte', async (t) => {
 });
 
 t.test('a record round-trips', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fields(), u32(), (made, hashLo) => {
       const record = encodeRecord(made, hashLo);
       const seen = decodeRecord(record);
@@ -110,7 +110,7 @@ t.test('a flipped bit anywhere is found', async (t) => {
 });
 
 t.test('a truncated record, and one of another key, do not check', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fields(),
       u32(),
@@ -187,7 +187,7 @@ t.test('the shape of a record', async (t) => {
 });
 
 t.test('the shape is judged within the window only', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fields(), fc.nat(20), fc.nat(20), (made, before, after) => {
       const record = encodeRecord(made, 0);
       const bytes = new Uint8Array(before + record.length + after).fill(0xff);
@@ -203,7 +203,7 @@ t.test('the shape is judged within the window only', async () => {
 });
 
 t.test('random bytes are judged without a throw', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
       const isShaped = hasShape(bytes);
       if (isShaped) decodeRecord(bytes);
@@ -262,7 +262,7 @@ t.test('expiry is read at the given offset', async (t) => {
 });
 
 t.test('the expired form is the same wherever it is made, and comes right after its record', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(time(), u32(), time(), u32(), u32(), (at, hash, otherTime, otherHash, hashLo) => {
       const node = versionNode(hash);
       const fields = { time: at, node, tombstone: false, expiryMs: 1, value: Uint8Array.of(1) };
@@ -286,7 +286,7 @@ t.test('the expired form is the same wherever it is made, and comes right after 
 });
 
 t.test('receipts change nothing that a reader of the record sees', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fields(), fc.uint8Array({ maxLength: 400 }), (made, receipts) => {
       const plain = encodeRecord(made, 7);
       const own = new OwnRecord();

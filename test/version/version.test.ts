@@ -38,7 +38,7 @@ t.test('the epoch is 2020 and the clock lasts until 2089', async (t) => {
 
 t.test('packing and unpacking agree on every millisecond until 2089', async () => {
   const wall = fc.integer({ min: VERSION_EPOCH_MS, max: WALL_MS_MAX });
-  fc.assert(
+  await fc.assert(
     fc.property(wall, fc.integer({ min: 0, max: COUNTER_LIMIT - 1 }), (wallMs, counter) => {
       const time = packTime(wallMs, counter);
       return Number.isSafeInteger(time) && timeToWallMs(time) === wallMs && time % COUNTER_LIMIT === counter;
@@ -74,7 +74,7 @@ t.test('versions compare by time, then node', async (t) => {
 });
 
 t.test('the order is total', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(version(), version(), version(), (a, b, c) => {
       const isSame = a.time === b.time && a.node === b.node;
       const isTransitive = !(compare(a, b) <= 0 && compare(b, c) <= 0) || compare(a, c) <= 0;
@@ -84,7 +84,7 @@ t.test('the order is total', async () => {
 });
 
 t.test('the expired form lies between its version and every other one that a node issues', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(version(), version(), (first, second) => {
       const issued = { time: first.time, node: versionNode(first.node) };
       const other = { time: second.time, node: versionNode(second.node) };
@@ -97,7 +97,7 @@ t.test('the expired form lies between its version and every other one that a nod
 });
 
 t.test('no node issues under an expired form', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(u32(), (hash) => {
       const node = versionNode(hash);
       return node >= 0 && (node & EXPIRED_BIT) === 0 && Math.abs(hash - node) <= 1;
@@ -110,7 +110,7 @@ t.test('no numbered node issues a version between two fast-path neighbours', asy
   const number = () => fc.integer({ min: 1, max: highest });
   const place = fc.integer({ min: 0, max: CHAIN_LENGTH - 2 });
   const otherPlace = fc.integer({ min: -1, max: CHAIN_LENGTH - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(number(), place, number(), otherPlace, (own, at, other, otherAt) => {
       const version = { time: 7, node: chainNode(numberedNode(own))! + 2 * at };
       const next = nextInChain(version)!;

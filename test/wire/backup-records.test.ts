@@ -39,7 +39,7 @@ t.test('a part has room for the largest element, but a string may not be that lo
 
 t.test('unpacking reverses packing', async (t) => {
   const text = (list: unknown) => JSON.stringify(list);
-  t.doesNotThrow(() =>
+  await t.resolves(
     fc.assert(fc.property(records, (list) => text(unpackRecords(packRecords(list))) === text(list))),
   );
 });

@@ -44,9 +44,10 @@ function plain(value: unknown): unknown {
 }
 
 t.test('every encoded body round-trips', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(anyMap(), (map) => {
-      fc.pre(!JSON.stringify(plain(map)).includes('__proto__'));
+      // The codec refuses these keys, so no body may use a name from a user as a key.
+      fc.pre(!/"(__proto__|constructor|prototype)":/.test(JSON.stringify(plain(map))));
       const encoded = encodeBody(map);
       const decoded = decodeBody(encoded);
       return isBoundedBody(encoded) && t.strictSame(plain(decoded), plain(map));
@@ -153,7 +154,7 @@ t.test('no frame makes decoding take many times its size', async (t) => {
 });
 
 t.test('random bytes never throw', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (given) => {
       const body = decodeBody(given);
       return body === undefined || isBoundedBody(given);
@@ -163,7 +164,7 @@ t.test('random bytes never throw', async () => {
 });
 
 t.test('any single mutation of a body is decoded or refused, and never throws', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(anyMap(), fc.nat(), fc.nat(255), fc.nat(), (map, at, value, cut) => {
       const encoded = encodeBody(map);
       const changed = Uint8Array.from(encoded);

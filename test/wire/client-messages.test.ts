@@ -46,7 +46,7 @@ function isAsk(frame: Frame, id: number, key: Uint8Array, quorum: number, budget
 }
 
 t.test('GET', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(u32(), bytes(), u8(), u16(), fc.boolean(), (id, key, r, budgetMs, noValue) => {
       const sent = written((outbox) => writeGet(outbox, id, key, r, budgetMs, noValue));
       return withFrame(sent, (frame) => {
@@ -58,7 +58,7 @@ t.test('GET', async () => {
 });
 
 t.test('DELETE', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(u32(), bytes(), u8(), u16(), (id, key, w, budgetMs) => {
       const sent = written((outbox) => writeDelete(outbox, id, key, w, budgetMs));
       return withFrame(sent, (frame) => {
@@ -77,7 +77,7 @@ t.test('SET', async () => {
     expiry: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: EXPIRY_MS_MAX })),
     absolute: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(u32(), bytes(), bytes(), fields, (id, key, value, fields) => {
       const sent = written((outbox) => writeSet(outbox, id, key, value, fields));
       return withFrame(sent, (frame) => {
@@ -105,7 +105,7 @@ t.test('VALUE is the record without its CRC, taken from anywhere', async () => {
     expiryMs: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: EXPIRY_MS_MAX })),
     value: bytes(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(u32(), record, u32(), fc.nat(20), (id, fields, hashLo, from) => {
       const encoded = encodeRecord(fields, hashLo);
       const memory = new Uint8Array(from + encoded.length + 9).fill(0xee);
@@ -153,7 +153,7 @@ t.test('ABSENT', async (t) => {
 });
 
 t.test('DONE', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       u32(),
       fc.integer({ min: 1, max: VERSION_TIME_MAX }),

@@ -11,7 +11,7 @@ import { withFrame, written } from '../support/wire.js';
 
 t.test('an error round-trips', async () => {
   const code = fc.constantFrom('BUSY', 'QUORUM_TIMEOUT', 'INTERNAL');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), code, fc.string(), fc.boolean(), (id, code, message, definite) => {
       const sent = written((outbox) => writeError(outbox, id, code, message, definite));
       return withFrame(sent, (frame) => {

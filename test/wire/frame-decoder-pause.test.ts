@@ -33,7 +33,7 @@ t.test('no frame is handed out while paused, all of them afterwards', async (t) 
 
 t.test('however the stream is cut and whenever it is paused', async () => {
   const piece = fc.integer({ min: 1, max: 700 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(piece, { minLength: 1 }),
       fc.array(fc.boolean(), { minLength: 1 }),

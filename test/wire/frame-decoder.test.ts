@@ -96,7 +96,7 @@ t.test('a byte at a time', async (t) => {
 });
 
 t.test('any frames, cut anywhere', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(seenFrame(), { maxLength: 12 }), cutFractions(), (frames, fractions) => {
       const bytes = concat(frames.map(rawFrame));
       const log = decode(bytes, cutsFrom(fractions, bytes.length));
@@ -223,7 +223,7 @@ t.test('any bytes give the same frames and the same refusal, however they are cu
       .record({ length: fc.nat(40), key: fc.nat(40), id: fc.nat(9) })
       .map((h) => header(h.length, h.key, h.id)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(chunk, { maxLength: 6 }).map(concat), cutFractions(), (bytes, fractions) => {
       const whole = decode(bytes, [], 5000);
       const cut = decode(bytes, cutsFrom(fractions, bytes.length), 5000);

@@ -18,7 +18,7 @@ t.test('key and body are views into the memory of the frame', async (t) => {
 
 t.test('copying a range copies exactly it, short or long', async () => {
   const source = Uint8Array.from({ length: 200 }, (_, i) => i + 1);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(200), fc.nat(200), fc.nat(50), (from, wanted, at) => {
       const length = Math.min(wanted, source.length - from);
       const target = new Uint8Array(300);

@@ -56,7 +56,7 @@ t.test('a lookup keeps its keys, and is malformed without its last byte', async 
       );
     },
   );
-  t.doesNotThrow(() => fc.assert(property, RUNS));
+  await t.resolves(fc.assert(property, RUNS));
 });
 
 t.test('a reply keeps its answers, and fits only their number', async (t) => {
@@ -88,5 +88,5 @@ t.test('a reply keeps its answers, and fits only their number', async (t) => {
       );
     },
   );
-  t.doesNotThrow(() => fc.assert(property, RUNS));
+  await t.resolves(fc.assert(property, RUNS));
 });

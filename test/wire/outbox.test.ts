@@ -119,7 +119,7 @@ t.test(
   async () => {
     const size = () => fc.oneof(fc.nat(40), fc.nat(9000));
     const turn = () => fc.array(fc.record({ key: fc.nat(60), body: size() }), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(turn(), { maxLength: 8 }), fc.boolean(), (turns, takes) => {
         const { clock, connection, outbox } = recordingOutbox();
         connection.takes = takes;

@@ -35,5 +35,5 @@ t.test('pages arrive in order, in bounded frames, and a truncated frame is malfo
       pages.map((each) => ({ ...each })),
     );
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 30 }));
+  await t.resolves(fc.assert(property, { numRuns: 30 }));
 });

@@ -62,7 +62,7 @@ function hasPrefix(frame: Frame, prefix: ReplicaPrefix): boolean {
 }
 
 t.test('REPLICA_READ, with the key taken from a longer buffer', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       u32(),
       prefix(),
@@ -89,7 +89,7 @@ t.test('REPLICA_READ, with the key taken from a longer buffer', async () => {
 });
 
 t.test('REPLICA_APPLY, with key and record taken from longer buffers', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       u32(),
       prefix(),
@@ -121,7 +121,7 @@ t.test('replies that carry the clock alone', async () => {
     [APPLIED, 0, (outbox, id, clock) => writeApplied(outbox, id, clock, 0)],
     [APPLIED, FLAG_EXISTED, (outbox, id, clock) => writeApplied(outbox, id, clock, FLAG_EXISTED)],
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...cases), u32(), time(), ([type, flags, write], id, clock) => {
       return withFrame(
         written((outbox) => write(outbox, id, clock)),
@@ -140,7 +140,7 @@ t.test('replies that carry a version', async () => {
     [READ_VERSION, writeReadVersion],
     [STALE, writeStale],
   ] as const;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...cases),
       u32(),
@@ -187,7 +187,7 @@ t.test('the hashes of the requests that come next, whatever lies between them', 
 });
 
 t.test('READ_RECORD, taken from the middle of a buffer', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(u32(), time(), bytes(), bytes(), bytes(), (id, clock, before, record, after) => {
       const buffer = Uint8Array.from([...before, ...record, ...after]);
       const send = (outbox: Outbox) =>
@@ -206,7 +206,7 @@ t.test('READ_RECORD, taken from the middle of a buffer', async () => {
 });
 
 t.test('PING and PONG between peers', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(u32(), time(), u32(), fc.maxSafeNat(), fc.boolean(), (id, clock, epoch, wallMs, answer) => {
       const send = (outbox: Outbox) => writePing(outbox, id, clock, epoch, wallMs, answer);
       return withFrame(written(send), (frame) => {

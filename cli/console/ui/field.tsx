@@ -33,10 +33,11 @@ export function Field(props: Labels & { children: (control: ControlProps) => Com
   );
 }
 
-interface TextFieldProps extends Labels, Omit<InputHTMLAttributes<HTMLInputElement>, 'label' | 'value'> {
-  readonly value: string;
-  readonly onValue: (value: string) => void;
-}
+type TextFieldProps = Labels &
+  InputHTMLAttributes & {
+    readonly value: string;
+    readonly onValue: (value: string) => void;
+  };
 
 export function TextField({ label, hint, error, onValue, ...native }: TextFieldProps) {
   return (

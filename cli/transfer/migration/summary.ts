@@ -40,9 +40,9 @@ const GROUP_SECTIONS: readonly (readonly [section: number, fields: RowFields])[]
     (key, value, { hasStreamCounters }) => {
       const { lastId, maxDeletedId, entriesAdded } = decodeState(key, value);
       // Newer servers refuse a deleted id above the last one, which XSETID can leave behind.
-      return hasStreamCounters
-        ? [lastId, maxDeletedId < lastId ? maxDeletedId : lastId, entriesAdded]
-        : [lastId];
+      if (!hasStreamCounters) return [lastId];
+      // biome-ignore lint/complexity/useMathMinMax: Math.min takes no BigInt.
+      return [lastId, maxDeletedId < lastId ? maxDeletedId : lastId, entriesAdded];
     },
   ],
   [

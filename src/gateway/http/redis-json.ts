@@ -1,6 +1,6 @@
 /**
  * Parses Redis commands from the JSON of the Upstash REST API. An argument that is not a string is stored as JSON text.
- * That text is built from the source, because `JSON.parse` rounds numbers, and Node 20 does not reveal their digits.
+ * That text is built from the source, because `JSON.parse` rounds numbers.
  */
 
 import { definite, type KvError } from '../../base/errors.js';

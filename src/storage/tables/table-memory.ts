@@ -15,15 +15,8 @@ const UNUSED_MAX = 0.1;
 /** Words that one {@link TableMemory.compact} call moves. */
 const MOVED_WORDS_MAX = 128 * 1024;
 
-/** Node.js 20 has resizable buffers, but the ES2023 type library does not. */
-type SlabBuffer = ArrayBuffer & { resize(bytes: number): void };
-const SlabBuffer = ArrayBuffer as unknown as new (
-  bytes: number,
-  options: { maxByteLength: number },
-) => SlabBuffer;
-
 interface Slab {
-  readonly buffer: SlabBuffer;
+  readonly buffer: ArrayBuffer;
   readonly words: Int32Array;
   /** Words allocated, and words still in use. */
   end: number;
@@ -103,7 +96,7 @@ export class TableMemory {
   #addSlab(count: number): Slab {
     // Slabs grow with the index to keep their number in the hundreds, because a process has a limited number of mappings.
     const length = Math.max(SLAB_WORDS, Math.ceil(this.#total / SLABS), count);
-    const buffer = new SlabBuffer(length * 4, { maxByteLength: length * 4 });
+    const buffer = new ArrayBuffer(length * 4, { maxByteLength: length * 4 });
     const slab = { buffer, words: new Int32Array(buffer, 0, length), end: 0, used: 0 };
     this.#slabs.set(buffer, slab);
     this.#total += slab.words.length;

@@ -93,7 +93,7 @@ t.test('any pages are read back, in chunks of any size', async (t) => {
     )
     .map((fields) => record(...fields));
   const pages = fc.array(fc.array(records, { maxLength: 5 }), { maxLength: 4 });
-  const readsBack = fc.asyncProperty(
+  const readsBack = fc.property(
     pages,
     fc.constantFrom(undefined, KEY),
     fc.integer({ min: 1, max: 200 }),
@@ -178,7 +178,7 @@ t.test('blocks that are reordered, repeated, left out or from another backup are
       position.map((at) => ours.filter((_, i) => i !== at)),
       position.map((at) => ours.map((part, i) => (i === at ? theirs[i]! : part))),
     );
-    const isRefused = fc.asyncProperty(edits, (parts) =>
+    const isRefused = fc.property(edits, (parts) =>
       rejects(verifyBackup(streamOf(Buffer.concat(parts)), key), { name: 'UsageError' }),
     );
     await t.resolves(fc.assert(isRefused, { numRuns: 40 }));

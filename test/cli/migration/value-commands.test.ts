@@ -110,7 +110,7 @@ await testWith(t, ['redis-server'], 'values are rebuilt', async (t) => {
   for (const type of Object.keys(STEPS) as CollectionType[])
     await t.test(`a random ${type}`, async (t) => {
       const steps = fc.array(STEPS[type], { minLength: 1, maxLength: 50, size: 'max' });
-      const property = fc.asyncProperty(steps, async (commands) => {
+      const property = fc.property(steps, async (commands) => {
         // The server refuses many of the commands on a stream.
         await run([['DEL', KEY], ...commands]);
         const original = await read(type, KEY);

@@ -74,7 +74,7 @@ t.test('commands write the documented layout', async (t) => {
 
 t.test('ids sort as their numbers do, and survive their text form', async (t) => {
   const part = fc.bigInt(0n, ID_PART_MAX);
-  fc.assert(
+  await fc.assert(
     fc.property(part, part, (a, b) => {
       assert.equal(idOf(a, b) < idOf(b, a), a < b);
       assert.equal(formatId(parseId(`${a}-${b}`)!), `${a}-${b}`);
@@ -109,7 +109,7 @@ t.test('each broken rule is refused', async (t) => {
 t.test('a mutated stream is refused, or stays valid under every command', async (t) => {
   const examples = COLLECTION_EXAMPLES.filter(({ command }) => command.group === 'stream');
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(5), fc.nat(1), fc.nat(39), fc.nat(255), (section, index, at, byte) => {
       const mutate = (text: string) => text.slice(0, at) + String.fromCharCode(byte) + text.slice(at + 1);
       const sections = EXAMPLE.with(

@@ -29,7 +29,7 @@ longTest('long strings, wherever their characters are split', async (t) => {
     const value = Buffer.alloc(bytes.length * Math.ceil(80_000 / bytes.length), bytes);
     return isSame(value) && parsed(stringPieces(value, false)) === value.toString();
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 60 }));
+  await t.resolves(fc.assert(property, { numRuns: 60 }));
 });
 
 t.test('large collections, also if only the last element is binary', async (t) => {

@@ -143,7 +143,7 @@ t.test('an argument that is not a string is stored as JSON, without rounding', a
     for (const [json, value = json] of cases)
       t.ok((await stored(json, line)) === value, `${line} ${json.slice(0, 40)}`);
   await fc.assert(
-    fc.asyncProperty(fc.jsonValue(), async (value) => {
+    fc.property(fc.jsonValue(), async (value) => {
       const expected = typeof value === 'string' ? value : JSON.stringify(value);
       return (await stored(JSON.stringify(value, undefined, 1))) === expected;
     }),

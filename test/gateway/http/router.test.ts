@@ -94,7 +94,7 @@ t.test('random bytes in a target are refused or answered, never a defect', async
   const method = fc.constantFrom('GET', 'HEAD', 'PUT', 'DELETE', 'POST', 'BREW');
   const allowed = new Set([200, 204, 400, 404, 405, 501]);
   await fc.assert(
-    fc.asyncProperty(method, target, async (method, target) => {
+    fc.property(method, target, async (method, target) => {
       const answer = await rig.cluster.until(answerOf(rig.gateway('a'), `${method} ${target}`));
       if (!allowed.has(answer.status)) throw new Error(`${answer.status} ${answer.text}`);
     }),

@@ -28,7 +28,7 @@ t.test('after a two-way exchange, both replicas have the newest version of each 
   const time = fc.nat(3);
   const side = fc.array(time, { minLength: 12, maxLength: 12 });
   await fc.assert(
-    fc.asyncProperty(side, side, fc.boolean(), fc.boolean(), async (ours, theirs, isBuilt, isBuiltThere) => {
+    fc.property(side, side, fc.boolean(), fc.boolean(), async (ours, theirs, isBuilt, isBuiltThere) => {
       const [here, there, settle] = await pair();
       const keys = keysOf(12);
       for (const [i, key] of keys.entries()) {

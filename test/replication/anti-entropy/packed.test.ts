@@ -42,15 +42,15 @@ const plain = (value: unknown) =>
   JSON.stringify(value, (_, each) => (each instanceof Uint8Array ? Buffer.from(each).toString('hex') : each));
 
 t.test('unpacking reverses packing', async () => {
-  fc.assert(fc.property(slots, (each) => plain(unpackSlots(packSlots(each))) === plain(each)));
+  await fc.assert(fc.property(slots, (each) => plain(unpackSlots(packSlots(each))) === plain(each)));
   const groups = fc
     .tuple(slots, fc.nat(255))
     .map(([some, bits]) => some.map((of) => ({ slot: of, groups: bits })));
-  fc.assert(fc.property(groups, (each) => plain(unpackGroups(packGroups(each))) === plain(each)));
+  await fc.assert(fc.property(groups, (each) => plain(unpackGroups(packGroups(each))) === plain(each)));
   const leaves = fc
     .tuple(slots, fc.uint8Array({ minLength: 8, maxLength: 8 }))
     .map(([some, bits]) => some.map((of) => ({ slot: of, leaves: bits })));
-  fc.assert(fc.property(leaves, (each) => plain(unpackLeaves(packLeaves(each))) === plain(each)));
+  await fc.assert(fc.property(leaves, (each) => plain(unpackLeaves(packLeaves(each))) === plain(each)));
   const version = fc.record({
     engineKey: key,
     time: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
@@ -59,10 +59,12 @@ t.test('unpacking reverses packing', async () => {
   const versions = fc
     .uniqueArray(version, { selector: (each) => plain(each.engineKey) })
     .map((list) => list.sort((a, b) => compareBytes(a.engineKey, b.engineKey)));
-  fc.assert(fc.property(versions, (each) => plain(unpackVersions(packVersions(each))) === plain(each)));
-  fc.assert(fc.property(fc.array(key), (each) => plain(unpackKeys(packKeys(each))) === plain(each)));
-  fc.assert(fc.property(fc.array(record), (each) => plain(unpackRecords(packRecords(each))) === plain(each)));
-  fc.assert(
+  await fc.assert(fc.property(versions, (each) => plain(unpackVersions(packVersions(each))) === plain(each)));
+  await fc.assert(fc.property(fc.array(key), (each) => plain(unpackKeys(packKeys(each))) === plain(each)));
+  await fc.assert(
+    fc.property(fc.array(record), (each) => plain(unpackRecords(packRecords(each))) === plain(each)),
+  );
+  await fc.assert(
     fc.property(fc.array(keyed), (each) => plain(unpackKeyedRecords(packKeyedRecords(each))) === plain(each)),
   );
 });
@@ -89,7 +91,7 @@ t.test('random bytes are refused or round-trip, and never throw', async () => {
   ];
   const mostlyZero = fc.array(fc.oneof(fc.constant(0), fc.nat(8), fc.nat(255)), { maxLength: 60 });
   for (const [unpack, pack] of pairs) {
-    fc.assert(
+    await fc.assert(
       fc.property(mostlyZero, (numbers) => {
         const bytes = Uint8Array.from(numbers);
         const value = unpack(bytes);

@@ -85,7 +85,7 @@ t.test('the shortcut for prefixes agrees with the glob, at any offset', async (t
     const expected = new Glob(latin1Bytes(pattern)).matches(latin1Bytes(key));
     return grants.allowsKey(READ, latin1Bytes(`ab${key}ab`), 2, key.length) === expected;
   });
-  t.doesNotThrow(() => fc.assert(agrees, { numRuns: 5000 }));
+  await t.resolves(fc.assert(agrees, { numRuns: 5000 }));
 });
 
 t.test('a write that reveals the value also needs to read', async (t) => {
@@ -157,7 +157,7 @@ t.test('users survive their encoding, and their description as rules', async (t)
       .tuple(fc.constantFrom('~', '%R~', '%W~'), fc.uint8Array({ min: 33, maxLength: 6 }))
       .map(([kind, bytes]) => `${kind}k${String.fromCharCode(...bytes)}`),
   );
-  const survives = fc.asyncProperty(fc.array(rule), async (rules) => {
+  const survives = fc.property(fc.array(rule), async (rules) => {
     const user = await applyRules(NEW_USER, rules, context);
     const decoded = decodeUsers(encodeUsers(new Map([['u', user]]))).get('u')!;
     const described = (each: User) => [

@@ -38,7 +38,7 @@ t.test('a snapshot keeps its entries under any changes', async (t) => {
       entriesOf(snapshot.table(0)) === expected
     );
   });
-  t.doesNotThrow(() => fc.assert(property));
+  await t.resolves(fc.assert(property));
 });
 
 t.test('a large group is copied only after as many changes as it has entries', async (t) => {

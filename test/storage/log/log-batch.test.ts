@@ -24,7 +24,7 @@ t.test('a batch releases the buffer of one large value, and keeps that of many s
 });
 
 t.test('a value is written with its checksum and zero padding at any offset', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300, size: 'max' }), fc.nat(9), (value, before) => {
       const memory = new Uint8Array(before + value.length + 9).fill(0xee);
       memory.set(value, before);

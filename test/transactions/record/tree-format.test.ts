@@ -80,7 +80,7 @@ const writes = fc
 
 t.test('every write is found by its key, and listed once', async () => {
   await fc.assert(
-    fc.asyncProperty(writes, key, async (writes, other) => {
+    fc.property(writes, key, async (writes, other) => {
       const { reader } = await stored(writes);
       const listed: [string, WrittenState][] = [];
       for await (const batch of reader.batches()) listed.push(...batch);

@@ -33,7 +33,7 @@ const TABLE: readonly [x: number, text: string][] = [
 for (const [x, text] of TABLE) t.test(text, async (t) => t.equal(doubleText(x), text));
 
 t.test('any double is read back as the same one', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (x) =>
       Object.is(Number(doubleText(x)), x),
     ),

@@ -70,7 +70,7 @@ t.test('any bytes, quoted, are read back', async () => {
     /\\'|\\$/.test(raw(bytes)) ? escaped(bytes) : `'${raw(bytes).replaceAll("'", "\\'")}'`;
   const double = (bytes: Uint8Array) => `"${raw(bytes).replace(/["\\]/g, '\\$&')}"`;
   const form = fc.constantFrom(escaped, single, double);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.uint8Array({ maxLength: 12 }), form), { maxLength: 6 }), (args) => {
       const line = args.map(([bytes, quote]) => quote(bytes)).join(' ');
       return JSON.stringify(split(line)) === JSON.stringify(args.map(([bytes]) => raw(bytes)));
@@ -81,7 +81,7 @@ t.test('any bytes, quoted, are read back', async () => {
 
 t.test('any line at all is split or refused, never longer than it was', async () => {
   const piece = fc.constantFrom('a', ' ', '"', "'", '\\', 'x', '4', 'n', '\t', '\v', '\xff');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 30 }), (pieces) => {
       const args = split(pieces.join('')) ?? [];
       return args.join('').length <= pieces.length && args.length <= pieces.length;

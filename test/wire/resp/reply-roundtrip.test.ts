@@ -83,7 +83,7 @@ function samples(protocol: 2 | 3): fc.Arbitrary<Sample> {
 
 for (const protocol of [2, 3] as const) {
   t.test(`values of any shape, version ${protocol}`, async (t) => {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(samples(protocol), { maxLength: 6 }), (list) => {
         const bytes = written(
           protocol,
@@ -100,7 +100,7 @@ for (const protocol of [2, 3] as const) {
   });
 
   t.test(`maps and sets, version ${protocol}`, async (t) => {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(unicode, number, { noNullPrototype: true }), (record) => {
         const flat = Object.entries(record).flatMap(([name, n]): ReadReply[] => [
           ['$', utf8(name)],
@@ -119,7 +119,7 @@ for (const protocol of [2, 3] as const) {
 }
 
 t.test('errors, between other replies', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(word, unicode, (text, before) => {
       const bytes = written(2, [before, typedReply({ type: 'error', text }), 1]);
       t.strictSame(decodedByNodeRedis(bytes), [before, `error ${text}`, 1]);
@@ -128,7 +128,7 @@ t.test('errors, between other replies', async (t) => {
 });
 
 t.test('doubles come back as they were', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fraction, (x) => {
       t.ok(Object.is(decodedByNodeRedis(written(3, [x]))[0], x), `${x}`);
       t.ok(Object.is(Number(decodedByNodeRedis(written(2, [x]))[0]), x), `${x} in version 2`);

@@ -281,7 +281,7 @@ const { tree } = fc.letrec<{ tree: Sample }>((tie) => {
 });
 
 t.test('replies of any shape, in pieces of any size', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(tree, { maxLength: 6 }), fc.array(fc.nat(), { maxLength: 12 }), (list, places) => {
       const bytes = bytesOf(list.map((sample) => sample.bytes).join(''));
       const cuts = places.map((place) => place % (bytes.length + 1)).sort((a, b) => a - b);
@@ -295,7 +295,7 @@ t.test('replies of any shape, in pieces of any size', async (t) => {
 
 t.test('any bytes are replies or an error, the same in pieces of any size', async (t) => {
   const signs = fc.constantFrom(...'+-:$*_#,(!=%~>|0123-\r\n\r\n\r\ntf'.split(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(signs, { maxLength: 40 }), (characters) => {
       const bytes = bytesOf(characters.join(''));
       const whole = JSON.stringify(readIn(bytes, [], SMALL));

@@ -66,7 +66,7 @@ t.test('a byte at a time', async (t) => {
 });
 
 t.test('any arguments, cut anywhere', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(someArguments(), { maxLength: 8 }), fractions(), (requests, where) => {
       const bytes = concat(requests.map(multibulk));
       const log = parse(bytes, cutsOf(where, bytes.length));
@@ -101,7 +101,7 @@ t.test('any bytes give the same requests and the same error, however they are cu
   );
   const stream = fc.array(piece, { maxLength: 14 }).map(concat);
   for (const requestBytesMax of [400, 30]) {
-    fc.assert(
+    await fc.assert(
       fc.property(stream, fractions(), (bytes, where) => {
         const whole = text(parse(bytes, [], { ...limits, requestBytesMax }).all);
         const cut = text(parse(bytes, cutsOf(where, bytes.length), { ...limits, requestBytesMax }).all);

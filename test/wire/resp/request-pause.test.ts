@@ -211,7 +211,7 @@ t.test('an error after a refused request comes only after it', async (t) => {
 });
 
 t.test('however the stream is cut, whatever is refused, whenever it is paused', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(someArguments(), { maxLength: 8 }),
       fractions(),

@@ -13,7 +13,7 @@ function put(sink: ByteSink, size: number, byte: number): void {
 }
 
 t.test('held bytes grow and keep what is in them', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(fc.nat(20), fc.nat(5000)), { maxLength: 30 }), (sizes) => {
       const held = new HeldBytes();
       for (const [i, size] of sizes.entries()) put(held, size, i);
@@ -72,7 +72,7 @@ t.test('replies and frames leave an outbox together, in order, at the end of the
 
 t.test('any reservations leave as they were written, in whatever writes', async () => {
   const sizes = fc.array(fc.oneof(fc.nat(40), fc.nat(9000), fc.nat(300_000)), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.boolean(), (sizes, takes) => {
       const { clock, connection, outbox } = recordingOutbox();
       connection.takes = takes;

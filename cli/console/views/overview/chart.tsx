@@ -49,7 +49,7 @@ const VALUE_STEPS = [0.1, 1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7].flatMap((unit) =>
 export function Chart(props: ChartProps) {
   const { title, timesMs, fromMs, toMs, events, lines, format, empty, isTabStop = false } = props;
   const box = useRef<HTMLDivElement>(null);
-  const plot = useRef<uPlot>();
+  const plot = useRef<uPlot>(undefined);
   const [pointed, setPointed] = useState<number>();
   const [width, setWidth] = useState(0);
   const theme = useTheme();

@@ -13,7 +13,7 @@ const CHECK_EVERY_MS = 2000;
 export function useSlotIndex(overview: Overview): Resource<SlotIndex> {
   const wanted = useRef('');
   wanted.current = slotMapVersion(overview);
-  const loaded = useRef<{ version: string; index: SlotIndex }>();
+  const loaded = useRef<{ version: string; index: SlotIndex }>(undefined);
   const load = async (signal: AbortSignal): Promise<SlotIndex> => {
     const version = wanted.current;
     if (loaded.current?.version !== version)

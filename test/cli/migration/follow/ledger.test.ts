@@ -43,7 +43,7 @@ t.test('a ledger behaves like a map while it grows, shrinks and is swept', async
     const countOf = (type: string) => [...map.values()].filter((entry) => entry.type === type).length;
     return ledger.size === map.size && VALUE_TYPES.every((type) => ledger.counts.get(type) === countOf(type));
   });
-  t.doesNotThrow(() => fc.assert(property, { numRuns: inLong(30, 5) }));
+  await t.resolves(fc.assert(property, { numRuns: inLong(30, 5) }));
 });
 
 t.test('the value of an indeterminate write is owned until the next entry', async (t) => {
