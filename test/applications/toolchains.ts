@@ -29,7 +29,7 @@ export const JAVA: Toolchain = {
   manifest: 'pom.xml',
   helper: 'Checks.java',
   download(t, cwd) {
-    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+    const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
     const env = { MAVEN_OPTS: [...SMALL_JVM, process.env.MAVEN_OPTS ?? ''].join(' ') };
     return succeeds(new Tool(t, 'mvn', ['-q', '-B', goal, '-DoutputDirectory=lib'], { cwd, env }));
   },

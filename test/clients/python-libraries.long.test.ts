@@ -4,7 +4,7 @@ import { installPythonLibrary } from './python.js';
 import { startServers } from './servers.js';
 import { runTool, testWith } from './tools.js';
 
-const PACKAGES = ['arq==0.28.0', 'limits==5.8.0', 'python-redis-lock==4.0.0', 'redis==5.3.1'];
+const PACKAGES = ['arq==0.28.0', 'limits==5.8.0', 'python-redis-lock==4.0.1', 'redis==5.3.1'];
 const RUN_MS_MAX = 120_000;
 
 /** Prints one line for each use. */

@@ -160,7 +160,7 @@ with Lock(redis, "counter", expire=60, auto_renewal=True):
 export const PYTHON_APPLICATIONS = {
   'rq==3.1.0': rq,
   'celery==5.7.0': celery,
-  'huey==3.5.6': huey,
+  'huey==3.6.3': huey,
   'dramatiq==2.2.1': dramatiq,
   'python-redis-lock==4.0.1': redisLock,
 };
