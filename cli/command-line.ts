@@ -10,6 +10,8 @@ export { Argument, Command, Option };
 
 /** The value of an unknown option may be a password, however the option is spelled. `-a` takes one in redis-cli. */
 const UNKNOWN_VALUE = /('-a|=).+(?=')/s;
+/** commander lists the arguments if there are too many, and one may be a password. */
+const GIVEN_ARGUMENTS = /(?<=but got \d+): .*/s;
 
 /** A program whose help goes to `write` and whose errors are thrown. */
 export function createProgram(name: string, description: string, write: (text: string) => void): Command {
@@ -35,15 +37,18 @@ export function asUsageError(error: unknown, help: string): UsageError | 'shown'
   if (error.code === 'commander.help')
     return new UsageError('missing subcommand', { advice: `see "${help}"` });
   // commander's own messages: "error: unknown command 'gte'\n(Did you mean get?)".
-  const message = (
-    error.code === 'commander.unknownOption' ? error.message.replace(UNKNOWN_VALUE, '$1***') : error.message
-  )
+  const message = withoutSecrets(error)
     .replace(/^error: /, '')
     .replace(/\s*\n\s*/g, ' ')
     .replace(/\.$/, '');
   const advice =
     error.code === 'commander.unknownOption' ? '; put -- before arguments that start with a dash' : '';
   return new UsageError(message, { advice: `see "${help}"${advice}` });
+}
+
+function withoutSecrets({ code, message }: CommanderError): string {
+  if (code === 'commander.unknownOption') return message.replace(UNKNOWN_VALUE, '$1***');
+  return code === 'commander.excessArguments' ? message.replace(GIVEN_ARGUMENTS, '') : message;
 }
 
 /** Wraps an option parser so that commander reports its errors, prefixed with the option's name. */
