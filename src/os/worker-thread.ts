@@ -36,7 +36,7 @@ interface Task {
   readonly answer: (question: unknown) => unknown;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
-  readonly watch: NodeJS.Timeout;
+  watch?: NodeJS.Timeout;
 }
 
 const MIB = 1024 * 1024;
@@ -76,17 +76,14 @@ export class WorkerThread implements Worker {
   run(input: unknown, answer: Task['answer']): Promise<unknown> {
     clearTimeout(this.#idle);
     return new Promise((resolve, reject) => {
-      const grantedBytes = this.#options.memory.read().usedBytes + this.#grantedBytes;
-      const task = {
-        answer,
-        resolve,
-        reject,
-        watch: setInterval(() => this.#checkMemory(grantedBytes), MEMORY_CHECK_MS),
-      };
+      const task: Task = { answer, resolve, reject };
       this.#task = task;
       this.#guard(task, async () => {
         await this.#ended;
         if (this.#task !== task) return;
+        // Not earlier, because the previous thread can go on allocating until it has ended.
+        const grantedBytes = this.#options.memory.read().usedBytes + this.#grantedBytes;
+        task.watch = setInterval(() => this.#checkMemory(grantedBytes), MEMORY_CHECK_MS);
         this.#started ??= this.#start();
         await this.#send(task, input);
       });

@@ -70,3 +70,11 @@ t.test(
     );
   },
 );
+
+t.test('a task is not charged for what the previous thread allocates while it ends', async (t) => {
+  const stopLater = () => void setTimeout(() => worker.stop(new Error('stopped')), 100);
+  await t.rejects(worker.run('end slowly', stopLater), { message: 'stopped' });
+  const next = worker.run('next', echo);
+  addedBytes += 2 ** 30;
+  t.equal(await next, 'next');
+});
