@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import KeyvRedis from '@keyv/redis';
 import { createCache } from 'cache-manager';
+import { RedisStore } from 'connect-redis';
 import { Redis } from 'ioredis';
 import { Keyv } from 'keyv';
 import { RateLimiterRedis, RateLimiterRedisNonAtomic, type RateLimiterRes } from 'rate-limiter-flexible';
@@ -207,10 +208,9 @@ interface Session {
 
 /** A program that counts the visits of each browser, and forgets one that asks for `/end`. */
 async function serveSessions(t: Test, url: string): Promise<string> {
-  // Their types want those of express, which is not needed here.
+  // Its types want those of express, which is not needed here.
   const require = createRequire(import.meta.url);
   const session = require('express-session') as (options: object) => Middleware;
-  const { RedisStore } = require('connect-redis') as { RedisStore: new (options: object) => object };
   const client = createClient({ url });
   await client.connect();
   t.teardown(() => client.destroy());

@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Job, type JobsOptions, Queue, Worker } from 'bullmq';
+import { RedisStore } from 'connect-redis';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { messageOf } from '../../src/base/errors.js';
@@ -77,10 +78,9 @@ type Middleware = (
   next: (error?: unknown) => void,
 ) => void;
 
-// express-session has no type declarations, and those of connect-redis need them.
+// express-session has no type declarations.
 const require = createRequire(import.meta.url);
 const session = require('express-session') as (options: object) => Middleware;
-const { RedisStore } = require('connect-redis') as { RedisStore: new (options: object) => object };
 
 export class Application {
   readonly #oracle: Oracle;

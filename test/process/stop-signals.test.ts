@@ -11,14 +11,23 @@ import { until } from './program.js';
 const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
 
 t.test('the SIGTERM handler is installed first, because PID 1 ignores unhandled signals', async (t) => {
-  // Asks this very process to stop as soon as it listens.
-  const program = `process.on('newListener', (name) => {
-    if (name === 'SIGTERM') setImmediate(() => process.kill(process.pid, 'SIGTERM'));
-  })`;
+  // Asks this very process to stop as soon as the slow part of the loading begins.
+  const program = `import { registerHooks } from 'node:module';
+    registerHooks({
+      load(url, context, next) {
+        if (url.endsWith('/kvd-process.js')) process.kill(process.pid, 'SIGTERM');
+        return next(url, context);
+      },
+    })`;
   const options = `--import=data:text/javascript,${encodeURIComponent(program)}`;
-  const { status, signal, stdout } = spawnSync(process.execPath, [options, KVD, '--help']);
+  const [port] = await freePorts(1);
+  const args = [options, KVD, '--name', 'n1', '--storage', 'memory', '--listen', `${HOST}:${port}`];
+  const { status, signal, stdout } = spawnSync(process.execPath, args, {
+    timeout: 20_000,
+    killSignal: 'SIGKILL',
+  });
   t.strictSame([status, signal], [143, null]);
-  t.equal(stdout.length, 0, 'it has not got as far as its help');
+  t.equal(stdout.length, 0, 'it has not begun to serve');
 });
 
 t.test('a node that npm has started ends with npm, however that ends', async (t) => {
