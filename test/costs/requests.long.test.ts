@@ -96,6 +96,8 @@ const LARGER_REQUESTS: Record<string, readonly Send[]> = {
 /** Their allocations vary by up to a fifth with the seed. */
 const UNSTABLE_HEAP = ['redis incr', 'native incr', 'one hash, redis hget', 'one hash, native hget'];
 
+const median = (samples: readonly number[]) => samples.toSorted((a, b) => a - b)[samples.length >> 1]!;
+
 /** Repeats the request, so that heartbeats and other periodic work can be left out. */
 async function measure(steps: readonly Send[], keys: readonly string[], withHeap: boolean): Promise<Row> {
   const send = () => steps.at(-1)!(keys);
@@ -109,11 +111,10 @@ async function measure(steps: readonly Send[], keys: readonly string[], withHeap
   }
   const counts = await repeat(COUNT_SAMPLES, () => costsOf(cluster, send));
   const allocated = () => bytesAllocatedBy(() => complete(cluster, send()));
-  const medianOf = (name: keyof Costs) =>
-    counts.map((costs) => costs[name]).sort((a, b) => a - b)[COUNT_SAMPLES >> 1];
+  const medianOf = (name: keyof Costs) => median(counts.map((costs) => costs[name]));
   return {
     ...(Object.fromEntries(COUNTS.map((name) => [name, medianOf(name)])) as Costs),
-    heapBytes: withHeap ? Math.min(...(await repeat(HEAP_SAMPLES, allocated))) : null,
+    heapBytes: withHeap ? median(await repeat(HEAP_SAMPLES, allocated)) : null,
   };
 }
 
