@@ -69,18 +69,20 @@ t.test('the acceptors survive the loss of any zone whenever some of the staying 
       const config = configOf(members);
       const acceptors = acceptorsOf(config);
       const staying = config.members.filter(({ leaving }) => leaving === undefined);
-      const safeSizes = subsetsOf(staying)
+      // If every member is leaving, all of them are candidates.
+      const candidates = staying.length > 0 ? staying : config.members;
+      const safeSizes = subsetsOf(candidates)
         .filter(survivesAnyZone)
         .map(({ length }) => length);
       outcomes.add(`${survivesAnyZone(acceptors) ? 'safe' : 'unsafe'} ${acceptors.length}`);
       if (safeSizes.length === 0) return acceptors.length === level3Acceptors(config.members).length;
       return (
         survivesAnyZone(acceptors) &&
-        acceptors.every((member) => staying.includes(member)) &&
+        acceptors.every((member) => candidates.includes(member)) &&
         acceptors.length === (safeSizes.includes(5) ? 5 : 3)
       );
     }),
-    { numRuns: 500 },
+    { numRuns: 500, examples: [['b0! a1! a2- a3- d4-']] },
   );
   for (const outcome of ['safe 3', 'safe 5', 'unsafe 2', 'unsafe 3']) t.ok(outcomes.has(outcome), outcome);
 });
