@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { median } from '../../bench/harness/statistics.js';
 import { Sampler } from '../../src/service/load/sampler.js';
 import { CHANGE, COMMAND } from '../../src/wire/message-type.js';
 import { show } from '../clients/resp-reply.js';
@@ -95,8 +96,6 @@ const LARGER_REQUESTS: Record<string, readonly Send[]> = {
 
 /** Their allocations vary by up to a fifth with the seed. */
 const UNSTABLE_HEAP = ['redis incr', 'native incr', 'one hash, redis hget', 'one hash, native hget'];
-
-const median = (samples: readonly number[]) => samples.toSorted((a, b) => a - b)[samples.length >> 1]!;
 
 /** Repeats the request, so that heartbeats and other periodic work can be left out. */
 async function measure(steps: readonly Send[], keys: readonly string[], withHeap: boolean): Promise<Row> {
