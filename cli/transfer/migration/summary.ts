@@ -41,7 +41,7 @@ const GROUP_SECTIONS: readonly (readonly [section: number, fields: RowFields])[]
       const { lastId, maxDeletedId, entriesAdded } = decodeState(key, value);
       // Newer servers refuse a deleted id above the last one, which XSETID can leave behind.
       if (!hasStreamCounters) return [lastId];
-      // biome-ignore lint/complexity/useMathMinMax: Math.min takes no BigInt.
+      // biome-ignore lint/complexity/useMathMinMax: the ids are strings.
       return [lastId, maxDeletedId < lastId ? maxDeletedId : lastId, entriesAdded];
     },
   ],
