@@ -18,6 +18,7 @@ export const RELEASES = {
   '0.5.0': 'd90ac3319a8fb314f95cf3f3beaff0b97e359f66',
   '0.6.0': '3a74d3a308f805400d55eb50feab4c61d35b068b',
   '0.7.0': 'f7fd2a919b4cad09553cf06c98541d48927fb989',
+  '0.8.0': 'cc81c15c7d84594950c40f8b7073adfa2f4624fe',
 };
 export type Release = keyof typeof RELEASES;
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));

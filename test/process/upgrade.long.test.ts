@@ -24,7 +24,7 @@ const NAMES = ['n1', 'n2', 'n3'];
 const CURRENT: Launch = { program: 'kvd', options: [] };
 const HOLDING: Launch = { program: 'kvd', options: ['--hold-feature-level'] };
 /** The releases with transactions, each with its highest feature level. */
-const LEVELS = { '0.7.0': 10, '0.6.0': 9, '0.5.0': 8, '0.4.0': 7, '0.3.0': 6 };
+const LEVELS = { '0.8.0': 11, '0.7.0': 10, '0.6.0': 9, '0.5.0': 8, '0.4.0': 7, '0.3.0': 6 };
 const NEWEST_FIRST = Object.keys(LEVELS) as (keyof typeof LEVELS)[];
 const HELD_RELEASES = NEWEST_FIRST.slice(0, inLong(2, 1));
 const RECENT_RELEASES = NEWEST_FIRST.slice(0, inFull(undefined, inLong(2, 0)));
