@@ -196,7 +196,7 @@ t.test('the events of many watchers take turns with other work', async (t) => {
 });
 
 t.test('an idle connection does not keep the buffer of its last request', async (t) => {
-  const rig = await budgetRig(['a'], { clientMemoryBytes: 64 * LIMIT }, 'level');
+  const rig = await budgetRig(['a'], { clientMemoryBytes: 64 * LIMIT });
   const value = VALUE.repeat(16);
   const heldAfterWrites = async (connections: number): Promise<number> => {
     for (let i = 0; i < connections; i++) await (await rig.connect()).run('SET', 'absent', value, 'XX');

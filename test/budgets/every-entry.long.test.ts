@@ -42,7 +42,7 @@ const PAUSE_MS = 300;
 /** Each mode but the first runs one command in so many. */
 const MODE_EVERY = inFull(1, 16);
 
-const rig = await budgetRig(['a'], { workLimits: WORK_LIMITS }, 'level');
+const rig = await budgetRig(['a'], { workLimits: WORK_LIMITS });
 const { cluster, admin, memory, work } = rig;
 
 async function seed(group: string): Promise<void> {

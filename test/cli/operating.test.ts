@@ -16,8 +16,7 @@ async function writeAll(cluster: Cluster, keys: readonly string[]): Promise<void
 
 /** Takes records off a node's disk behind its back. The node must not run. */
 function lose(cluster: Cluster, name: string, keys: readonly string[]): void {
-  const { content } = cluster.disk(name);
-  for (const key of keys) content.delete(Buffer.from(cluster.engineKey(key)).toString('latin1'));
+  for (const key of keys) cluster.disk(name).edit(cluster.engineKey(key), undefined);
 }
 
 const missing = (cluster: Cluster, name: string, keys: readonly string[]) =>
@@ -105,7 +104,7 @@ longTest('a node that lost its disk reports syncing until it has recovered', asy
   const cluster = await Cluster.formed();
   await writeAll(cluster, keysOf(300));
   cluster.crash('c');
-  cluster.disk('c').content.clear();
+  cluster.disk('c').lose();
   const starting = cluster.start('c');
   const seen = new Set<string>();
   await cluster.eventually(async () => {

@@ -23,7 +23,7 @@ const CASES: Record<string, readonly [shared: readonly Write[], missed: Write, e
 async function rewind(cluster: Cluster, name: string, record: Uint8Array | undefined): Promise<void> {
   await cluster.stop(name);
   if (record !== undefined) cluster.putStored(name, 'k', record);
-  else cluster.disk(name).content.delete(Buffer.from(cluster.engineKey('k')).toString('latin1'));
+  else cluster.disk(name).edit(cluster.engineKey('k'), undefined);
   await cluster.until(cluster.start(name));
   await cluster.linked();
 }

@@ -68,10 +68,7 @@ t.test('a write is not resent when the one replica that accepted it becomes the 
     'onward',
     'request 3 b k1 get',
   ];
-  t.strictSame(
-    await replay(planOf(653799463, { engine: 'level', strategy: 'sent again, then moved' }), steps),
-    [],
-  );
+  t.strictSame(await replay(planOf(653799463, { strategy: 'sent again, then moved' }), steps), []);
 });
 
 t.test(
@@ -80,7 +77,6 @@ t.test(
     const plan = planOf(1, {
       nodes: 3,
       keys: ['k1'],
-      engine: 'level',
       isChanging: true,
       isAtomic: true,
       isSettled: true,

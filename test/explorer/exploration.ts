@@ -8,7 +8,6 @@ import type { FsyncPolicy } from '../../src/storage/commit/group-committer.js';
 import { findScanProblems } from '../simulation/checkers/scans.js';
 import { pickWeighted } from '../simulation/weighted.js';
 import { findViolation } from '../support/linearizability.js';
-import type { ExploredEngine } from './formation.js';
 import { STEPS, takeStep } from './steps/all.js';
 import type { Offer } from './steps/step-kind.js';
 import { type Bias, BRIEF_GRACE_MS, STRATEGIES, type Strategy } from './strategies.js';
@@ -73,7 +72,16 @@ export function planOf(seed: number, given: GivenPlan = {}, undrawn: readonly St
     keys: Array.from({ length: pick(1, 1, 1, 2) }, (_, i) => `k${2 * random.below(10) + i}`),
     clients: pick(2, 3, 4, 6),
     budgetMs: pick(30, 300, 2000, 10_000),
-    fsync: pick<FsyncPolicy>('always', 'always', 'everysec', 'never'),
+    fsync: pick<FsyncPolicy>(
+      'always',
+      'always',
+      'always',
+      'always',
+      'always',
+      'everysec',
+      'everysec',
+      'never',
+    ),
     isSettled: random.below(4) > 0,
     isAtomic: seed % 2 === 0,
     isLevelHeld: seed % 5 === 0,
@@ -87,12 +95,11 @@ export function planOf(seed: number, given: GivenPlan = {}, undrawn: readonly St
   const drawnStrategy = pickWeighted(STRATEGIES, random);
   const skewsMs = Array.from({ length: NODES_MAX }, () => Math.round((random.next() - 0.5) * 2 * skewMs));
   const chosen = [...STRATEGIES, ...undrawn].find(({ name }) => name === strategy) ?? drawnStrategy;
-  const drawnEngine = pick<ExploredEngine>('level', 'log', 'log');
   const isChanging = random.below(4) === 0;
   const graceMs = pick(60_000, 60_000, BRIEF_GRACE_MS);
   const shape = { ...drawn, isChanging, graceMs };
   return {
-    world: { ...shape, ...chosen.needs?.(shape), ...world, skewsMs, engine: engine ?? drawnEngine },
+    world: { ...shape, ...chosen.needs?.(shape), ...world, skewsMs, engine: engine ?? 'log' },
     strategy: chosen,
     steps: steps ?? drawnSteps,
     weights: weights ?? drawnWeights,

@@ -70,7 +70,7 @@ class FormingExploration {
     const [time, network] = [this.#time, this.#network];
     this.#sites = (seed % 4 === 0 ? [...FOUNDERS, UNLISTED] : FOUNDERS).map((name, i) => {
       const node = {
-        ...nodeOptions(name, [], { fsync: 'everysec', graceMs: 60_000, isLevelHeld: false }),
+        ...nodeOptions(name, [], { fsync: 'always', graceMs: 60_000, isLevelHeld: false }),
         join: FOUNDERS.map(addressOf),
         bootstrapExpect: FOUNDERS.length,
       };
@@ -80,7 +80,7 @@ class FormingExploration {
         hasher,
         seed: seed * 256 + i,
         node,
-        engine: 'level',
+        engine: 'log',
         disk: undefined,
         skewMs: 0,
         onInfo: (message) => {

@@ -43,8 +43,8 @@ t.test('a node that has forgotten its incarnation is alive again too', async (t)
   cluster.crash('c');
   await cluster.run(5000);
   t.equal((await states(cluster, 'a')).c, 'faulty');
-  const { content } = cluster.disk('c');
-  for (const key of [...content.keys()]) if (key.endsWith('incarnation')) content.delete(key);
+  const disk = cluster.disk('c');
+  for (const key of [...disk.content.keys()]) if (key.endsWith('incarnation')) disk.edit(key, undefined);
   await cluster.until(cluster.start('c'));
   const tookMs = await reconciledMs(cluster);
   t.ok(tookMs < 1500, `${tookMs} ms`);

@@ -24,7 +24,7 @@ t.test('copies form their own cluster, and never exchange a byte with the origin
     const config = parseConfig(mapField(decodeBody(cluster.disk(copy).get(CLUSTER_KEY)!)!, 'config'))!;
     const [epoch, ballot] = [config.epoch + 1, { round: 1, by: 'a' }];
     const vote = { epoch, promised: ballot, accepted: { ballot, config: { ...config, epoch } } };
-    cluster.disk(copy).content.set(Buffer.from(CLUSTER_KEY).toString('latin1'), encodeBody({ config, vote }));
+    cluster.disk(copy).edit(CLUSTER_KEY, encodeBody({ config, vote }));
   }
   const crossings = new Set<string>();
   cluster.network.onPiece = (from, to) => {

@@ -161,7 +161,7 @@ t.test('the founder can be replaced while a majority of the acceptors is up', as
   const cluster = await Cluster.joined();
   const { epoch } = await cluster.status('b');
   cluster.crash('a');
-  cluster.disk('a').content.clear();
+  cluster.disk('a').lose();
   cluster.add('a2', { name: 'a', join: ['b:7400', 'c:7400'] });
   cluster.crash('c');
   const starting = cluster.start('a2');
@@ -176,7 +176,7 @@ t.test('the founder can be replaced while a majority of the acceptors is up', as
 t.test('a disk that belongs to another name is refused', async (t) => {
   const cluster = await Cluster.joined({ nodes: ['a', 'b'] });
   cluster.add('x');
-  for (const [key, value] of cluster.disk('b').content) cluster.disk('x').content.set(key, value);
+  cluster.disk('x').copyFrom(cluster.disk('b'));
   t.equal(await cluster.until(codeOf(cluster.start('x'))), 'NOT_A_MEMBER');
 });
 

@@ -219,7 +219,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   await restartAs(cluster, 'c', NEW);
   await risen(cluster);
   await cluster.stop('b');
-  for (const [key, value] of backup) cluster.disk('b').content.set(key, value);
+  for (const [key, value] of backup) cluster.disk('b').edit(key, value);
   const sinceLine = cluster.log.length;
   await restartAs(cluster, 'b', OLD);
   await cluster.run(LONG_MS);
@@ -244,7 +244,7 @@ t.test('a node that finds its configuration without the guard writes the guard a
   await restartAs(cluster, 'c', NEW);
   await risen(cluster);
   await cluster.stop('b');
-  cluster.disk('b').content.set(Buffer.from(IDENTITY_KEY).toString('latin1'), unguarded);
+  cluster.disk('b').edit(IDENTITY_KEY, unguarded);
   t.notOk(isGuarded(cluster, 'b'));
   await cluster.restart('b');
   t.ok(isGuarded(cluster, 'b'));

@@ -23,7 +23,7 @@ for (const evidence of ['a damaged log', 'the operator', 'a witness'] as const) 
     await cluster.restart('b');
     await cluster.run(1000);
     cluster.crash('a');
-    if (evidence === 'a damaged log') cluster.damageLog('b');
+    if (evidence === 'a damaged log') cluster.disk('b').cutLog();
     t.equal(await throttle(cluster, 'b', 5e8), 'done');
     const { epoch } = configAt(cluster, 'b');
     cluster.crash('b');

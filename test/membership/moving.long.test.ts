@@ -147,7 +147,7 @@ t.test('a dead member is force-removed, and every key has its replicas again', a
   t.equal(await cluster.change('a', 'remove', { name: 'b' }), 'done');
   await cluster.eventually(async () => (await membersOf(cluster, 'a')) === 'a1 c1 d1');
   t.strictSame(await end(), []);
-  cluster.disk('b').content.clear();
+  cluster.disk('b').lose();
   await cluster.eventually(() => copies(cluster) === '3');
 });
 

@@ -64,7 +64,7 @@ t.test('a node is admitted only once it is reachable at its advertised address',
 t.test('a copy of a data directory is no second node', async (t) => {
   const cluster = await Cluster.formed();
   cluster.add('copy', { name: 'b', listen: 'copy:7400' });
-  for (const [key, value] of cluster.disk('b').content) cluster.disk('copy').content.set(key, value);
+  cluster.disk('copy').copyFrom(cluster.disk('b'));
   await t.rejects(cluster.until(cluster.start('copy')), {
     code: 'NOT_A_MEMBER',
     message: /b is already running at b:7400, and this is a copy of its data directory/,

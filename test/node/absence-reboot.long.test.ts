@@ -13,7 +13,13 @@ import { connected } from '../client/on-cluster.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
 
-const OPTIONS = { tombstoneGraceMs: 4000, excuseAfterMs: 5000, excuseAboveBytes: 0 };
+/** With `everysec`, a power loss costs the log's tail, so that a recovery follows. */
+const OPTIONS = {
+  fsync: 'everysec',
+  tombstoneGraceMs: 4000,
+  excuseAfterMs: 5000,
+  excuseAboveBytes: 0,
+} as const;
 const KEYS = Array.from({ length: 12 }, (_, i) => `key${i}`);
 /** Longer than a recovery takes, with its wait for earlier requests. */
 const RECOVERY_MS = 20_000;

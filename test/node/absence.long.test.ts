@@ -158,7 +158,7 @@ const SECOND_FAILURES: Record<string, (cluster: Cluster) => string[]> = {
 };
 for (const [name, fail] of Object.entries(SECOND_FAILURES))
   t.test(name, async (t) => {
-    const { cluster, outage, read, start, serving } = await filled();
+    const { cluster, outage, read, start, serving } = await filled({ options: { fsync: 'everysec' } });
     await outage();
     const names = [...fail(cluster), 'c'];
     await start(...names);

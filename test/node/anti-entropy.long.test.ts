@@ -53,7 +53,7 @@ async function isBuiltEverywhere(cluster: Cluster): Promise<boolean> {
 
 /** Takes a record off a node's disk behind its back, as if it had never arrived there. The node must not run. */
 function lose(cluster: Cluster, name: string, key: string): void {
-  cluster.disk(name).content.delete(Buffer.from(cluster.engineKey(key)).toString('latin1'));
+  cluster.disk(name).edit(cluster.engineKey(key), undefined);
 }
 
 t.test(
@@ -230,10 +230,9 @@ t.test('Merkle trees on a corrupt disk are discarded', async (t) => {
   await writeAll(cluster, keys, 'v');
   await cluster.run(100);
   await cluster.stop('c');
-  // The engine drops the damaged part of its log, says so, and still has what came after it: the trees.
+  // The node learns of a loss that has taken records, but not what came after them: the trees.
   for (const key of keys.slice(0, 30)) lose(cluster, 'c', key);
-  cluster.disk('c').damageLog();
-  await cluster.until(cluster.start('c'));
+  await cluster.until(cluster.machine('c').start({ restored: true }));
   await cluster.run(60_000);
   t.equal((await cluster.status('c')).state, 'serving');
   t.strictSame(differing(cluster, keys), []);

@@ -234,7 +234,7 @@ for (const [whose, part] of [
   );
 
 t.test('a node refuses deleted values after a recovery in which a batch has failed', async (t) => {
-  const rig = await withOldCopy();
+  const rig = await withOldCopy({ options: { fsync: 'everysec' } });
   rig.cluster.losePower('b');
   await startAll(rig.cluster, ['b']);
   await rig.failFirstCopy(t, 'b');
@@ -299,7 +299,9 @@ t.test('a recovering node stores the exclusions of an excused member although a 
 });
 
 t.test('a restore after a power outage of all nodes brings no deleted key back', async (t) => {
-  const { cluster, restore, isRecovering, recovered, values, assertDeleted } = await withOldCopy();
+  const { cluster, restore, isRecovering, recovered, values, assertDeleted } = await withOldCopy({
+    options: { fsync: 'everysec' },
+  });
   await cluster.run(FSYNCED_MS);
   for (const name of cluster.names) cluster.losePower(name);
   await startAll(cluster, cluster.names);
@@ -312,7 +314,9 @@ t.test('a restore after a power outage of all nodes brings no deleted key back',
 });
 
 t.test('a restore while the other nodes recover from a power loss brings no deleted key back', async (t) => {
-  const { cluster, restore, isRecovering, recovered, values, assertDeleted } = await withOldCopy();
+  const { cluster, restore, isRecovering, recovered, values, assertDeleted } = await withOldCopy({
+    options: { fsync: 'everysec' },
+  });
   await cluster.run(FSYNCED_MS);
   await cluster.stop('c');
   for (const name of ['a', 'b']) cluster.losePower(name);
@@ -387,8 +391,7 @@ t.test('a restored node whose disk is full of deleted values recovers', async (t
 });
 
 t.test('a recovery ends although a source holds deleted values, and stores none of them', async (t) => {
-  // The emulated LevelDB can be given a record while its node is stopped.
-  const { cluster, write, collected, covered, recovered, values } = await started({ storage: 'level' });
+  const { cluster, write, collected, covered, recovered, values } = await started();
   await write('old');
   const records = KEYS.map((key) => cluster.storedBytes('b', key)!);
   await write();

@@ -29,7 +29,7 @@ async function stateOf(cluster: Cluster, name: string): Promise<unknown> {
 
 /** All have the old values on disk; the new ones are with a and c only, and c has not synced them. */
 async function newValuesAtAAndC(): Promise<Cluster> {
-  const cluster = await Cluster.joined();
+  const cluster = await Cluster.joined({ options: { fsync: 'everysec' } });
   await setAll(cluster, 'a', 'old', 3);
   await cluster.run(3000);
   cluster.pause('b');
@@ -82,7 +82,7 @@ t.test('a loss from a corrupt log is remembered across failed starts', async (t)
   cluster.pause('b');
   await setAll(cluster, 'a', 'new');
   cluster.crash('c');
-  cluster.disk('c').damageLog(true);
+  cluster.disk('c').cutLog();
   const machine = cluster.machine('c');
   const { options } = machine;
   machine.options = { ...options, name: 'other' };
@@ -99,7 +99,7 @@ t.test('a loss from a corrupt log is remembered across failed starts', async (t)
 t.test('a replica that drops part of a corrupt log on reopening becomes non-voting', async (t) => {
   const cluster = await newValuesAtAAndC();
   const disk = cluster.disk('c');
-  disk.damageLog();
+  disk.cutLog();
   disk.failure = 'input/output error';
   await cluster.until(cluster.client('c').set('other', 'x', { budgetMs: 100 }));
   disk.failure = undefined;
@@ -115,7 +115,7 @@ t.test('a replica that reopens an empty log is non-voting, also after a restart'
   for (const isRestarted of [false, true]) {
     const cluster = await newValuesAtAAndC();
     const disk = cluster.disk('c');
-    disk.damageLog(true);
+    disk.cutLog();
     disk.failure = 'input/output error';
     await cluster.until(cluster.client('c').set('other', 'x', { budgetMs: 100 }));
     disk.failure = undefined;
@@ -136,7 +136,7 @@ t.test('a reopen that drops the log does not bring back the trees of the last sh
   await cluster.until(cluster.start('c'));
   await cluster.linked();
   const disk = cluster.disk('c');
-  disk.damageLog(true);
+  disk.cutLog();
   // The engine reports the damage twice, and a start that hears of it distrusts the checkpoint anyway.
   for (let reopens = 0; reopens < 2; reopens++) {
     disk.failure = 'input/output error';
@@ -170,7 +170,7 @@ t.test('a founder whose log is gone still knows its cluster after a restart', as
   const cluster = await Cluster.joined();
   const { epoch } = await cluster.status('a');
   const disk = cluster.disk('a');
-  disk.damageLog(true);
+  disk.cutLog();
   disk.failure = 'input/output error';
   await cluster.until(cluster.client('a').set('other', 'x', { budgetMs: 100 }));
   disk.failure = undefined;
@@ -201,7 +201,7 @@ t.test('a replica that lost its disk does not trust the report of one with a tru
 });
 
 t.test('a founder that loses its disk and then its power rejoins as non-voting', async (t) => {
-  const cluster = await Cluster.joined();
+  const cluster = await Cluster.joined({ options: { fsync: 'everysec' } });
   const { epoch } = await cluster.status('a');
   await setAll(cluster, 'c', 'v');
   cluster.crash('a');

@@ -14,7 +14,7 @@ async function get(cluster: Cluster, at: string): Promise<string> {
 
 /** All replicas have synced the old value. Only a and c have the new one, and c has not synced it. */
 async function unsyncedAtC(options: ClusterOptions): Promise<{ cluster: Cluster; rollBack: () => void }> {
-  const cluster = await Cluster.formed(options);
+  const cluster = await Cluster.formed({ options: { fsync: 'everysec' }, ...options });
   await cluster.until(cluster.client('a').set('k', 'old', { quorum: 3 }));
   await cluster.run(3000);
   await cluster.stop('b');

@@ -288,14 +288,12 @@ t.test(
 );
 
 t.test('storage that reopens empty stays failed until the original returns', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.formed({ storage: 'level' });
   cluster.crash('a');
   await cluster.run(3000);
   await cluster.until(cluster.client('b').set('k', 'v'));
   const disk = cluster.disk('b');
-  const content = new Map(disk.content);
-  disk.content.clear();
-  disk.failure = 'input/output error';
+  disk.takeOff('input/output error');
   await cluster.until(cluster.client('c').set('other', 'v', { quorum: 1 }));
   await cluster.run(1000);
   disk.failure = undefined;
@@ -309,7 +307,7 @@ t.test('storage that reopens empty stays failed until the original returns', asy
   await cluster.until(cluster.start('a'));
   await cluster.run(3000);
   t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'QUORUM_UNAVAILABLE!', 'b says nothing');
-  for (const [key, value] of content) disk.content.set(key, value);
+  disk.putBack();
   await cluster.run(12_000);
   t.matchStrict(await cluster.status('b'), { state: 'serving' });
   t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'v');

@@ -46,7 +46,7 @@ for (const { name, isRunning, crashes } of sampleOf(
       cluster.crash('b');
       cluster.crash('c');
       restoreDisk();
-      cluster.damageLog('c');
+      cluster.disk('c').cutLog();
       await cluster.restart('c');
       // The engine reports the damage only twice.
       for (let i = 0; i < 2; i++) {

@@ -1,28 +1,29 @@
 /** A replica votes only with a stored grant, which an existing data directory gets without a recovery. */
 import t from 'tap';
-import { latin1 } from '../../src/base/bytes.js';
 import { WITNESS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { CLUSTER_KEY, UNSYNCED_KEY } from '../../src/storage/keyspace.js';
 import { Cluster } from '../support/cluster.js';
+import type { VirtualDisk } from '../support/virtual-disk.js';
 
-type Content = Map<string, Uint8Array>;
+const dropGrant = (disk: VirtualDisk) => disk.edit(UNSYNCED_KEY, undefined);
 
-const dropGrant = (content: Content) => content.delete(latin1(UNSYNCED_KEY));
-
-const CASES: readonly [name: string, level: number, change: (content: Content) => void, state: string][] = [
+const CASES: readonly [name: string, level: number, change: (disk: VirtualDisk) => void, state: string][] = [
   ['an untouched directory votes', WITNESS_LEVEL, () => {}, 'serving'],
   ['a directory of an earlier release votes', WITNESS_LEVEL - 1, dropGrant, 'serving'],
   ['a directory without its grant recovers', WITNESS_LEVEL, dropGrant, 'syncing'],
   [
     'a directory with a malformed grant recovers',
     WITNESS_LEVEL - 1,
-    (content) => content.set(latin1(UNSYNCED_KEY), Uint8Array.of(0, 0)),
+    (disk) => disk.edit(UNSYNCED_KEY, Uint8Array.of(0, 0)),
     'syncing',
   ],
   [
     'a directory from before its first configuration recovers',
     WITNESS_LEVEL - 1,
-    (content) => dropGrant(content) && content.delete(latin1(CLUSTER_KEY)),
+    (disk) => {
+      dropGrant(disk);
+      disk.edit(CLUSTER_KEY, undefined);
+    },
     'syncing',
   ],
 ];
@@ -31,7 +32,7 @@ for (const [name, featureLevelMax, change, state] of CASES) {
   t.test(name, async (t) => {
     const cluster = await Cluster.joined({ nodes: ['a', 'b'], options: { featureLevelMax } });
     await cluster.stop('b');
-    change(cluster.disk('b').content);
+    change(cluster.disk('b'));
     await cluster.restart('b');
     t.equal((await cluster.status('b')).state, state);
     await cluster.run(10);

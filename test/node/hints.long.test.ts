@@ -246,7 +246,8 @@ t.test(
     await cluster.run(50);
     await cluster.stop('a');
     // As if it had been deleted, and the tombstone been collected.
-    t.ok(cluster.disk('a').content.delete(Buffer.from(cluster.engineKey('k')).toString('latin1')));
+    t.ok(cluster.stored('a', 'k'));
+    cluster.disk('a').edit(cluster.engineKey('k'), undefined);
     await cluster.restart('a');
     await cluster.restart('c');
     await drained(cluster);
@@ -275,7 +276,7 @@ t.test('hints for an identity that is no member are dropped', async (t) => {
   const cluster = await Cluster.formed();
   await cluster.stop('a');
   const engineKey = hintKey(hintPrefix('long-gone'), 5 as never, Buffer.from('k'), 0, 1);
-  cluster.disk('a').content.set(Buffer.from(engineKey).toString('latin1'), new Uint8Array(0));
+  cluster.disk('a').edit(engineKey, new Uint8Array(0));
   t.equal(storedHints(cluster, 'a'), 1);
   await cluster.restart('a');
   await cluster.eventually(() => storedHints(cluster, 'a') === 0);

@@ -18,7 +18,7 @@ async function member(cluster: Cluster, name: string) {
 }
 
 t.test('a recovery that waits for a dead member ends once its loss is accepted', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.formed({ options: { fsync: 'everysec' } });
   await writeKeys(cluster, 'a', KEYS, 'v');
   await cluster.run(SYNCED_MS);
   cluster.crash('c');
@@ -35,7 +35,7 @@ t.test('a recovery that waits for a dead member ends once its loss is accepted',
 
 t.test('a force-removal is refused while a live member does not say whether it is recovering', async (t) => {
   // The first three agree on changes, so the stalled member cannot delay the removal itself.
-  const cluster = await Cluster.formed({ nodes: [...'adecb'] });
+  const cluster = await Cluster.formed({ nodes: [...'adecb'], options: { fsync: 'everysec' } });
   cluster.crash('c');
   cluster.losePower('b');
   await cluster.restart('b');
@@ -95,7 +95,7 @@ t.test('new owners that have caught up keep voting when another new owner is exc
 
 t.test('keys that are deleted while a move is suspended stay deleted after a power outage', async (t) => {
   const options = { tombstoneGraceMs: 2000, excuseAfterMs: 8000, excuseAboveBytes: 1 };
-  const cluster = await Cluster.formed({ storage: 'log', options });
+  const cluster = await Cluster.formed({ options: { ...options, fsync: 'everysec' } });
   await writeKeys(cluster, 'a', KEYS, 'old');
   cluster.add('d');
   for (const name of 'abc') cluster.network.setDelay(name, 'd', [60, 60]);

@@ -62,7 +62,7 @@ for (const task of ['rebuild', 'join']) {
     const name = task === 'rebuild' ? 'c' : 'd';
     if (task === 'rebuild') {
       cluster.crash(name);
-      cluster.disk(name).content.clear();
+      cluster.disk(name).lose();
     } else cluster.add(name);
     await startShort(cluster, name);
     await cluster.run(20_000);

@@ -260,7 +260,7 @@ t.test(
   'a rebuild ends although its source lost power during the copy and the third owner is dead',
   async (t) => {
     const options = { tombstoneGraceMs: 2000, excuseAfterMs: 1000, excuseAboveBytes: 1 };
-    const cluster = await Cluster.formed({ storage: 'log', options });
+    const cluster = await Cluster.formed({ options: { ...options, fsync: 'everysec' } });
     await writeKeys(cluster, 'a', KEYS, 'old');
     cluster.crash('c');
     await cluster.run(3000);

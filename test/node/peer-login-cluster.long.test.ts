@@ -166,7 +166,7 @@ t.test('a node that was removed while it was down learns so', async (t) => {
 t.test('a copy of a running node is recognized at startup', async (t) => {
   const cluster = await lockedCluster();
   cluster.add('copy', { name: 'c' });
-  for (const [key, value] of cluster.disk('c').content) cluster.disk('copy').content.set(key, value);
+  cluster.disk('copy').copyFrom(cluster.disk('c'));
   await t.rejects(cluster.until(cluster.start('copy')), { message: /c is already running/ });
 });
 

@@ -36,7 +36,7 @@ t.test('a node that lost its disk takes its place again, and has everything befo
   const cluster = await Cluster.formed();
   await setAll(cluster, 'a', 'v');
   cluster.crash('c');
-  cluster.disk('c').content.clear();
+  cluster.disk('c').lose();
   await cluster.until(cluster.start('c'));
   t.ok((await slotsLeft(cluster, 'c')) > 0, 'it says how far it is');
   t.strictSame(await readAll(cluster, 'c'), ['v'], 'it asks the others');
@@ -55,7 +55,7 @@ t.test('a recovering replica does not count towards a majority', async (t) => {
   cluster.pause('b');
   await setAll(cluster, 'a', 'v');
   cluster.crash('c');
-  cluster.disk('c').content.clear();
+  cluster.disk('c').lose();
   cluster.crash('b');
   await cluster.run(500);
   const starting = cluster.start('c');
@@ -78,7 +78,7 @@ longTest('recovery resumes after a crash', async (t) => {
     const cluster = await Cluster.formed({ seed: step, delayMs: [1, 20] });
     await setAll(cluster, 'a', 'v');
     cluster.crash('c');
-    cluster.disk('c').content.clear();
+    cluster.disk('c').lose();
     await cluster.until(cluster.start('c'));
     await cluster.run(150 * step);
     await cluster.restart('c');
@@ -94,7 +94,7 @@ t.test('writes during recovery reach the recovering replica', async (t) => {
   const cluster = await Cluster.formed({ delayMs: [1, 10] });
   await setAll(cluster, 'a', 'v');
   cluster.crash('c');
-  cluster.disk('c').content.clear();
+  cluster.disk('c').lose();
   const starting = cluster.start('c');
   for (let round = 0; round < 10; round++) {
     await setAll(cluster, round % 2 === 0 ? 'a' : 'b', `w${round}`);
@@ -108,7 +108,7 @@ t.test('writes during recovery reach the recovering replica', async (t) => {
 });
 
 t.test('a node that lost acknowledged writes in a power loss recovers before it votes', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.formed({ options: { fsync: 'everysec' } });
   await setAll(cluster, 'a', 'old', 3);
   await cluster.run(3000);
   // a and c accept, and c has not synced yet when its power fails.
@@ -131,7 +131,7 @@ t.test('a node that lost acknowledged writes in a power loss recovers before it 
 });
 
 t.test('no recovery is needed after kill -9, or with fsync=always', async (t) => {
-  const killed = await Cluster.formed();
+  const killed = await Cluster.formed({ options: { fsync: 'everysec' } });
   await setAll(killed, 'a', 'v');
   await killed.restart('c');
   t.equal(await slotsLeft(killed, 'c'), 0);
@@ -140,7 +140,7 @@ t.test('no recovery is needed after kill -9, or with fsync=always', async (t) =>
   synced.losePower('c');
   await synced.until(synced.start('c'));
   t.equal(await slotsLeft(synced, 'c'), 0);
-  const stopped = await Cluster.formed();
+  const stopped = await Cluster.formed({ options: { fsync: 'everysec' } });
   await stopped.stop('c');
   stopped.losePower('c');
   await stopped.until(stopped.start('c'));
@@ -148,7 +148,7 @@ t.test('no recovery is needed after kill -9, or with fsync=always', async (t) =>
 });
 
 longTest('when all machines lost their power two of three are enough to go on', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.formed({ options: { fsync: 'everysec' } });
   await setAll(cluster, 'a', 'v', 3);
   await cluster.run(3000);
   for (const name of cluster.names) cluster.losePower(name);
@@ -176,7 +176,7 @@ t.test('a possible loss is logged when its slots vote, while others are still re
 });
 
 t.test('a single-node cluster logs the possible loss and serves at once', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const cluster = await Cluster.formed({ nodes: ['a'], options: { fsync: 'everysec' } });
   await setAll(cluster, 'a', 'v');
   await cluster.run(3000);
   cluster.losePower('a');
@@ -201,7 +201,7 @@ t.test('a founder that lost its disk and bootstrapped a new cluster rejoins the 
   const { epoch } = await cluster.status('a');
   await setAll(cluster, 'b', 'v');
   cluster.crash('a');
-  cluster.disk('a').content.clear();
+  cluster.disk('a').lose();
   cluster.isolate('a');
   await cluster.until(cluster.start('a'));
   cluster.heal();
@@ -215,7 +215,7 @@ t.test('a founder that holds records of a new cluster by then refuses everything
   const cluster = await Cluster.joined();
   await setAll(cluster, 'b', 'v');
   cluster.crash('a');
-  cluster.disk('a').content.clear();
+  cluster.disk('a').lose();
   cluster.isolate('a');
   await cluster.until(cluster.start('a'));
   t.equal(brief(await cluster.until(cluster.client('a').set('k', 'mine'))), 'done');

@@ -169,7 +169,7 @@ t.test('five nodes: every slot has a leader of its own', async (t) => {
 t.test(
   'a replica that has lost a part of its log gets back what is older than its last collection',
   async (t) => {
-    const cluster = await formed();
+    const cluster = await Cluster.formed({ options: { tombstoneGraceMs: GRACE_MS, fsync: 'everysec' } });
     const client = cluster.client('a');
     const slotOf = (key: string): string => cluster.engineKey(key).subarray(0, 2).join();
     let beside = 0;
@@ -183,7 +183,7 @@ t.test(
       'a tombstone of the same slot was collected',
     );
     cluster.losePower('c');
-    cluster.disk('c').content.delete(Buffer.from(cluster.engineKey('k')).toString('latin1'));
+    cluster.disk('c').edit(cluster.engineKey('k'), undefined);
     await cluster.until(cluster.start('c'));
     await cluster.run(A_WHILE_MS);
     t.strictSame(cluster.storedValues('k'), ['v', 'v', 'v']);
@@ -197,14 +197,14 @@ t.test('a slot with an unreadable GC watermark recovers it from the peers', asyn
   await write(cluster, 'b', undefined);
   await cluster.run(A_WHILE_MS);
   await cluster.stop('c');
-  const { content } = cluster.disk('c');
-  const floor = [...content.keys()].find((key) => key.startsWith('\xff\xfffloor-'))!;
-  const stored = content.get(floor);
-  content.set(floor, new Uint8Array(0));
+  const disk = cluster.disk('c');
+  const floor = [...disk.content.keys()].find((key) => key.startsWith('\xff\xfffloor-'))!;
+  const stored = disk.content.get(floor);
+  disk.edit(floor, new Uint8Array(0));
   await cluster.until(cluster.start('c'));
   const warning = cluster.log.find((line) => line.startsWith('c warn this node may have lost'));
   t.matchStrict(warning, /"slots":1}/, 'that slot only');
   await cluster.eventually(async () => (await cluster.status('c')).state === 'serving');
   await cluster.run(2000);
-  t.strictSame(content.get(floor), stored);
+  t.strictSame(disk.content.get(floor), stored);
 });

@@ -83,7 +83,9 @@ async function duringOutage(options?: ClusterOptions) {
 }
 
 t.test('a resync from a damaged source leaves one slot, and loses no write', async (t) => {
-  const { cluster, slot, damage, start, status, read, healed } = await duringOutage();
+  const { cluster, slot, damage, start, status, read, healed } = await duringOutage({
+    options: { fsync: 'everysec' },
+  });
   cluster.crash('b');
   await damage('a', KEY);
   await start('a', 'c');

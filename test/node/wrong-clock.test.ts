@@ -35,7 +35,7 @@ const LAST_TIME = VERSION_TIME_MAX - 20_000 * COUNTER_LIMIT - 1;
 /** From now on the clock of a node cannot go on: it has been at the end of time. */
 function endClock(cluster: Cluster, name: string): void {
   cluster.crash(name);
-  cluster.disk(name).content.set(Buffer.from(CLOCK_KEY).toString('latin1'), encodeU64(LAST_TIME));
+  cluster.disk(name).edit(CLOCK_KEY, encodeU64(LAST_TIME));
 }
 
 t.test('a node with an exhausted clock reports it, and blocks no peer', async (t) => {

@@ -51,7 +51,7 @@ const AFTERWARDS: Readonly<Record<string, (rig: RetryRig) => Promise<void>>> = {
 
 for (const [event, happen] of sampleOf(Object.entries(AFTERWARDS), 3))
   t.test(`a late first attempt is refused after all nodes lose power and ${event}`, async (t) => {
-    const rig = await RetryRig.start({ tombstoneGraceMs: 100 });
+    const rig = await RetryRig.start({ tombstoneGraceMs: 100, fsync: 'everysec' });
     const { cluster } = rig;
     const firstAttempt = await collectedAppend(rig);
     for (const name of cluster.names) cluster.losePower(name);

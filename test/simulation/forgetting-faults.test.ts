@@ -9,11 +9,8 @@ import { FORGETTING_FAULTS } from './forgetting-faults.js';
 const TRIES = 30;
 
 /** The key was on a and b, and has moved to b and c. @returns the nodes whose disk the fault may take. */
-async function victimsAfter(
-  harm: (cluster: Cluster) => void,
-  storage: 'level' | 'log' = 'level',
-): Promise<string[]> {
-  const cluster = await Cluster.formed({ storage });
+async function victimsAfter(harm: (cluster: Cluster) => void): Promise<string[]> {
+  const cluster = await Cluster.formed();
   await cluster.until(cluster.client('a').set('k', 'v', { quorum: 3 }));
   harm(cluster);
   const victims = new Set<string>();
@@ -63,5 +60,5 @@ t.test('a stopped node with a nameless entry in its open log counts as lost', as
     // The key's own record stays intact.
     cluster.disk('b').loseEntry(CLOCK_KEY);
   };
-  t.strictSame(await victimsAfter(loseName, 'log'), ['a']);
+  t.strictSame(await victimsAfter(loseName), ['a']);
 });

@@ -117,6 +117,17 @@ const VIRTUAL_SECONDS_DEFAULT = 60;
 /** Beside these, keys have 3 replicas. */
 const REPLICAS = [1, 2, 4, 5, 3, 3, 3, 3] as const;
 const MACHINES_MAX = 7;
+/** Mostly the default. */
+export const FSYNC_POLICIES = [
+  'everysec',
+  'everysec',
+  'always',
+  'always',
+  'always',
+  'always',
+  'always',
+  'never',
+] as const;
 const WEIGHTS = [1, 1, 2, 5] as const;
 /** At most so many machines of three are proxies. */
 const PROXY_OF = 3;
@@ -183,7 +194,7 @@ export function drawOptions(seed: number, asked: GivenOptions = {}): SimulationO
   const isContended = random.below(4) === 0;
   const drawn = {
     nodes,
-    fsync: pick<FsyncPolicy>(['everysec', 'always', 'never']),
+    fsync: pick(FSYNC_POLICIES),
     cacheBytes: pick(CACHE_BYTES),
     delayMs: pick(DELAYS_MS),
     hotKeys: 1 + random.below(4),
@@ -208,7 +219,7 @@ export function drawOptions(seed: number, asked: GivenOptions = {}): SimulationO
     largeKeys: random.below(12) === 0 ? 1 + random.below(2) : 0,
     largeBytes: pick(LARGE_BYTES),
     repairEveryMs: pick(REPAIR_EVERY_MS),
-    engine: pick<SimulatedEngine>(['level', 'log', 'log']),
+    engine: 'log' as const,
     changeEveryMs: pick(CHANGE_EVERY_MS),
     growingKeys: random.below(4),
     backupEveryMs: pick(BACKUP_EVERY_MS),

@@ -26,7 +26,7 @@ export async function playPurgedSource(seed: number): Promise<string[]> {
     audit: new Audit({ isDurable: true, onProblem: (problem) => problems.push(`audit: ${problem}`) }),
     nodes: [...'abcd'],
     storage: 'log',
-    options: { tombstoneGraceMs: 2000 },
+    options: { tombstoneGraceMs: 2000, fsync: 'everysec' },
   });
   const keys = await writeBesideCollectedDeletes(cluster);
   const shared = keys.filter((key) => cluster.storedValues(key, ['b', 'd']).join() === 'v,v');

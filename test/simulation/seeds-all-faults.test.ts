@@ -33,6 +33,10 @@ t.test('fixed seeds, all faults', async (t) => {
   }
 });
 
+longTest('all faults on LevelDB, which no seed draws', async (t) => {
+  await runAll(t, [1], { ...ALL_FAULTS, nodes: 3, virtualSeconds: 20, engine: 'level' });
+});
+
 longTest('with a tiny cache, replicas answer from their logged versions under all faults', async (t) => {
   const { find, has } = LoggedVersions.prototype;
   const hits = { find: 0, has: 0 };
@@ -51,6 +55,6 @@ longTest('with a tiny cache, replicas answer from their logged versions under al
     }),
   );
   const given = { nodes: 3, replicas: 3, thinkMs: 50, virtualSeconds: 20 };
-  await runAll(t, [1], { ...ALL_FAULTS, ...given, engine: 'log', cacheBytes: TINY_CACHE_BYTES });
+  await runAll(t, [1], { ...ALL_FAULTS, ...given, cacheBytes: TINY_CACHE_BYTES });
   t.ok(hits.find > 200 && hits.has > 20, JSON.stringify(hits));
 });

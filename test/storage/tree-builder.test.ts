@@ -307,18 +307,17 @@ t.test('a stop whose checkpoint does not get to the disk counts as a crash', asy
   rig.disk.failure = 'no space left on device';
   await rig.stop();
   rig.disk.failure = undefined;
-  rig.disk.content.delete(Buffer.from(TREES_KEY).toString('latin1'));
+  rig.disk.edit(TREES_KEY, undefined);
   t.notOk(await (await Rig.open(rig.clock, rig.disk)).load());
 });
 
 t.test('an incomplete checkpoint is ignored', async (t) => {
-  const id = (key: Uint8Array) => Buffer.from(key).toString('latin1');
   const damage: [string, (disk: VirtualDisk, page: Uint8Array) => void][] = [
     ['a bit of a page', (disk, page) => disk.corrupt(page, 1000)],
-    ['a page is missing', (disk, page) => void disk.content.delete(id(page))],
-    ['a page is short', (disk, page) => void disk.content.set(id(page), new Uint8Array(8))],
+    ['a page is missing', (disk, page) => disk.edit(page, undefined)],
+    ['a page is short', (disk, page) => disk.edit(page, new Uint8Array(8))],
     ['another format', (disk) => disk.corrupt(TREES_KEY, 0)],
-    ['a short marker', (disk) => void disk.content.set(id(TREES_KEY), new Uint8Array(3))],
+    ['a short marker', (disk) => disk.edit(TREES_KEY, new Uint8Array(3))],
   ];
   for (const [name, strike] of damage) {
     const rig = await Rig.open();

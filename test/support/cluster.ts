@@ -41,7 +41,7 @@ export interface ClusterOptions {
   /** By default, a bug that a node survives still fails the test. */
   readonly allowsGatewayFaults?: boolean;
   readonly delayMs?: readonly [number, number];
-  /** What is on the disks: an emulated LevelDB by default, or the log engine on emulated files. */
+  /** What is on the disks: the log engine on emulated files by default, or an emulated LevelDB. */
   readonly storage?: 'level' | 'log';
   /** See {@link LogDisk.setPageCacheShare}. */
   readonly pageCacheShare?: number;
@@ -91,7 +91,7 @@ export class Cluster {
     const delayMs = options.delayMs ?? [0.1, 1];
     this.network = new VirtualNetwork({ clock: this.clock, seed: this.seed, delayMs });
     this.#overrides = (name) => ({ ...options.options, ...options.optionsOf?.(name) });
-    this.#storage = options.storage ?? 'level';
+    this.#storage = options.storage ?? 'log';
     this.#pageCacheShare = options.pageCacheShare ?? 0;
     this.#coldPeriodMs = options.coldPeriodMs ?? Infinity;
     this.#allowsGatewayFaults = options.allowsGatewayFaults === true;
@@ -410,7 +410,7 @@ export class Cluster {
 
   /** Gives a machine a record that it has had, or had lost. */
   putStored(name: string, key: string, record: Uint8Array): void {
-    this.disk(name).content.set(Buffer.from(this.engineKey(key)).toString('latin1'), record);
+    this.disk(name).edit(this.engineKey(key), record);
   }
 
   /** Whether what a node has stored for a key, if anything, is readable and passes its checksum. */

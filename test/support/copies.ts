@@ -16,7 +16,7 @@ export function addCopy(
   options: Partial<NodeOptions> = {},
 ): void {
   cluster.add(machine, { name: original, ...options });
-  for (const [key, value] of cluster.disk(original).content) cluster.disk(machine).content.set(key, value);
+  cluster.disk(machine).copyFrom(cluster.disk(original));
 }
 
 export function startAll(cluster: Cluster, machines: readonly string[]): Promise<unknown> {

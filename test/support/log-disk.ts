@@ -8,8 +8,11 @@ import type { Clock } from '../../src/ports/clock.js';
 import type { Disk } from '../../src/ports/disk.js';
 import type { Random } from '../../src/ports/random.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
+import { FILE_HEADER_WORDS } from '../../src/storage/log/data-file.js';
 import { LogEngine, type LogEngineOptions } from '../../src/storage/log/log-engine.js';
+import { MARK_WORDS } from '../../src/storage/log/log-entry.js';
 import { damageFile } from './file-damage.js';
+import { loggedKeys } from './logged-keys.js';
 import { SECTOR, storeIn, VirtualFiles } from './virtual-directory.js';
 import { latin1, VirtualDisk } from './virtual-disk.js';
 
@@ -27,8 +30,11 @@ export class LogDisk extends VirtualDisk {
   #totalBytes = Infinity;
   #foreignBytes = 0;
   #asideBytes = 0;
-  /** Opened last, and not closed cleanly. After that {@link content} has what is stored. */
-  #opened: LogEngine | undefined;
+  /** Opened last, and not closed cleanly. After that {@link stored} has what is stored. */
+  #opened: DiskLog | undefined;
+  #isRunning = false;
+  /** The edits that no engine has stored yet. */
+  #edits = new Map<string, Uint8Array | undefined>();
   /** What it held when its closing began: from then on it cannot be asked. */
   #closing: ReadonlyMap<string, Uint8Array> | undefined;
   /** The data files in which {@link loseEntry} has damaged a key. */
@@ -47,6 +53,27 @@ export class LogDisk extends VirtualDisk {
       ...(this.#totalBytes === Infinity ? SIZES : {}),
       ...this.engineOptions,
     });
+  }
+
+  override get content(): ReadonlyMap<string, Uint8Array> {
+    const content = new Map<string, Uint8Array>();
+    for (const id of new Set([...this.stored.keys(), ...loggedKeys(this.#disk), ...this.#edits.keys()])) {
+      const value = this.get(Buffer.from(id, 'latin1'));
+      if (value !== undefined) content.set(id, value);
+    }
+    return content;
+  }
+
+  /** The running engine stores it within a few turns, or else the next one as it opens. */
+  override edit(key: Uint8Array | string, value: Uint8Array | undefined): void {
+    this.#edits.set(typeof key === 'string' ? key : latin1(key), value);
+    if (this.#isRunning) void this.storeEdits(this.#opened!);
+  }
+
+  async storeEdits(engine: DiskLog): Promise<void> {
+    const edits = [...this.#edits];
+    if (edits.length === 0 || !(await engine.store(edits))) return;
+    for (const [id, value] of edits) if (this.#edits.get(id) === value) this.#edits.delete(id);
   }
 
   /** Sets the share of reads that can complete at once. Default: none. */
@@ -154,14 +181,18 @@ export class LogDisk extends VirtualDisk {
 
   override copyFrom(other: VirtualDisk): void {
     super.copyFrom(other);
-    if (other instanceof LogDisk) this.#disk.copyFrom(other.#disk);
+    if (!(other instanceof LogDisk)) return;
+    this.#disk.copyFrom(other.#disk);
+    this.#edits = new Map(other.#edits);
   }
 
   override copy(): () => void {
     const files = new VirtualFiles(this.random);
     files.copyFrom(this.#disk);
+    const edits = [...this.#edits];
     return () => {
       this.lose();
+      this.#edits = new Map(edits);
       this.#disk.copyFrom(files);
     };
   }
@@ -174,34 +205,48 @@ export class LogDisk extends VirtualDisk {
     return false;
   }
 
-  wasOpened(engine: LogEngine): void {
+  wasOpened(engine: DiskLog): void {
+    this.#isRunning = true;
     this.#opened = engine;
     this.#closing = undefined;
     this.onOpened(engine.hasDroppedWrites || engine.hasLostTail);
   }
 
   isClosing(content: ReadonlyMap<string, Uint8Array>): void {
+    this.#isRunning = false;
     this.#closing = content;
   }
 
   wasClosed(content: ReadonlyMap<string, Uint8Array>): void {
     this.#opened = undefined;
     this.#closing = undefined;
-    this.content.clear();
-    for (const [key, value] of content) this.content.set(key, value);
+    this.stored.clear();
+    for (const [key, value] of content) this.stored.set(key, value);
   }
 
   override crash(): void {
+    this.#isRunning = false;
     this.#disk.kill();
   }
 
-  override losePower(): void {
-    this.#disk.losePower();
+  override losePower(isAllLost = false): void {
+    this.#isRunning = false;
+    this.#disk.losePower(isAllLost);
   }
 
   /** Any file, in any way. */
   override damageLog(): void {
     damageFile(this.#disk, this.random);
+  }
+
+  override cutLog(): void {
+    const start = 4 * FILE_HEADER_WORDS;
+    const logs = [...this.#disk.files].filter(
+      ([name, { bytes }]) => name.endsWith('.data') && bytes.length > start + 4 * MARK_WORDS,
+    );
+    const [, newest] = logs.at(-1)!;
+    newest.bytes = newest.bytes.slice(0, start);
+    newest.synced = newest.bytes.slice();
   }
 
   /** The data files that are closed and indexed; with a key, only those that hold its current record. */
@@ -247,9 +292,11 @@ export class LogDisk extends VirtualDisk {
 
   override lose(): void {
     this.#disk.exchange(new Map());
+    this.#isRunning = false;
+    this.#edits.clear();
     this.#closing = undefined;
     this.#opened = undefined;
-    this.content.clear();
+    this.stored.clear();
   }
 
   override has(key: Uint8Array): boolean {
@@ -257,7 +304,8 @@ export class LogDisk extends VirtualDisk {
   }
 
   override get(key: Uint8Array): Uint8Array | undefined {
-    if (this.#opened === undefined) return this.content.get(latin1(key));
+    if (this.#edits.size > 0 && this.#edits.has(latin1(key))) return this.#edits.get(latin1(key));
+    if (this.#opened === undefined) return this.stored.get(latin1(key));
     if (this.#closing !== undefined) return this.#closing.get(latin1(key));
     try {
       return this.#opened.getSync(key);
@@ -349,6 +397,17 @@ class DiskLog extends LogEngine {
     await super.open();
     this.#isOpen = true;
     this.#disk.wasOpened(this);
+    await this.#disk.storeEdits(this);
+  }
+
+  /** Writes a batch that no observer of {@link batch} sees. @returns whether it is on disk. */
+  store(changes: readonly (readonly [id: string, value: Uint8Array | undefined])[]): Promise<boolean> {
+    const batch = super.batch();
+    for (const [id, value] of changes) {
+      if (value === undefined) batch.delete(Buffer.from(id, 'latin1'));
+      else batch.put(Buffer.from(id, 'latin1'), value);
+    }
+    return new Promise((resolve) => batch.write(true, (error) => resolve(error === undefined)));
   }
 
   override async close(): Promise<void> {

@@ -253,7 +253,7 @@ class Run {
   #corrupt(name: string): void {
     const key = this.#cluster.engineKey(this.#pick(this.#keys));
     const disk = this.#cluster.disk(name);
-    const stored = disk.content.get(Buffer.from(key).toString('latin1'));
+    const stored = disk.get(key);
     if (stored === undefined) return;
     disk.corrupt(key, this.#random.below(stored.length));
     this.#crash(name);

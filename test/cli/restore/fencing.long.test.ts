@@ -42,7 +42,7 @@ t.test('without the advance, tokens fall', async (t) => {
 });
 
 t.test('every member is past the backup when the clock step returns, even after a power loss', async (t) => {
-  const cluster = await Cluster.formed();
+  const cluster = await Cluster.formed({ options: { fsync: 'everysec' } });
   cluster.skew('b', -HOUR_MS);
   const client = await clientOf(cluster);
   await cluster.until(client.restoreStep({ step: 'clock', time: versionTime }));

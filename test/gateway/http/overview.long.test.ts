@@ -109,7 +109,7 @@ t.test('a member that recovers lost data does not count as a replica', async (t)
   const { cluster } = rig;
   await rig.ask('PUT /v1/kv/k', { body: 'x' });
   cluster.crash('c');
-  cluster.damageLog('c');
+  cluster.disk('c').cutLog();
   cluster.crash('b');
   await cluster.restart('c');
   await cluster.run(5000);

@@ -36,7 +36,7 @@ async function formed(...options: Parameters<typeof HttpRig.formed>): Promise<Ht
 }
 
 t.test('a new cluster becomes ready, and so does one whose nodes were all stopped', async (t) => {
-  const rig = new HttpRig(new Cluster());
+  const rig = new HttpRig(new Cluster({ options: { fsync: 'everysec' } }));
   const { cluster } = rig;
   const founders = { join: cluster.names.map(addressOf), bootstrapExpect: 3 };
   for (const name of 'ab') void cluster.machine(name).start(founders);
@@ -60,8 +60,12 @@ t.test('a new cluster becomes ready, and so does one whose nodes were all stoppe
 });
 
 t.test('after a power loss of all nodes, those that return become ready without the last', async (t) => {
-  for (const nodes of [['a', 'b', 'c'], FIVE]) {
-    const rig = await formed({ nodes });
+  for (const [nodes, fsync] of [
+    [['a', 'b', 'c'], 'always'],
+    [['a', 'b', 'c'], 'everysec'],
+    [FIVE, 'everysec'],
+  ] as const) {
+    const rig = await formed({ nodes, options: { fsync } });
     const [, ...returning] = nodes;
     for (const name of nodes) rig.cluster.losePower(name);
     for (const name of returning) void rig.cluster.start(name);

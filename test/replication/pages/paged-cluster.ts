@@ -10,7 +10,6 @@ import { recordRoot } from '../../../src/version/record.js';
 import { show } from '../../clients/resp-reply.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
-import { latin1 } from '../../support/virtual-disk.js';
 
 export const KEY = hashedKey(await loadKeyHasher(), toBytes('h'));
 
@@ -114,7 +113,7 @@ export class PagedCluster {
   }
 
   lose(node: string, ref: PageRef): void {
-    this.cluster.disk(node).content.delete(latin1(engineKeyOf(ref)));
+    this.cluster.disk(node).edit(engineKeyOf(ref), undefined);
   }
 
   /** Restarts a node cleanly, which empties its memory. */

@@ -1,6 +1,5 @@
 /** Damaged and lost pages are repaired from the peers, and never give a wrong answer. */
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
 import { PAGE_SLOTS_KEY } from '../../../src/storage/keyspace.js';
 import { PagedCluster } from './paged-cluster.js';
 
@@ -30,14 +29,14 @@ t.test('the scrub repairs replicas that each lack other pages', async (t) => {
 
 for (const loss of ['disk', 'one page', 'all pages'] as const) {
   t.test(`a replica that has lost its ${loss} votes only with a complete tree`, async (t) => {
-    const paged = await PagedCluster.withFields(200);
+    const paged = await PagedCluster.withFields(200, { options: { fsync: 'everysec' } });
     const { cluster } = paged;
     await paged.reopen('c');
     const { refs } = paged.treeOn('c');
     if (loss === 'disk') cluster.loseDisk('c');
     else cluster.losePower('c');
     for (const ref of loss === 'one page' ? refs.slice(-1) : refs) paged.lose('c', ref);
-    if (loss === 'all pages') cluster.disk('c').content.delete(latin1(PAGE_SLOTS_KEY));
+    if (loss === 'all pages') cluster.disk('c').edit(PAGE_SLOTS_KEY, undefined);
     await cluster.restart('c');
     await paged.logged('c info recovery complete');
     t.ok(paged.isComplete('c'));

@@ -36,12 +36,15 @@ export async function runAimed(cell: Cell, seed: number, onLine?: LineSink): Pro
   let transcript: Transcript | undefined;
   // In even seeds, the damaged entries are still cached, and may be in the open log, which a start reads whole.
   const isCold = seed % 2 === 1;
+  // Only with `everysec` does a power loss cost a tail. That includes those of the final check.
+  const needsTail = cell.procedure.cause === 'lost tail' || cell.damage === 'tail';
+  const fsync = needsTail || seed % 4 < 2 ? 'everysec' : 'always';
   const onProblem = (problem: string): void => run.onViolation(`audit: ${problem}`);
   const cluster = await Cluster.formed({
     seed,
     audit: new Audit({ isDurable: !isSecondLoss(cell), onProblem }),
     storage: 'log',
-    options: { ...OPTIONS, ...(isCold && { cacheBytes: TINY_CACHE_BYTES }) },
+    options: { ...OPTIONS, fsync, ...(isCold && { cacheBytes: TINY_CACHE_BYTES }) },
     onLog: (node, level, message, fields) => {
       if (level !== 'debug') transcript?.tell(node, `${level}: ${message} ${JSON.stringify(fields)}`);
     },

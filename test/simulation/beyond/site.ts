@@ -6,6 +6,7 @@ import { Audit } from '../../support/audit/audit.js';
 import { Cluster } from '../../support/cluster.js';
 import { pick } from '../fault.js';
 import type { SimulatedEngine } from '../options.js';
+import { FSYNC_POLICIES } from '../options.js';
 import { type LineSink, Transcript } from '../transcript.js';
 
 export type LossKind = 'wipe' | 'damage' | 'corrupt' | 'power' | 'rollback';
@@ -52,8 +53,8 @@ export class Site {
     this.shape = {
       nodes: pick([1, 2, 3, 3, 3, 3, 3, 3, 4, 5], random),
       replicas: pick([2, 3, 3, 3, 3, 3, 3, 5], random),
-      engine: pick(['level', 'log', 'log'] as const, random),
-      fsync: pick(['always', 'always', 'everysec', 'everysec', 'never'] as const, random),
+      engine: 'log',
+      fsync: pick(FSYNC_POLICIES, random),
       ...given,
     };
     const { nodes, replicas, engine, fsync } = this.shape;

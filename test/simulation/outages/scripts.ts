@@ -18,12 +18,15 @@ const loseRepairs = (s: Script) =>
   s.lose(({ rpc, request }) => rpc === HINTS_OFFER || request.task === 'antiEntropy');
 const loseResyncs = (s: Script) => s.lose(({ rpc }) => rpc === BARRIER);
 
+/** A power loss then costs the log's tail. */
+const UNSYNCED = { options: { fsync: 'everysec' } } as const;
+
 /** Resets the collected times of a and b, which would refuse the deleted value. An operator's release does that, and so did 0.7.0 here. */
 async function blackout(s: Script): Promise<void> {
   const collected = latin1(floorKey(slotOfEngineKey(s.cluster.engineKey(s.gone))));
   for (const name of 'ab') {
     s.cluster.losePower(name);
-    s.cluster.disk(name).content.delete(collected);
+    s.cluster.disk(name).edit(collected, undefined);
   }
   await s.start('a', 'b');
   await s.cluster.eventually(() => isVoting(s.cluster, 'a') && isVoting(s.cluster, 'b'));
@@ -42,7 +45,7 @@ function withoutResync(hinder: (s: Script) => unknown) {
     const seen = [await s.read('a', s.gone), await s.read('c', s.gone)];
     if (s.isMarked()) seen.push(await s.read('c', s.gone, { quorum: 1 }));
     s.expect(!seen.includes('old'), 'a read returns the deleted value');
-  });
+  }, UNSYNCED);
 }
 
 export const unawareMember = withoutResync((s) => s.delayConfigs('c'));
@@ -67,7 +70,7 @@ export const memberHoldsAHint = scripted(async (s) => {
   await s.resynced();
   await cluster.eventually(() => cluster.machine('c').node!.status().hints?.hints === 0);
   s.expectGone();
-});
+}, UNSYNCED);
 
 /** Loses a phase of every round on its way to the follower, until that has happened once. */
 async function interruptRounds(s: Script, phase: PeerRpc) {
@@ -199,7 +202,7 @@ export const sourceLosesData = scripted(async (s) => {
   await s.start('c');
   await cluster.eventually(() => listing.isReached);
   cluster.crash('a');
-  cluster.disk('a').content.delete(Buffer.from(cluster.engineKey(s.kept)).toString('latin1'));
+  cluster.disk('a').edit(cluster.engineKey(s.kept), undefined);
   await cluster.until(cluster.machine('a').start({ restored: true }));
   await cluster.linked();
   await cluster.run(2000);
@@ -216,7 +219,7 @@ export const powerLossAfterTheCopy = scripted(async (s) => {
   await s.startAndStall();
   s.cluster.losePower('c', true);
   s.expectGone();
-});
+}, UNSYNCED);
 
 export const allOthersLoseData = scripted(async (s) => {
   await s.outage();

@@ -31,7 +31,6 @@ const noView: PlantedBug = {
   name: 'the pages of a backup read current records instead of the views',
   run: simulated({
     ...SHORT,
-    engine: 'level',
     changeEveryMs: 0,
     backupEveryMs: 500,
     virtualSeconds: 2,

@@ -14,7 +14,7 @@ import { LOCK_BUGS } from './transaction-lock-bugs.js';
 import { READ_BUGS } from './transaction-read-bugs.js';
 
 /** A run that has one plot, and little besides. */
-export const ONE_PLOT: GivenPlan = { steps: 45, engine: 'level', weights: ORDER_ONLY };
+export const ONE_PLOT: GivenPlan = { steps: 45, weights: ORDER_ONLY };
 
 export function transactionBug(part: string): PlantedBug {
   const bugs = [...LOCK_BUGS, ...COMMIT_BUGS, ...READ_BUGS, ...CLEANUP_BUGS, ...SHARING_BUGS];

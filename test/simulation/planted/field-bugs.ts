@@ -12,7 +12,6 @@ const SMALL = {
   replicas: 3,
   weights: [1, 1, 1],
   clients: 1,
-  engine: 'level',
   // Requests rarely overlap, so few orders can explain a wrong reply.
   delayMs: [0.1, 1],
   fsync: 'never',

@@ -53,6 +53,6 @@ export function playing(scenario: Scenario): Finder {
 /** An exploration, whose seed chooses the order of the steps. */
 export function explored(given: GivenPlan): Finder {
   const problems = async (seed: number) =>
-    (await explore(planOf(seed, { engine: 'level', isAtomic: false, ...given }))).problems;
+    (await explore(planOf(seed, { isAtomic: false, ...given }))).problems;
   return finder('explorer', problems, JSON.stringify(given));
 }

@@ -17,8 +17,8 @@ import { ReplicaRecovery } from '../../../src/replication/recovery/replica-recov
 import { CorruptKeys } from '../../../src/replication/replica/corrupt-keys.js';
 import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
 import { LOSS_KEY, WITNESSED_KEY } from '../../../src/storage/keyspace.js';
+import { LogBatch } from '../../../src/storage/log/log-batch.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
-import { latin1, VirtualDisk } from '../../support/virtual-disk.js';
 import { VirtualMachine } from '../../support/virtual-machine.js';
 import type { LossKind } from '../beyond/site.js';
 import { copyFromBeforeTheJoins } from '../scenarios/copy-from-before-the-joins.js';
@@ -79,15 +79,10 @@ const lossUnnoticed: PlantedBug = {
   run: playing(powerLossOfOneMachine),
   violation: /^reads at b with a down: nothing stale: expected QUORUM_UNAVAILABLE! 20, found old 20$/,
   plant() {
-    const { write } = VirtualDisk.prototype;
-    const note = latin1(LOSS_KEY);
-    return patch(VirtualDisk.prototype, {
-      write(changes, ...how) {
-        write.call(
-          this,
-          changes.filter(([key]) => key !== note),
-          ...how,
-        );
+    const { put } = LogBatch.prototype;
+    return patch(LogBatch.prototype, {
+      put(key, value) {
+        if (Buffer.compare(key, LOSS_KEY) !== 0) put.call(this, key, value);
       },
     });
   },

@@ -1,5 +1,3 @@
-/** Rules that keep the ordered index true to the records, and a listing complete. */
-import { latin1 } from '../../../src/base/bytes.js';
 import { ListQuorum } from '../../../src/replication/ranges/by-key/list-quorum.js';
 import { Listings } from '../../../src/replication/ranges/by-key/listings.js';
 import { KeyVotes, Merge } from '../../../src/replication/ranges/by-key/merge.js';
@@ -19,7 +17,6 @@ import { type PlantedBug, patch } from './planted-bug.js';
 const LISTING = {
   ordered: true,
   upgrade: false,
-  engine: 'level',
   nodes: 3,
   replicas: 3,
   weights: [1, 1, 1, 1],
@@ -63,17 +60,13 @@ const rewriteSplit: PlantedBug = {
   plant: () => patch(GroupCommitter.prototype, { together: (queue) => queue() }),
 };
 
-/** The engine reports a loss, which has taken the last journal entry but not its record. */
+/** The node starts with a loss, which has taken the last journal entry but not its record. */
 const afterLostJournal = finder('script', async (seed) => {
   const cluster = await Cluster.joined({ seed });
   await cluster.until(cluster.client('a').set('k', 'v', { quorum: 3 }));
   await cluster.stop('c');
-  const disk = cluster.disk('c');
-  disk.content.delete(latin1(journalKey(0)));
-  // The damage hits a new, empty log.
-  disk.onOpen();
-  cluster.damageLog('c');
-  await cluster.restart('c');
+  cluster.disk('c').edit(journalKey(0), undefined);
+  await cluster.until(cluster.machine('c').start({ restored: true }));
   return new IndexWatch(cluster, ['k'], () => true).finish();
 });
 
@@ -107,7 +100,7 @@ const votesDuringBuild: PlantedBug = {
     const cluster = await Cluster.joined({ seed, nodes: ['a'] });
     await cluster.until(cluster.client('a').set('k', 'v'));
     await cluster.stop('a');
-    cluster.disk('a').content.delete(latin1(leafKey(0)));
+    cluster.disk('a').edit(leafKey(0), undefined);
     cluster.disk('a').writeMs = [100, 100];
     await cluster.restart('a');
     return listK(cluster, 'a');

@@ -10,7 +10,6 @@ const CALM = simulated({
   replicas: 3,
   weights: [1, 1, 1, 1, 1],
   clients: 1,
-  engine: 'level',
   delayMs: [0.1, 60],
   fsync: 'never',
   requestsMax: 100_000,

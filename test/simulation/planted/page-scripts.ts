@@ -1,4 +1,5 @@
 /** Scripts for the rules on pages that random runs rarely depend on. Each starts with one tree on three replicas, and a proxy. */
+import type { NodeOptions } from '../../../src/node/options.js';
 import { pause } from '../../../src/ports/pause.js';
 import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
 import { Replica } from '../../../src/replication/replica/replica.js';
@@ -22,9 +23,12 @@ interface Rig {
   readonly port: RedisPort;
 }
 
-function scripted(script: (rig: Rig) => Promise<readonly string[]>, cacheBytes = 0): Finder {
+function scripted(
+  script: (rig: Rig) => Promise<readonly string[]>,
+  options: Partial<NodeOptions> = {},
+): Finder {
   return finder('script', async (seed) => {
-    const cluster = new Cluster({ seed, options: { pageBytes: 64, cacheBytes } });
+    const cluster = new Cluster({ seed, options: { pageBytes: 64, cacheBytes: 0, ...options } });
     cluster.add('proxy', { weight: 0 });
     const problems: string[] = [];
     const audit = new PageAudit('b', cluster.disk('b'), (problem) => problems.push(problem));
@@ -40,30 +44,33 @@ function scripted(script: (rig: Rig) => Promise<readonly string[]>, cacheBytes =
 }
 
 /** No replica takes the pages of a push, which fails when its proposer loses its links. The fetches end after that. */
-export const refusedEverywhere = scripted(async ({ cluster, port }) => {
-  const { fetchBatch } = PageFetcher.prototype;
-  const restore = undoAll(
-    patch(Replica.prototype, { storePages: () => false }),
-    patch(PageFetcher.prototype, {
-      async fetchBatch(...args) {
-        await pause(cluster.clock, 6000);
-        return fetchBatch.apply(this, args);
-      },
-    }),
-  );
-  const pushing = port.command(['RPUSH', KEY, 'late']);
-  await cluster.run(300);
-  cluster.isolate('proxy');
-  for (const name of ['a', 'b', 'c']) cluster.network.reset('proxy', name);
-  const pushed = await cluster.until(pushing).finally(restore);
-  cluster.heal();
-  if (!('code' in pushed && pushed.definite))
-    return [`the push did not fail definitely: ${JSON.stringify(pushed)}`];
-  await cluster.run(SWEPT_MS);
-  const length = await cluster.until(port.command(['LLEN', KEY]));
-  if ('code' in length) return [length.message];
-  return numberOf(length) === LENGTH ? [] : ['a push that failed definitely has taken effect'];
-}, 1024 * 1024);
+export const refusedEverywhere = scripted(
+  async ({ cluster, port }) => {
+    const { fetchBatch } = PageFetcher.prototype;
+    const restore = undoAll(
+      patch(Replica.prototype, { storePages: () => false }),
+      patch(PageFetcher.prototype, {
+        async fetchBatch(...args) {
+          await pause(cluster.clock, 6000);
+          return fetchBatch.apply(this, args);
+        },
+      }),
+    );
+    const pushing = port.command(['RPUSH', KEY, 'late']);
+    await cluster.run(300);
+    cluster.isolate('proxy');
+    for (const name of ['a', 'b', 'c']) cluster.network.reset('proxy', name);
+    const pushed = await cluster.until(pushing).finally(restore);
+    cluster.heal();
+    if (!('code' in pushed && pushed.definite))
+      return [`the push did not fail definitely: ${JSON.stringify(pushed)}`];
+    await cluster.run(SWEPT_MS);
+    const length = await cluster.until(port.command(['LLEN', KEY]));
+    if ('code' in length) return [length.message];
+    return numberOf(length) === LENGTH ? [] : ['a push that failed definitely has taken effect'];
+  },
+  { cacheBytes: 1024 * 1024 },
+);
 
 export const deletedDuringBackup = scripted(async ({ cluster, port }) => {
   const backup = await new BackupClient(cluster, 'a').begin();
@@ -94,13 +101,16 @@ export const crashedBeforeSweep = scripted(async ({ cluster, port, audit }) => {
   return audit.findLeaks();
 });
 
-export const pageLostWithPower = scripted(async ({ cluster, audit }) => {
-  cluster.losePower('b');
-  audit.harm(KEY, -1, 'lose');
-  await cluster.restart('b');
-  await cluster.eventually(() => !cluster.losses.has('b'));
-  return audit.findIncomplete();
-});
+export const pageLostWithPower = scripted(
+  async ({ cluster, audit }) => {
+    cluster.losePower('b');
+    audit.harm(KEY, -1, 'lose');
+    await cluster.restart('b');
+    await cluster.eventually(() => !cluster.losses.has('b'));
+    return audit.findIncomplete();
+  },
+  { fsync: 'everysec' },
+);
 
 /** A replica is cut off while it holds an intent. */
 export const sweptWhileLocked = scripted(async ({ cluster, port }) => {

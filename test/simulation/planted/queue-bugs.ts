@@ -12,7 +12,6 @@ const SMALL = {
   nodes: 3,
   replicas: 3,
   clients: 1,
-  engine: 'level',
   // Slow links keep pops in flight for much of the time.
   delayMs: [20, 40],
   requestsMax: 100_000,

@@ -13,7 +13,7 @@ export const PLAN: GivenPlan = {
   clients: 4,
   budgetMs: 10_000,
   fsync: 'always',
-  engine: 'level',
+  engine: 'log',
   graceMs: 60_000,
   isSettled: true,
   isAtomic: true,

@@ -53,7 +53,6 @@ export function withLiveSteps(plant: (live: () => Steps) => () => void): () => v
 export const SMALL_RUN: GivenOptions = {
   transactions: true,
   nodes: 3,
-  engine: 'level',
   virtualSeconds: 10,
   faults: [],
   changeEveryMs: 0,

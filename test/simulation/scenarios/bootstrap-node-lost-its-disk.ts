@@ -10,7 +10,7 @@ export const bootstrapNodeLostItsDisk: Scenario = {
     const writing = keys.map((key) => world.client('b').set(key, 'v', { quorum: 3 }));
     world.equal(await world.tally(writing), { 'done, new': 20 }, 'writes');
     world.crash('a');
-    cluster.disk('a').content.clear();
+    cluster.disk('a').lose();
     await world.until(cluster.start('a'));
     await cluster.eventually(async () => (await cluster.status('a')).state === 'syncing');
     world.ok(

@@ -14,7 +14,7 @@ export const hintOutlivesItsTombstone: Scenario = {
     world.equal(await hintsAt('a'), 1, 'hints for both');
     for (const name of ['a', 'b']) {
       await cluster.stop(name);
-      cluster.disk(name).content.delete(Buffer.from(cluster.engineKey('k')).toString('latin1'));
+      cluster.disk(name).edit(cluster.engineKey('k'), undefined);
     }
     world.note('the tombstone is collected');
     await world.restart('a', 'b');

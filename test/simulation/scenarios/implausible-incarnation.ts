@@ -16,10 +16,9 @@ export const implausibleIncarnation: Scenario = {
     for (const [what, stored, expected] of damages) {
       world.crash('c');
       await cluster.run(5000);
-      const { content } = cluster.disk('c');
-      const key = [...content.keys()].find((name) => name.endsWith('incarnation'))!;
-      if (stored === undefined) content.delete(key);
-      else content.set(key, encodeBody({ incarnation: stored }));
+      const disk = cluster.disk('c');
+      const key = [...disk.content.keys()].find((name) => name.endsWith('incarnation'))!;
+      disk.edit(key, stored === undefined ? undefined : encodeBody({ incarnation: stored }));
       const sinceMs = world.nowMs;
       await world.restart('c');
       world.ok(world.nowMs - sinceMs < 2000, `seen by all within 2 s, with ${what} stored`);

@@ -12,7 +12,7 @@ export const lostDiskKeptName: Scenario = {
     const writing = keys.map((key) => world.client('a').set(key, 'v'));
     world.equal(await world.tally(writing), { 'done, new': 30 }, 'writes that a and c acknowledge');
     world.crash('c');
-    cluster.disk('c').content.clear();
+    cluster.disk('c').lose();
     cluster.crash('b');
     const starting = cluster.start('c');
     await cluster.run(1000);

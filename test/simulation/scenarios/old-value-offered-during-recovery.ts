@@ -6,7 +6,7 @@ export const oldValueOfferedDuringRecovery: Scenario = {
   story:
     'Nodes b and c both lose their log tails, which restores on node c a deleted value whose tombstone was collected. Node b recovers first from the intact node a, then from node c. It rejects node c’s value as below node a’s GC watermark, and node c then drops the value, so the key stays deleted.',
   async run(world) {
-    const cluster = await world.formed();
+    const cluster = await world.formed({ options: { fsync: 'everysec' } });
     const old = await collectedTombstone(world, 'k');
     for (const name of ['b', 'c']) cluster.losePower(name);
     cluster.putStored('c', 'k', old);

@@ -7,7 +7,7 @@ export const powerLossIsWaitedOut: Scenario = {
   story:
     'Node c acknowledges a write and loses it in a power failure; the coordinator still counts that acknowledgement when node a’s arrives seconds later. Node c delays its recovery until such requests have ended. Otherwise it would vote without a write whose quorum it was part of.',
   async run(world) {
-    const cluster = await world.formed({ nodes: ['a', 'b', 'c', 'd'] });
+    const cluster = await world.formed({ nodes: ['a', 'b', 'c', 'd'], options: { fsync: 'everysec' } });
     const key = await world.keyOf(['a', 'b', 'c']);
     world.equal(await world.set('d', key, 'old', { quorum: 3 }), 'done', 'a write everywhere');
     await cluster.run(3000);

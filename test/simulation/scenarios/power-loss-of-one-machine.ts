@@ -5,7 +5,7 @@ export const powerLossOfOneMachine: Scenario = {
   story:
     'Nodes a and c acknowledge writes, and node c loses power before it fsyncs them (fsync everysec). Node c restarts as non-voting, so it cannot form a stale majority with node b, which missed the writes. It recovers them when node a is available.',
   async run(world) {
-    const cluster = await world.formed();
+    const cluster = await world.formed({ options: { fsync: 'everysec' } });
     const keys = keysOf(20);
     const old = keys.map((key) => world.client('a').set(key, 'old', { quorum: 3 }));
     world.equal(await world.tally(old), { 'done, new': 20 }, 'writes everywhere');
@@ -13,7 +13,7 @@ export const powerLossOfOneMachine: Scenario = {
     cluster.pause('b');
     const writing = keys.map((key) => world.client('a').set(key, 'new'));
     world.equal(await world.tally(writing), { 'done, replaced': 20 }, 'writes that a and c acknowledge');
-    cluster.losePower('c');
+    cluster.losePower('c', true);
     cluster.crash('b');
     await world.until(cluster.start('c'));
     world.crash('a');

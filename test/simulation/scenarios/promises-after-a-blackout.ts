@@ -9,7 +9,7 @@ export const promisesAfterABlackout: Scenario = {
   story:
     'All nodes lose power while nodes a and b have outstanding promises for an append, and node c holds an older write. During recovery, nodes a and b copy that write even though it is below their promises. Otherwise recovery would never finish and no node would vote again.',
   async run(world) {
-    const cluster = await world.formed();
+    const cluster = await world.formed({ options: { fsync: 'everysec' } });
     const { network } = cluster;
     world.equal(await world.set('c', 'k', 'old', { quorum: 3 }), 'done', 'a write everywhere');
     for (const other of ['a', 'b']) network.setDelayOneWay('c', other, [NEVER_MS, NEVER_MS]);

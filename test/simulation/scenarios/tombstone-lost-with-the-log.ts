@@ -6,7 +6,7 @@ export const tombstoneLostWithTheLog: Scenario = {
   story:
     'After all replicas have collected a tombstone, nodes b and c lose their log tails in turn, which restores the deleted value on node c. During recovery, node c learns the GC watermark from an intact replica and discards the value before it votes.',
   async run(world) {
-    const cluster = await world.formed();
+    const cluster = await world.formed({ options: { fsync: 'everysec' } });
     const old = await collectedTombstone(world, 'k');
     cluster.losePower('b');
     await world.restart('b');

@@ -10,12 +10,11 @@ export const tombstonesWaitForAll: Scenario = {
     const writing = keys.map((key) => world.client('a').set(key, 'v', { quorum: 3 }));
     world.equal(await world.tally(writing), { 'done, new': 60 }, 'writes');
     await world.quiet();
-    const copy = new Map(cluster.disk('c').content);
+    const restore = cluster.disk('c').copy();
     const deleting = keys.map((key) => world.client('a').delete(key, { quorum: 3 }));
     world.equal(await world.tally(deleting), { 'done, replaced': 60 }, 'deletes');
     world.crash('c');
-    cluster.disk('c').lose();
-    for (const [key, value] of copy) cluster.disk('c').content.set(key, value);
+    restore();
     await world.until(cluster.start('c'));
     await cluster.run(60_000);
     world.equal(world.stored(keys), {}, 'on the disks, after a minute');

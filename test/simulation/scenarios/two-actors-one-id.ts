@@ -16,8 +16,7 @@ export const twoActorsOneId: Scenario = {
     ] as const;
     for (const [what, machine, options, copied, code] of impostors) {
       cluster.add(machine, options);
-      const source = copied === undefined ? [] : [...cluster.disk(copied).content];
-      for (const [key, bytes] of source) cluster.disk(machine).content.set(key, bytes);
+      if (copied !== undefined) cluster.disk(machine).copyFrom(cluster.disk(copied));
       world.equal(await world.until(codeOf(cluster.start(machine))), code, what);
       cluster.crash(machine);
     }

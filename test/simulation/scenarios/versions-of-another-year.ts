@@ -13,7 +13,7 @@ export const versionsOfAnotherYear: Scenario = {
     const cluster = await world.formed();
     world.crash('c');
     const bound = encodeU64(packTime(cluster.clock.wallMs() + 30 * YEAR_MS));
-    cluster.disk('c').content.set(Buffer.from(CLOCK_KEY).toString('latin1'), bound);
+    cluster.disk('c').edit(CLOCK_KEY, bound);
     await world.restart('c');
     await world.quiet(2000);
     const yearsAhead = (key: string): number => {

@@ -1,6 +1,5 @@
 /** The ordered index in the life of a node. */
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
 import { ORDERED_KEYS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { descriptorKey, firstBytes, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.js';
 import { listerOn } from '../../replication/listing/rig.js';
@@ -35,18 +34,21 @@ async function filled({ options, ...rest }: ClusterOptions = {}): Promise<Cluste
 }
 
 for (const storage of ['level', 'log'] as const) {
-  t.test(`${storage}: a new or crashed node needs no build, but one that lost power does`, async (t) => {
-    const cluster = await filled({ storage });
-    t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
-    await cluster.restart('a');
-    t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
-    cluster.losePower('a');
-    await cluster.restart('a');
-    await completed(cluster);
-    t.equal(statusOf(cluster).builds, 1);
-    await cluster.stop('a');
-    t.equal(await assertIndexed(cluster.disk('a').content), KEYS.length);
-  });
+  t.test(
+    `${storage}: a new or crashed node needs no build, but one that may have lost its tail does`,
+    async (t) => {
+      const cluster = await filled({ storage, options: { fsync: 'everysec' } });
+      t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
+      await cluster.restart('a');
+      t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
+      cluster.losePower('a');
+      await cluster.restart('a');
+      await completed(cluster);
+      t.equal(statusOf(cluster).builds, 1);
+      await cluster.stop('a');
+      t.equal(await assertIndexed(cluster.disk('a').content), KEYS.length);
+    },
+  );
 }
 
 t.test(
@@ -59,7 +61,7 @@ t.test(
     machine.options = { ...machine.options, featureLevelMax: ORDERED_KEYS_LEVEL };
     for (let run = 0; run < 2; run++) {
       cluster.crash('a');
-      machine.disk.content.delete(latin1(ORDERED_HEAD_KEY));
+      machine.disk.edit(ORDERED_HEAD_KEY, undefined);
       await cluster.restart('a');
       await completed(cluster);
       t.equal(await assertIndexed(machine.disk.content), KEYS.length);
@@ -106,7 +108,7 @@ t.test('corrupt keys that the next index does not overwrite cause only one build
 });
 
 t.test('an unreadable key that is never repaired costs a build only the vote on its slot', async (t) => {
-  const cluster = await filled({ nodes: ['a', 'b', 'c'], storage: 'level' });
+  const cluster = await filled({ nodes: ['a', 'b', 'c'] });
   const unreadable = new Map([
     ['a', 7],
     ['b', 8],
@@ -120,12 +122,14 @@ t.test('an unreadable key that is never repaired costs a build only the vote on 
       engine.iterate = (range) => {
         const slot = unreadable.get(name) ?? -1;
         const isInRange = firstBytes(range.from) <= slot && slot < firstBytes(range.to!);
-        return { ...iterate(range), corruptSlots: new Set(isInRange ? [slot] : []) };
+        return Object.defineProperty(iterate(range), 'corruptSlots', {
+          value: new Set(isInRange ? [slot] : []),
+        });
       };
       return engine;
     };
     await cluster.stop(name);
-    disk.content.delete(latin1(ORDERED_HEAD_KEY));
+    disk.edit(ORDERED_HEAD_KEY, undefined);
     await cluster.restart(name);
   }
   await cluster.run(3000);

@@ -42,7 +42,7 @@ export type Rig = Awaited<ReturnType<typeof openRig>>;
 /** The index is loaded, but not enabled. */
 export async function openRig({ content = new Map(), ...options }: RigOptions = {}) {
   const [clock, disk, log] = [new VirtualClock(), new VirtualDisk(new SeededRandom(1)), new RecordedLog()];
-  for (const [key, value] of content) disk.content.set(key, value);
+  for (const [key, value] of content) disk.edit(key, value);
   const engine = disk.engine(clock);
   await engine.open();
   const random = new SeededRandom(2);
