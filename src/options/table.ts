@@ -134,12 +134,12 @@ const TABLE = {
   /**
    * When an acknowledged write is fsynced:
    * - `always`: before the acknowledgement. Survives power loss on all replicas, and costs one disk flush per batch.
-   * - `everysec`: once a second. Survives kill -9, and through replication the power loss of one machine.
+   * - `everysec`: once a second. Survives kill -9, and through replication the power loss of one machine, but not that of several.
    * - `never`: when the operating system decides.
    */
   fsync: option(oneOf('when', ['always', 'everysec', 'never']), {
-    fallback: 'everysec',
-    help: 'when to fsync writes: always, everysec or never',
+    fallback: 'always',
+    help: 'when to fsync writes: always (before each reply), everysec or never',
   }),
   /** `auto`: the directory's existing engine, or `log` for a new directory. */
   storage: option(oneOf('engine', ['auto', 'log', 'level', 'memory']), {

@@ -288,7 +288,7 @@ test('usage errors: one line, exit code 1, nothing started', async (t) => {
 test('help: every option with its default, and no internal ones', async (t) => {
   const { exitCode, output } = kvd(['--help']);
   t.equal(await exitCode, 0);
-  for (const text of ['--read-quorum <n>', '(default: everysec)', '(default: 127.0.0.1:7400)', 'kvd dev']) {
+  for (const text of ['--read-quorum <n>', '(default: always)', '(default: 127.0.0.1:7400)', 'kvd dev']) {
     t.ok(output.text.replace(/\s+/g, ' ').includes(text), text);
   }
   t.notOk(output.text.includes('exit-with-parent'));

@@ -26,7 +26,7 @@ test('defaults', async (t) => {
     replicas: 3,
     readQuorum: 0,
     writeQuorum: 0,
-    fsync: 'everysec',
+    fsync: 'always',
     storage: 'auto',
     advertise: '',
     tombstoneGrace: 60,

@@ -95,7 +95,7 @@ export async function checkDurability(source: Source, cluster: Cluster): Promise
     {
       topic: 'durability',
       subject: 'appendfsync',
-      message: 'the source fsyncs every write (appendfsync always), which a node does not by default',
+      message: 'the source fsyncs every write (appendfsync always), which the cluster does not',
       remedy: 'to survive a power loss on most replicas, start the nodes on disk with --fsync always',
     },
   ];
