@@ -76,7 +76,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const { committer, hybridClock, store, gcWatermarks, accepted, history, promises, trees, dueIndex } =
     stored;
   const recovery = new CorruptRecovery(clock, log);
-  const votes = new Votes(committer, promises);
+  const votes = new Votes({ storage, promises, accepted });
   const { unsynced, incoming } = votes;
   const space = new Space(options.name, clock, log);
   promises.isDiskFull = () => space.shortage === 'disk';

@@ -17,7 +17,7 @@ export const PROMISE_RULES = {
   'those reports are sure': OVERWRITTEN,
   'the peers have fsynced the chosen configuration before they report': OVERWRITTEN,
   'the replica does not vote on a key with its own outstanding promise': OVERWRITTEN,
-  'the slot stays stored as lost until such keys are resolved': OVERWRITTEN,
+  'a restart withholds such keys again': OVERWRITTEN,
   'an operation that changes nothing writes such a key again': OVERWRITTEN,
 };
 export type PromiseRule = keyof typeof PROMISE_RULES;
@@ -113,7 +113,7 @@ export function promisesModel(count: number, losses: number, broken?: PromiseRul
     const become = (replica: Replica) => ({ replicas: state.replicas.with(i, replica) });
     if (self.disk !== null) yield [`${i} fsyncs`, become(fsynced(self))];
     if (self.vote === 'unresolved') {
-      const vote = holds('the slot stays stored as lost until such keys are resolved') ? 'lost' : 'granted';
+      const vote = holds('a restart withholds such keys again') ? 'unresolved' : 'granted';
       yield [`${i} restarts`, become({ ...self, vote })];
     }
     if (state.lossesLeft === 0 || state.absence !== 'excused' || state.proposer === 'idle') return;

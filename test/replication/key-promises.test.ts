@@ -285,7 +285,7 @@ t.test('a non-voting replica copies records below its own promise', async (t) =>
     return rig.client.take();
   };
   t.equal(await takeOver(15), '1 barred 20.2');
-  rig.unsynced.add(slotOf(HASH_HI));
+  rig.votes.withhold('lost', [slotOf(HASH_HI)]);
   t.equal(await takeOver(15), '1 applied');
   t.equal(await applied(rig, 17), '1 barred 20.2', 'but not a record from any other source');
 });
@@ -304,7 +304,7 @@ t.test('promises in a slot that has moved away are dropped, on disk too', async 
 
 t.test('a recovering replica marks a newer, the held and an older version as non-voting', async (t) => {
   const rig = await replicaRig();
-  rig.unsynced.add(slotOf(HASH_HI));
+  rig.votes.withhold('lost', [slotOf(HASH_HI)]);
   for (const time of [20, 20, 10]) t.equal(await verdict(rig, time), 'unsure non-voting');
 });
 

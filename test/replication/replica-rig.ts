@@ -7,7 +7,6 @@ import { FlushFences } from '../../src/replication/coordinator/flush-fences.js';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
 import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
 import { IncompleteKeys } from '../../src/replication/replica/incomplete-keys.js';
-import type { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
 import { RecentRepairs } from '../../src/replication/replica/recent-repairs.js';
 import { Replica } from '../../src/replication/replica/replica.js';
 import { ReplicaClient } from '../../src/replication/replica/replica-client.js';
@@ -78,9 +77,7 @@ export interface ReplicaRig {
   readonly replica: Replica;
   readonly trees: SlotTrees;
   readonly dueIndex: DueIndex;
-  readonly unsynced: NonVotingSlots;
   readonly votes: Votes;
-  readonly incoming: NonVotingSlots;
   readonly gcWatermarks: SlotWatermarks;
   readonly promises: KeyPromises;
   readonly client: WordsClient;
@@ -121,7 +118,8 @@ export async function replicaRig(
   const dueIndex = new DueIndex(trees);
   for (const mirror of [trees, dueIndex]) storage.mirror(mirror);
   const promises = new KeyPromises({ clock, storage, hasher });
-  const votes = new Votes(committer, promises);
+  const accepted = new AcceptedBound(0, () => {});
+  const votes = new Votes({ storage, promises, accepted });
   votes.confirm();
   const { unsynced, incoming } = votes;
   const replica: Replica = new Replica({
@@ -140,7 +138,7 @@ export async function replicaRig(
     unsynced,
     incoming,
     gcWatermarks,
-    accepted: new AcceptedBound(0, () => {}),
+    accepted,
     trees,
     dueIndex,
     promises,
@@ -162,9 +160,7 @@ export async function replicaRig(
     storage,
     committer,
     replica,
-    unsynced,
     votes,
-    incoming,
     gcWatermarks,
     promises,
     trees,

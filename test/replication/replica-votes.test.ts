@@ -33,7 +33,7 @@ function isStored(rig: ReplicaRig): boolean {
 
 t.test('a full replica without a vote takes a delete only for a key that it holds', async (t) => {
   const rig = await replicaRig();
-  rig.unsynced.add(SLOT);
+  rig.votes.withhold('lost', [SLOT]);
   rig.replica.space.report('memory', 'short');
   t.equal(await applied(rig, record(10, undefined)), '1 refused NO_SPACE');
   t.equal(await applied(rig, record(10, undefined), true), '1 applied', 'a repair');
@@ -42,21 +42,21 @@ t.test('a full replica without a vote takes a delete only for a key that it hold
 
 t.test('a non-voting replica stores writes but does not vouch for them', async (t) => {
   const rig = await replicaRig();
-  rig.unsynced.add(SLOT);
+  rig.votes.withhold('lost', [SLOT]);
   t.equal(await read(rig), '1 refused SYNCING', 'not “absent”');
   t.equal(await applied(rig, record(10, 'a')), '1 unsure', 'a new write');
   t.equal(await applied(rig, record(10, 'a')), '1 unsure', 'the same again');
   t.equal(await applied(rig, record(9, 'z')), '1 unsure', 'an older one');
   t.equal(await applied(rig, record(12, 'b'), true), '1 applied existed', 'what syncing brings');
   t.equal(await applied(rig, record(11, 'x'), true), '1 stale 12.2', 'and what it brings too late');
-  rig.unsynced.delete(SLOT);
+  rig.votes.grant('lost', [SLOT]);
   t.equal(await read(rig), '1 record 12.2 b', 'it has taken all of it');
   t.equal(await applied(rig, record(13, 'c')), '1 applied existed');
 });
 
 t.test('a non-voting replica replies UNSURE only once the record is in its log', async (t) => {
   const rig = await replicaRig();
-  rig.unsynced.add(SLOT);
+  rig.votes.withhold('lost', [SLOT]);
   const bytes = record(10, 'a');
   rig.replica.apply(rig.key('k'), new RecordRef().setWhole(bytes), false, rig.client, 1);
   t.equal(rig.client.take(), '');

@@ -157,12 +157,12 @@ t.test('after a log failure, writes are lost, then refused, and reads return the
 
 t.test('during catch-up, a slot stores writes without voting', async (t) => {
   const rig = await replicaRig();
-  rig.incoming.add(0);
+  rig.votes.withhold('incoming', [0]);
   apply(rig, 1, record(10, 'a'));
   rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 2);
   await rig.settle();
   t.equal(rig.client.take(), '2 refused SYNCING; 1 unsure');
-  rig.incoming.delete(0);
+  rig.votes.grant('incoming', [0]);
   rig.replica.read(rig.key('k'), 0, 0, 0, rig.client, 3);
   t.equal(rig.client.take(), '3 record 10.2 a');
 });

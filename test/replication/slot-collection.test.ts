@@ -131,9 +131,9 @@ t.test('nothing is collected without a proposed watermark or a vote', async (t) 
   const one = await part();
   await store(one, 10, NODE);
   const digest = await promised(one);
-  one.rig.unsynced.add(SLOT);
+  one.rig.votes.withhold('lost', [SLOT]);
   t.equal(await collected(one, digest), 0, 'it has lost data since');
-  one.rig.unsynced.delete(SLOT);
+  one.rig.votes.grant('lost', [SLOT]);
   t.equal(
     await until(one, one.slots.collect([SLOT], HORIZON + 1, [digest])),
     0,

@@ -91,8 +91,10 @@ export const SCRUB_PROGRESS_LEVEL = 11;
 export const PAGED_STRINGS_LEVEL = 11;
 /** A prepare request may name a version without carrying its record. An older release would take it for a write-back. */
 export const NAMED_RECORDS_LEVEL = 11;
+/** Members store the full-vote marker. An older release would not delete it before a copy. */
+export const FULL_VOTE_LEVEL = 12;
 /** The highest level that this version supports. */
-export const FEATURE_LEVEL_MAX = SLOT_PARTS_LEVEL;
+export const FEATURE_LEVEL_MAX = FULL_VOTE_LEVEL;
 /** The highest number that is valid as a level, in any version. */
 const LEVEL_NUMBER_MAX = 0xffff;
 

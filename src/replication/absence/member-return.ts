@@ -16,17 +16,13 @@ import { hasPart, maskOf, partOf, partsOf } from '../../membership/config/move.j
 import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
-import type { Coordinator } from '../coordinator.js';
 import { isReplicaOf, keepsSlot, type Placement } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
 import { Resync, type ResyncOptions } from './resync.js';
 
-export interface MemberReturnOptions
-  extends ResyncOptions,
-    Parts<'committer' | 'promises' | 'accepted' | 'trees' | 'space'> {
+export interface MemberReturnOptions extends ResyncOptions, Parts<'committer' | 'trees' | 'space'> {
   readonly state: ClusterState;
   readonly agreement: Pick<Agreement, 'change'>;
-  readonly coordinator: Pick<Coordinator, 'placement' | 'rewrite'>;
 }
 
 /** The result of one step: a bit mask of the resynced parts, and those of their slots that stay behind. */
@@ -49,7 +45,6 @@ const FULL_WAIT_MS = 30_000;
 export class MemberReturn {
   readonly #options: MemberReturnOptions;
   readonly #stopSignal: StopSignal;
-  #hasEntered = false;
   #running: Promise<void> | undefined;
   #partsPerStep = 1;
   #lastPart = -1;
@@ -65,17 +60,14 @@ export class MemberReturn {
 
   /** Withholds the vote on the slots that are behind. Call it before the placement takes effect. */
   enter(placement: Placement): void {
-    const { state, votes, promises, accepted, clock } = this.#options;
+    const { state, votes, clock } = this.#options;
     const absence = state.me?.absence;
-    // After a restart, any slot may have been resynced just before.
-    const wereBehind = this.#hasEntered ? votes.behind.slots() : ALL_SLOTS;
     const behindBefore = votes.behind.count;
-    this.#hasEntered = true;
-    votes.behind.clear();
-    if (absence === undefined) return;
-    for (const slot of ALL_SLOTS)
-      if (isBehindIn(absence, slot) && isReplicaOf(placement, slot)) votes.behind.add(slot);
-    promises.onVotingStarted(new Set(wereBehind.filter((slot) => !votes.behind.has(slot))), accepted.time);
+    const behind =
+      absence === undefined
+        ? []
+        : ALL_SLOTS.filter((slot) => isBehindIn(absence, slot) && isReplicaOf(placement, slot));
+    votes.withholdOnly('behind', behind);
     if (votes.behind.count > behindBefore) this.#excusedMs = clock.monotonicMs();
   }
 
@@ -122,10 +114,9 @@ export class MemberReturn {
   }
 
   async #run(): Promise<void> {
-    const { agreement, state, promises, coordinator, clock } = this.#options;
+    const { agreement, state, clock } = this.#options;
     for (let absence = this.#absence(); absence !== undefined; absence = this.#absence()) {
       const from = absence;
-      for (const key of promises.nonVotingKeys()) coordinator.rewrite(key);
       if (partsBehind(from) === 0) return this.#finish(from);
       const { resynced, left } = from.returning === 0 ? NOTHING_DONE : await this.#resync(from);
       if (this.#stopSignal.isStopped) return;
@@ -178,12 +169,12 @@ export class MemberReturn {
     return maskOf(next);
   }
 
-  /** The mark stays while a restart must know of non-voting keys, and while a suspended move could pick up this node's old copies. */
+  /** The mark stays while a suspended move could pick up this node's old copies. */
   async #finish(absence: Absence): Promise<void> {
-    const { agreement, state, promises, coordinator, trees, storage } = this.#options;
+    const { agreement, state, coordinator, trees, storage } = this.#options;
     const hasOldCopy = (slot: Slot): boolean =>
       !keepsSlot(coordinator.placement, slot) && (!trees.isBuilt(slot) || trees.recordsIn(slot) > 0);
-    if (promises.slotsWithNonVotingKeys.size > 0 || ALL_SLOTS.some(hasOldCopy)) return;
+    if (ALL_SLOTS.some(hasOldCopy)) return;
     await storage.generation.synced();
     await agreement.change((config) => clearAbsence(config, state.identity.name, absence));
     this.#partsPerStep = 1;

@@ -4,7 +4,7 @@ import { majority } from '../../membership/config/cluster-config.js';
 import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import { SLOT_COUNT } from '../../ring/slot.js';
 import { isBehind, type Placement, type RemotePeer } from '../peer.js';
-import type { NonVotingSlots } from '../replica/non-voting-slots.js';
+import type { ReadonlySlots } from '../replica/non-voting-slots.js';
 
 const RPC_TIMEOUT_MS = 1000;
 
@@ -34,7 +34,7 @@ export function requireCopies(placement: Placement, without: readonly string[], 
  */
 export async function requireVotes(
   peers: { links(): Iterable<RemotePeer> },
-  unsynced: NonVotingSlots,
+  unsynced: ReadonlySlots,
   without: readonly string[],
   shortage?: string,
 ): Promise<void> {

@@ -15,7 +15,7 @@
  * When a slot ends up with fewer owners, the remaining ones catch up in the same way but keep voting. Committed
  * versions must be on a majority of them before another owner leaves.
  *
- * The node also inherits the outstanding Paxos promises of the previous owners, and resolves them before step 4.
+ * The node also inherits the outstanding Paxos promises of the previous owners, and the move waits until they are resolved.
  *
  * A force-removed member that returns before its removal completes votes on nothing: it may own slots that it never
  * copied.
@@ -31,7 +31,7 @@ import { isSameLayout, type Layout } from '../../membership/config/layout.js';
 import { firstSlotOf, hasPart, PARTS, partOf, partsOf } from '../../membership/config/move.js';
 import { mustCatchUp } from '../../membership/config/slot-owners.js';
 import { crashOnAssertion, messageOrCrash } from '../../ports/fatal-assertion.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
 import { StopSignal } from '../../scheduling/stop-signal.js';
 import { VOTES_KEY } from '../../storage/keyspace.js';
@@ -40,7 +40,6 @@ import type { Space } from '../../storage/space/space.js';
 import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
 import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.js';
 import type { SlotReport } from '../anti-entropy/vouching.js';
-import type { Coordinator } from '../coordinator.js';
 import {
   hasSelf,
   isBehind,
@@ -51,23 +50,17 @@ import {
 } from '../peer.js';
 import { ASK_AGAIN_MS, RecoveryQuorum, resetsCollected } from '../recovery/recovery-quorum.js';
 import { requestReports } from '../recovery/recovery-reports.js';
-import type { AcceptedBound } from '../replica/accepted-bound.js';
 import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
 import type { Parts } from '../replica/local-parts.js';
-import type { NonVotingSlots } from '../replica/non-voting-slots.js';
 import type { Replica } from '../replica/replica.js';
 import { CopyPace } from './copy-pace.js';
 import { CopyRate } from './copy-rate.js';
 
 export interface SlotIntakeOptions
   extends Parts<'clock' | 'engine' | 'storage' | 'gcWatermarks' | 'promises' | 'trees' | 'votes'> {
-  readonly accepted: Pick<AcceptedBound, 'time'>;
   readonly replica: Pick<Replica, 'legacyTable'>;
-  readonly coordinator: Pick<Coordinator, 'rewrite'>;
   readonly space: Pick<Space, 'refusesCopies'>;
   readonly state: ClusterState;
-  /** The incoming slots, on which this node does not vote yet. Maintained by this class. */
-  readonly incoming: NonVotingSlots;
   readonly peers: () => Iterable<RemotePeer>;
   /** Copies a peer's records of these slots. */
   readonly pull: CopySlots;
@@ -145,12 +138,11 @@ export class SlotIntake {
    * first request.
    */
   enter(placement: Placement): void {
-    const { incoming, clock, state, replica } = this.#options;
+    const { votes, clock, state, replica } = this.#options;
     const before = this.#placement;
     this.#placement = placement;
     // The copies of a suspended move are purged.
     this.#resetCopies(state.config && markedHolder(state.config) ? undefined : state.config?.move?.to);
-    incoming.clear();
     this.#coming = [];
     this.#catchUpParts = 0;
     const gained = new Set<Slot>();
@@ -159,8 +151,8 @@ export class SlotIntake {
       const slot = at as Slot;
       const isCatchUp = needsCatchUp(placement, slot);
       if (isCatchUp) this.#catchUpParts |= 1 << partOf(slot);
-      if (isForceRemoved) incoming.add(slot);
-      else if (isCatchUp) {
+      if (isForceRemoved) continue;
+      if (isCatchUp) {
         const isFenced = before?.since(slot) !== placement.since(slot);
         if (isFenced) this.#clearReports(slot);
         const isDone = (!isFenced || isSameCatchUp(before, placement, slot)) && !this.#gained.has(slot);
@@ -173,11 +165,9 @@ export class SlotIntake {
       this.#comparedSinceCutover.clear();
     }
     this.#gained = gained;
-    for (const slot of [...gained, ...this.#coming]) {
-      if (this.#wasOwner(slot)) continue;
-      incoming.add(slot);
-      replica.legacyTable.takeOver(slot, Number.POSITIVE_INFINITY);
-    }
+    const incoming = [...gained, ...this.#coming].filter((slot) => !this.#wasOwner(slot));
+    votes.withholdOnly('incoming', isForceRemoved ? ALL_SLOTS : incoming);
+    for (const slot of incoming) replica.legacyTable.takeOver(slot, Number.POSITIVE_INFINITY);
   }
 
   #clearReports(slot: Slot): void {
@@ -264,7 +254,6 @@ export class SlotIntake {
    */
   async #step(): Promise<boolean> {
     if (this.#gained.size === 0 && !this.#hasUnstoredVotes) return this.#copyBatch();
-    this.#resolvePromises();
     let hasProgressed = await this.#finishCatchUp();
     let problem: unknown;
     for (const peer of nearestFirst(this.#options.peers())) {
@@ -293,12 +282,6 @@ export class SlotIntake {
     // The other slots get their turn, in case the first ones are those that are blocked.
     const gained = [...this.#gained];
     this.#gained = new Set([...gained.slice(CATCH_UP_SLOTS_MAX), ...gained]);
-  }
-
-  /** Resolves the promises inherited from before the cutover. */
-  #resolvePromises(): void {
-    const { promises, coordinator } = this.#options;
-    for (const key of promises.nonVotingKeys()) coordinator.rewrite(key);
   }
 
   /** Whether this node also owned the slot before the cutover. If so, it keeps voting and has seen every delete. */
@@ -379,28 +362,24 @@ export class SlotIntake {
     const voted = new Set([...this.#gained].filter((slot) => this.#mayVote(slot)));
     if (voted.size > 0) this.#vote(voted);
     if (!this.#hasUnstoredVotes) return false;
-    // Check before the write: slots with unresolved promises are left out of it, and may be resolved by the time it
-    // completes.
-    const hasUnresolved = this.#options.promises.slotsWithNonVotingKeys.size > 0;
     const hasStored = await this.#storeVotes();
-    this.#hasUnstoredVotes = hasUnresolved;
+    // The placement may have changed during the write, so the next step checks again.
+    this.#hasUnstoredVotes = hasStored;
     return voted.size > 0 || hasStored;
   }
 
   #vote(voted: ReadonlySet<Slot>): void {
-    const { accepted, clock, incoming, promises, replica } = this.#options;
+    const { clock, votes, promises, replica } = this.#options;
     const taken = new Set([...voted].filter((slot) => !this.#wasOwner(slot)));
     for (const slot of voted)
       assert(hasSelf(this.#placement!.owners(slot)), 'a node votes only on slots that it owns');
     for (const slot of taken) for (const promise of this.#promises.get(slot) ?? []) promises.inherit(promise);
-    promises.onVotingStarted(taken, accepted.time);
+    votes.grant('incoming', [...taken]);
     for (const slot of voted) {
       const dedupSinceMs = this.#dedupSinceMs.get(slot) ?? clock.monotonicMs();
       this.#gained.delete(slot);
       this.#clearReports(slot);
-      if (!taken.has(slot)) continue;
-      incoming.delete(slot);
-      replica.legacyTable.takeOver(slot, dedupSinceMs);
+      if (taken.has(slot)) replica.legacyTable.takeOver(slot, dedupSinceMs);
     }
     this.#hasUnstoredVotes = true;
   }
@@ -444,7 +423,7 @@ export class SlotIntake {
   /** @returns whether anything was written. */
   async #storeVotes(): Promise<boolean> {
     const placement = this.#placement!;
-    const open = new Set([...this.#gained, ...this.#options.promises.slotsWithNonVotingKeys].map(partOf));
+    const open = new Set([...this.#gained].map(partOf));
     const votes = this.#votes.map((known, part) =>
       open.has(part) ? known : placement.since(firstSlotOf(part)),
     );

@@ -14,7 +14,7 @@ import type { ClusterState } from '../../membership/cluster-state.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
 import { LOST_CONFIGS_LEVEL, WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import { hasPart, partOf } from '../../membership/config/move.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { CommitWriter } from '../../storage/commit/group-committer.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { epochMismatch } from '../../wire/epoch.js';
@@ -23,7 +23,7 @@ import { LOST_SLOT, type SlotReport, type SourceReports } from '../anti-entropy/
 import type { Coordinator } from '../coordinator.js';
 import { isBehind, isReplicaOf, type Placement, type ReplicaPeer, replicaSets } from '../peer.js';
 import type { Parts } from '../replica/local-parts.js';
-import { NonVotingSlots } from '../replica/non-voting-slots.js';
+import { NonVotingSlots, type ReadonlySlots } from '../replica/non-voting-slots.js';
 import {
   type Loss,
   type RecoveryDecision,
@@ -43,8 +43,7 @@ type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
 
 type OwnReport = Omit<ReplyOf<typeof BARRIER>, 'promising'> & { readonly promising: readonly Slot[] };
 
-export interface RecoveringSlotsOptions
-  extends Parts<'accepted' | 'gcWatermarks' | 'promises' | 'unsynced' | 'votes'> {
+export interface RecoveringSlotsOptions extends Parts<'gcWatermarks' | 'promises' | 'unsynced' | 'votes'> {
   readonly committer: CommitWriter;
   readonly state: ClusterState;
   readonly coordinator: Coordinator;
@@ -70,8 +69,6 @@ export class RecoveringSlots {
   readonly #others = new WeakMap<readonly ReplicaPeer[], Others>();
   /** The excused members that this recovery need not wait for; undefined until that is proved. */
   #skips: Skips | undefined;
-  /** Slots that vote except on some keys, and are stored as lost until those are resolved; see {@link #withholdPromisedKeys}. */
-  readonly #unresolved = new Set<Slot>();
   /** The recovery that is being written to disk. A new loss cancels it. */
   #storing: Recovered | undefined;
   /** The last write of the state has failed. */
@@ -89,7 +86,7 @@ export class RecoveringSlots {
 
   /** The number of slots whose recovery has not ended. */
   get left(): number {
-    return this.#options.unsynced.count + this.#weak.count + this.#unresolved.size;
+    return this.#options.unsynced.count + this.#weak.count;
   }
 
   /** Whether the recovery could skip excused members, and has yet to learn which. */
@@ -159,16 +156,15 @@ export class RecoveringSlots {
   }
 
   /** Makes these slots non-voting; all slots by default. */
-  markLost(loss: Loss, lost?: Iterable<number>): void {
-    const { unsynced, coordinator, committer } = this.#options;
+  markLost(loss: Loss, lost: readonly number[] = ALL_SLOTS): void {
+    const { unsynced, votes, coordinator, committer } = this.#options;
     // Losing the log tail during a full recovery does not reduce the loss to the tail.
     if (unsynced.count === 0 || loss === 'everything') this.loss = loss;
     this.#quorums.clear();
     this.#storing = this.#skips = undefined;
-    for (const slot of lost ?? Array(SLOT_COUNT).keys()) {
-      this.#weak.delete(slot);
-      if (isReplicaOf(coordinator.placement, slot)) unsynced.add(slot);
-    }
+    for (const slot of lost) this.#weak.delete(slot);
+    const owned = lost.filter((slot) => isReplicaOf(coordinator.placement, slot));
+    votes.withhold('lost', owned);
     void this.#store();
     // Queued after the slots, so that any prefix of the log contains either the loss marker or the slots.
     committer.delete(LOSS_KEY);
@@ -180,13 +176,13 @@ export class RecoveringSlots {
    * @returns the number of such slots.
    */
   dropUnreplicated(): number {
-    const { unsynced, coordinator } = this.#options;
+    const { unsynced, votes, coordinator } = this.#options;
     const { placement } = coordinator;
     const isSource = (peer: ReplicaPeer): boolean => !peer.isSelf && !placement.lossAccepted.has(peer);
     const alone = unsynced
       .slots()
       .filter((slot) => !replicaSets(placement, slot).some((set) => set.some(isSource)));
-    for (const slot of alone) unsynced.delete(slot);
+    votes.grant('lost', alone);
     if (alone.length > 0) void this.#store();
     return alone.length;
   }
@@ -252,20 +248,20 @@ export class RecoveringSlots {
    */
   async commitRecovered(): Promise<number> {
     assert(this.#storing === undefined, 'one recovery is written at a time');
-    const { unsynced, coordinator } = this.#options;
-    const [hasDropped, hasResolved] = [this.#dropMoved(), this.#resolveKeys()];
+    const { votes, coordinator } = this.#options;
+    const hasDropped = this.#dropMoved();
     // If a move leaves this node as the only owner, it has already caught up from the previous owners: the move waits
     // for that.
     if (coordinator.placement.epoch > 0) this.dropUnreplicated();
     const recovered = this.#recovered();
-    if (recovered.size === 0 && !hasDropped && !hasResolved) return 0;
-    if (this.#skips !== undefined) this.#withholdPromisedKeys(recovered);
+    if (recovered.size === 0 && !hasDropped) return 0;
     this.#storing = recovered;
     const error = await this.#store();
     if (this.#storing !== recovered) return 0;
     this.#storing = undefined;
     if (error !== undefined) throw error;
-    markRecovered(recovered, unsynced, this.#weak);
+    votes.grant('lost', [...recovered.keys()]);
+    markWeak(recovered, this.#weak);
     let doubtful = 0;
     for (const [slot, decision] of recovered) {
       if (decision !== 'sure') continue;
@@ -275,30 +271,6 @@ export class RecoveringSlots {
       this.#quorums.delete(slot);
     }
     return doubtful;
-  }
-
-  /**
-   * The copy may have stored records below this replica's own promises, whose proposals may exist only on a skipped member. Like a new
-   * owner, the replica does not vote on those keys until an atomic operation has rewritten them. A restart would forget that, so their
-   * slots stay stored as lost meanwhile.
-   */
-  #withholdPromisedKeys(recovered: Recovered): void {
-    const { promises, accepted } = this.#options;
-    const promised = promises.slotsWithOutstanding();
-    const slots = new Set([...recovered.keys()].filter((slot) => promised.has(slot)));
-    promises.onVotingStarted(slots, accepted.time);
-    for (const slot of slots) this.#unresolved.add(slot);
-  }
-
-  /** Rewrites the withheld keys. @returns whether a slot has none left. */
-  #resolveKeys(): boolean {
-    const { promises, coordinator } = this.#options;
-    const before = this.#unresolved.size;
-    if (before === 0) return false;
-    const withheld = promises.slotsWithNonVotingKeys;
-    for (const slot of this.#unresolved) if (!withheld.has(slot)) this.#unresolved.delete(slot);
-    for (const key of promises.nonVotingKeys()) coordinator.rewrite(key);
-    return this.#unresolved.size < before;
   }
 
   #recovered(): Recovered {
@@ -314,13 +286,13 @@ export class RecoveringSlots {
 
   /** Stops recovering slots that have moved away. If they return, they are copied like any other incoming slot. */
   #dropMoved(): boolean {
-    const { unsynced, coordinator } = this.#options;
+    const { unsynced, votes, coordinator } = this.#options;
     if (coordinator.placement.epoch === 0) return false;
     const foreign = [...unsynced.slots(), ...this.#weak.slots()].filter(
       (slot) => !isReplicaOf(coordinator.placement, slot),
     );
+    votes.grant('lost', foreign);
     for (const slot of foreign) {
-      unsynced.delete(slot);
       this.#weak.delete(slot);
       this.#quorums.delete(slot);
     }
@@ -433,8 +405,9 @@ export class RecoveringSlots {
   /** Writes the slots as they will be after the pending recovery. Resolves when they are on disk, or with the error. */
   #store(): Promise<Error | undefined> {
     const [unsynced, weak] = [copyOf(this.#options.unsynced), copyOf(this.#weak)];
-    if (this.#storing !== undefined) markRecovered(this.#storing, unsynced, weak);
-    for (const slot of [...this.#expected.values(), [...this.#unresolved]].flat()) unsynced.add(slot);
+    for (const slot of this.#storing?.keys() ?? []) unsynced.delete(slot);
+    if (this.#storing !== undefined) markWeak(this.#storing, weak);
+    for (const slot of [...this.#expected.values()].flat()) unsynced.add(slot);
     const isTail = this.loss === 'end' && this.#expected.size === 0;
     const hasLevel = this.#options.coordinator.placement.featureLevel >= LOST_CONFIGS_LEVEL;
     const first = (isTail ? LOST_TAIL : 0) | (hasLevel && this.mayLackConfigs ? MAY_LACK_CONFIGS : 0);
@@ -450,10 +423,10 @@ export class RecoveringSlots {
 
   #restore(stored: Uint8Array): boolean {
     const half = (stored.length - 1) / 2;
-    const isKnown =
-      this.#options.unsynced.restore(stored.subarray(1, 1 + half)) &&
-      this.#weak.restore(stored.subarray(1 + half));
-    if (!isKnown) return false;
+    const lost = new NonVotingSlots();
+    if (!lost.restore(stored.subarray(1, 1 + half)) || !this.#weak.restore(stored.subarray(1 + half)))
+      return false;
+    this.#options.votes.withholdOnly('lost', lost.slots());
     this.loss = (stored[0]! & LOST_TAIL) !== 0 ? 'end' : 'everything';
     this.mayLackConfigs ||= (stored[0]! & MAY_LACK_CONFIGS) !== 0;
     return true;
@@ -475,15 +448,14 @@ export function lossInRecovery(stored: Uint8Array | undefined): Loss | undefined
   return (stored[0]! & LOST_TAIL) !== 0 ? 'end' : 'everything';
 }
 
-function markRecovered(recovered: Recovered, unsynced: NonVotingSlots, weak: NonVotingSlots): void {
+function markWeak(recovered: Recovered, weak: NonVotingSlots): void {
   for (const [slot, decision] of recovered) {
-    unsynced.delete(slot);
     if (decision === 'weak') weak.add(slot);
     else weak.delete(slot);
   }
 }
 
-function copyOf(slots: NonVotingSlots): NonVotingSlots {
+function copyOf(slots: ReadonlySlots): NonVotingSlots {
   const copy = new NonVotingSlots();
   copy.restore(slots.encode());
   return copy;

@@ -198,7 +198,7 @@ export class ReplicaRecovery {
     this.#onLoss('everything');
   }
 
-  #onLoss(loss: Loss, slots?: Iterable<number>): void {
+  #onLoss(loss: Loss, slots?: readonly number[]): void {
     if (this.#loadedFor === undefined) return;
     this.#losses++;
     this.#slots.markLost(loss, slots);

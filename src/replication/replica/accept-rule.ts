@@ -70,7 +70,7 @@ export function decideAccept(facts: AcceptFacts): AcceptVerdict {
     if (!isRepair) return 'too-old';
     if (facts.mayResurrect) return 'collected';
   }
-  // A recovering replica copies records below its promises. It votes again only once it knows their outcome (`recovery-quorum.ts`).
+  // A recovering replica copies records below its promises. It votes on such a key only once the promise has ended (`votes.ts`).
   if (!facts.isBlocked || (facts.isExchange && isCopying(facts.vote))) return 'store';
   if (isRepair) return 'blocked';
   const mayBeBase = facts.isSlotIncoming || facts.hasInheritedPromise || facts.wasUsedAsBase;

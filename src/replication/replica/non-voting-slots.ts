@@ -5,6 +5,8 @@
  */
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 
+export type ReadonlySlots = Pick<NonVotingSlots, 'count' | 'has' | 'slots' | 'encode'>;
+
 export class NonVotingSlots {
   readonly #bits = new Uint8Array(SLOT_COUNT / 8);
   #count = 0;
@@ -27,11 +29,6 @@ export class NonVotingSlots {
     if (!this.has(slot)) return;
     this.#bits[slot >>> 3]! &= ~(1 << (slot & 7));
     this.#count--;
-  }
-
-  clear(): void {
-    this.#bits.fill(0);
-    this.#count = 0;
   }
 
   slots(): Slot[] {

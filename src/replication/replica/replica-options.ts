@@ -16,7 +16,7 @@ import type { AcceptedBound } from './accepted-bound.js';
 import type { KeyPromises } from './acceptor/key-promises.js';
 import type { BacklogLimits } from './disk-backlog.js';
 import type { IncompleteKeys } from './incomplete-keys.js';
-import type { NonVotingSlots } from './non-voting-slots.js';
+import type { ReadonlySlots } from './non-voting-slots.js';
 import type { RecentRepairs } from './recent-repairs.js';
 import type { Votes } from './votes.js';
 
@@ -30,9 +30,9 @@ export interface ReplicaParts {
   readonly promises: KeyPromises;
   readonly votes: Votes;
   /** Slots that the replica is recovering after data loss. Only {@link votes} decides what counts towards a quorum. */
-  readonly unsynced: NonVotingSlots;
+  readonly unsynced: ReadonlySlots;
   /** Slots that the replica is taking over from their previous owners. */
-  readonly incoming: NonVotingSlots;
+  readonly incoming: ReadonlySlots;
   readonly incomplete: IncompleteKeys;
   readonly gcWatermarks: SlotWatermarks;
   readonly accepted: AcceptedBound;

@@ -1,11 +1,23 @@
 /**
- * Decides whether this replica's replies count towards a quorum. Reads, writes, promises, scans and recovery reports all ask here.
- * A replica starts without a vote. See `src/docs/repair.md`.
+ * The voting gate. It decides whether this replica's replies count towards a quorum: reads, writes, promises, scans and recovery reports
+ * all ask here. A replica starts without a vote. See `src/docs/repair.md`.
+ *
+ * A recovery, a catch-up and a resync each *withhold* some slots while they copy them, and the copy may store a record below a promise of
+ * this replica. The proposal may exist only on a replica that is down, and would replace that record without having seen it. So whenever
+ * the gate grants a slot, it withholds the keys with an outstanding promise, until an atomic operation has rewritten them.
+ *
+ * A start or a reopen of the storage does the same for all slots, unless the log has the *full-vote marker*. The gate deletes that marker
+ * before a copy can begin, and stores it again only while it withholds nothing. `test/model/voting-gate.ts` checks these rules.
  */
+import { FULL_VOTE_LEVEL } from '../../membership/config/feature-level.js';
 import { ALL_SLOTS, type Slot, slotOf } from '../../ring/slot.js';
-import type { Commits } from '../../storage/commit/group-committer.js';
+import type { CommitWriter } from '../../storage/commit/group-committer.js';
+import { FULL_VOTE_KEY } from '../../storage/keyspace.js';
+import { readMetadata } from '../../storage/read-metadata.js';
+import type { Storage } from '../../storage/storage.js';
+import type { AcceptedBound } from './accepted-bound.js';
 import type { KeyPromises } from './acceptor/key-promises.js';
-import { NonVotingSlots } from './non-voting-slots.js';
+import { NonVotingSlots, type ReadonlySlots } from './non-voting-slots.js';
 
 /**
  * `granted`, or the first reason against it:
@@ -15,26 +27,94 @@ import { NonVotingSlots } from './non-voting-slots.js';
  * - `behind`: the node was excused, and may hold values whose tombstones are gone.
  * - `incoming`: the replica is taking the slot over from its previous owners.
  * - `lost`: it is recovering the slot after a loss.
- * - `inherited`: it has taken over an outstanding promise for the key, which only an atomic operation can resolve.
+ * - `inherited`: the key has an outstanding promise from before the replica began voting, which only an atomic operation can resolve.
  */
 export type Vote = 'granted' | 'failed' | 'unconfirmed' | 'behind' | 'incoming' | 'lost' | 'inherited';
 
+/** The reasons for which whole slots are withheld. Each has one owner: `member-return.ts`, `slot-intake.ts` and `recovering-slots.ts`. */
+export type Withheld = Extract<Vote, 'behind' | 'incoming' | 'lost'>;
+
+export interface VotesOptions {
+  readonly storage: Storage;
+  readonly promises: KeyPromises;
+  readonly accepted: Pick<AcceptedBound, 'time'>;
+}
+
+/** Not empty, because an unreadable entry reads as empty. */
+const MARKER = Uint8Array.of(1);
+
 export class Votes {
-  /** Maintained by `recovery/recovering-slots.ts`. */
-  readonly unsynced = new NonVotingSlots();
-  /** Maintained by `moving/slot-intake.ts`. */
-  readonly incoming = new NonVotingSlots();
-  /** Maintained by `absence/member-return.ts`. */
-  readonly behind = new NonVotingSlots();
+  readonly #withheld: Readonly<Record<Withheld, NonVotingSlots>> = {
+    behind: new NonVotingSlots(),
+    incoming: new NonVotingSlots(),
+    lost: new NonVotingSlots(),
+  };
+  readonly behind: ReadonlySlots = this.#withheld.behind;
+  readonly incoming: ReadonlySlots = this.#withheld.incoming;
+  readonly unsynced: ReadonlySlots = this.#withheld.lost;
   /** The slots whose recovery or resync has met an unreadable record. */
   readonly #damaged = new Set<Slot>();
   #isConfirmed = false;
-  readonly #committer: Pick<Commits, 'isFailed'>;
+  /** The log has the full-vote marker, or will have it after the queued writes. */
+  #hasMarker = false;
+  readonly #options: VotesOptions;
+  readonly #committer: CommitWriter;
   readonly #promises: KeyPromises;
 
-  constructor(committer: Pick<Commits, 'isFailed'>, promises: KeyPromises) {
-    this.#committer = committer;
-    this.#promises = promises;
+  /** The stored promises must be loaded. */
+  constructor(options: VotesOptions) {
+    this.#options = options;
+    this.#promises = options.promises;
+    this.#committer = options.storage.mirror(this);
+    this.resume();
+  }
+
+  resume(): void {
+    this.#hasMarker = readMetadata(this.#options.storage.engine, FULL_VOTE_KEY)?.length === MARKER.length;
+    if (!this.#hasMarker) this.#beginVoting(this.#promises.slotsWithOutstanding());
+    else if (this.#withholdsSlots) this.#deleteMarker();
+  }
+
+  withhold(reason: Withheld, slots: readonly number[]): void {
+    if (slots.length > 0 && this.#hasMarker) this.#deleteMarker();
+    for (const slot of slots) this.#withheld[reason].add(slot);
+  }
+
+  /** Ends one reason against these slots. */
+  grant(reason: Withheld, slots: readonly number[]): void {
+    const withheld = this.#withheld[reason];
+    const granted = new Set(slots.filter((slot) => withheld.has(slot)));
+    this.#beginVoting(granted);
+    for (const slot of granted) withheld.delete(slot);
+  }
+
+  /** Withholds these slots, and ends this reason against all others. */
+  withholdOnly(reason: Withheld, slots: readonly number[]): void {
+    const kept = new Set(slots);
+    const others = this.#withheld[reason].slots().filter((slot) => !kept.has(slot));
+    this.grant(reason, others);
+    this.withhold(reason, slots);
+  }
+
+  /** Stores the full-vote marker if nothing is withheld. Call it regularly. */
+  markFullVote(featureLevel: number): void {
+    if (this.#hasMarker || featureLevel < FULL_VOTE_LEVEL) return;
+    if (this.#withholdsSlots || this.#promises.hasNonVotingKeys) return;
+    this.#hasMarker = this.#committer.put(FULL_VOTE_KEY, MARKER) !== 0;
+  }
+
+  #beginVoting(slots: ReadonlySet<number>): void {
+    if (slots.size > 0) this.#promises.onVotingStarted(slots, this.#options.accepted.time);
+  }
+
+  /** The delete precedes every copied record in the log, so it needs no fsync of its own. */
+  #deleteMarker(): void {
+    this.#hasMarker = false;
+    this.#committer.delete(FULL_VOTE_KEY);
+  }
+
+  get #withholdsSlots(): boolean {
+    return this.unsynced.count + this.incoming.count + this.behind.count > 0;
   }
 
   get isConfirmed(): boolean {
@@ -89,8 +169,7 @@ export class Votes {
   /** The slots with any key on which the replica cannot vote now. */
   nonVotingSlots(): Slot[] {
     const inherited = this.#promises.slotsWithNonVotingKeys;
-    const isWhole = this.unsynced.count + this.incoming.count + this.behind.count + inherited.size === 0;
-    if (isWhole && this.onSlot(0) === 'granted') return [];
+    if (!this.#withholdsSlots && inherited.size === 0 && this.onSlot(0) === 'granted') return [];
     return ALL_SLOTS.filter((slot) => this.onSlot(slot) !== 'granted' || inherited.has(slot));
   }
 }

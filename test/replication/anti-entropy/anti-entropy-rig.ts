@@ -109,7 +109,7 @@ export class Side implements ExchangePeer {
     const writtenBack = new RecentRepairs(clock, false);
     const accepted = new AcceptedBound(0, () => {});
     const promises = new KeyPromises({ clock, storage, hasher });
-    const votes = new Votes(committer, promises);
+    const votes = new Votes({ storage, promises, accepted });
     votes.confirm();
     this.replica = new Replica({
       flushFences: new FlushFences(clock, 0),

@@ -19,8 +19,6 @@ export class KeyPromise extends KeyEntry {
   since = 0;
   /** The replica holds a record at or above the ballot, or the promise was released. */
   hasEnded = false;
-  /** The replica has been non-voting on the key because of this entry. */
-  wasNonVoting = false;
   promisedAtMs = 0;
   /** How long the promise is remembered after it has ended (monotonic). */
   retainUntilMs = 0;

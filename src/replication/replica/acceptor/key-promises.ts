@@ -85,7 +85,7 @@ export class KeyPromises {
   readonly #entries = new RecentKeys(() => new KeyPromise());
   readonly #storageKey = new EngineKey(PROMISE_RANGE.from);
   readonly #value = wholeOf(new Uint8Array(VERSION_BYTES));
-  readonly #takeovers = new Map<Slot, Takeover>();
+  readonly #takeovers = new Map<number, Takeover>();
   #placement: Placement | undefined;
   /** The entries of the keys on which this replica is non-voting. */
   readonly #nonVoting = new Set<KeyPromise>();
@@ -192,10 +192,7 @@ export class KeyPromises {
   #enter(known: KeyPromise | undefined, hashHi: number, hashLo: number, id: string): KeyPromise {
     const promise = known ?? this.#entries.add(hashHi, hashLo);
     if (known !== undefined) this.#entries.touch(known);
-    else {
-      this.#keyBytes += id.length;
-      promise.wasNonVoting = false;
-    }
+    else this.#keyBytes += id.length;
     promise.id = id;
     return promise;
   }
@@ -207,13 +204,12 @@ export class KeyPromises {
     this.#entries.delete(promise);
   }
 
-  #stopVoting(promise: KeyPromise): void {
-    promise.wasNonVoting = true;
-    this.#nonVoting.add(promise);
-  }
-
   #startVoting(promise: KeyPromise): void {
     if (this.#nonVoting.size > 0) this.#nonVoting.delete(promise);
+  }
+
+  get hasNonVotingKeys(): boolean {
+    return this.#nonVoting.size > 0;
   }
 
   /** Whether an inherited promise keeps this replica's record of a key with this hash from counting towards quorums. */
@@ -256,10 +252,7 @@ export class KeyPromises {
         else this.#restore(hashedKey(this.#hasher, keyOfEngineKey(recordKeyOfPromise(key))), value);
     });
     this.unreadable = new LostPromises(corrupt, nameless);
-    for (const promise of this.#entries) {
-      if (promise.hasEnded) this.#startVoting(promise);
-      else if (promise.wasNonVoting) this.#stopVoting(promise);
-    }
+    for (const promise of this.#nonVoting) if (promise.hasEnded) this.#startVoting(promise);
     if (this.#placement !== undefined) this.onPlacement(this.#placement);
   }
 
@@ -433,15 +426,15 @@ export class KeyPromises {
   }
 
   /**
-   * This replica starts voting on slots that it took over. It lacks their recent promise history, and becomes
+   * The gate (`../votes.ts`) lets this replica vote on slots that it has copied. It lacks their recent promise history, and becomes
    * non-voting on keys with an outstanding promise.
    * @param time an upper bound on the version times that this replica has stored.
    */
-  onVotingStarted(slots: ReadonlySet<Slot>, time: number): void {
+  onVotingStarted(slots: ReadonlySet<number>, time: number): void {
     const takeover = { time, untilMs: this.#clock.monotonicMs() + REQUEST_TIMEOUT_MS_MAX };
     for (const slot of slots) this.#takeovers.set(slot, takeover);
     for (const promise of this.#entries)
-      if (!promise.hasEnded && slots.has(slotOf(promise.hashHi))) this.#stopVoting(promise);
+      if (!promise.hasEnded && slots.has(slotOf(promise.hashHi))) this.#nonVoting.add(promise);
   }
 
   /**
@@ -461,8 +454,7 @@ export class KeyPromises {
       next = promise.newer;
       const isFull = wasFull && this.#entries.size + this.#skipped >= entriesMax;
       if (retainUntilMs > now && !isFull) return;
-      // The record that has ended an inherited promise may still be queued, and only this entry can take the vote back.
-      if (!hasEnded || (promise.wasNonVoting && retainUntilMs > now)) {
+      if (!hasEnded) {
         this.#skipped++;
         continue;
       }
