@@ -30,9 +30,10 @@ import { HybridClock } from '../version/hybrid-clock.js';
 import { metaStorage, readBound } from './metadata.js';
 import type { NodePorts } from './node-parts.js';
 import type { NodeOptions } from './options.js';
+import { classifyLoss } from './startup/classify-loss.js';
 import { configToFork, storeFork } from './startup/fork-storage.js';
 import { beginRun } from './startup/last-run.js';
-import { lossOfCommits, storedLoss, storeLosses } from './startup/loss-marker.js';
+import { storedLoss, storeLosses } from './startup/loss-marker.js';
 
 export interface NodeStorage
   extends Parts<
@@ -82,7 +83,8 @@ export async function openStorage(
     clock,
     fsync,
     log,
-    storeLosses: (lost) => storeLosses(engine, lossOfCommits(lost)),
+    storeLosses: (lacks) =>
+      storeLosses(engine, classifyLoss(engine, { isSynced: fsync === 'always', lacks })),
     // Unreadable promises are no loss here, because memory still has them.
     async storeDamage() {
       const slots = gcWatermarks.unreadable;

@@ -3,6 +3,7 @@
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import { CHECKED_ID_BYTES } from '../../src/legacy-retries/attempt-table.js';
+import { FULL_VOTE_LEVEL } from '../../src/membership/config/feature-level.js';
 import { EMPTY_PLACEMENT } from '../../src/node/placement.js';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
 import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
@@ -373,6 +374,7 @@ async function reloadRig() {
   const rig = await replicaRig();
   const hasher = await loadKeyHasher();
   const key = hashedKey(hasher);
+  rig.votes.markFullVote(FULL_VOTE_LEVEL);
   const queue = (time: number) =>
     rig.replica.apply(key, record(time, `v${time}`, key.hashLo), false, rig.client, 1);
   const write = async (time: number) => {
@@ -426,14 +428,16 @@ t.test(
 t.test(
   'a key with an inherited promise loses its vote again after the batch of its record has failed',
   async (t) => {
-    const { promises, key, settle, queue, write, loseBatch } = await reloadRig();
+    const { promises, votes, key, settle, queue, write, loseBatch } = await reloadRig();
     const slot = slotOf(key.hashHi);
+    votes.withhold('incoming', [slot]);
     const isNonVoting = () => promises.isNonVotingKey(key.hashHi, key.hashLo);
     promises.inherit({ slot, key: key.key(), ballot: { time: 20, node: 2 } });
-    promises.onVotingStarted(new Set([slot]), 20);
+    votes.grant('incoming', [slot]);
     await settle();
     t.ok(isNonVoting());
     queue(20);
+    votes.markFullVote(FULL_VOTE_LEVEL);
     t.notOk(isNonVoting(), 'the queued record has ended the promise');
     await loseBatch();
     t.ok(isNonVoting());

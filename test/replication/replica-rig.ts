@@ -77,6 +77,7 @@ export interface ReplicaRig {
   readonly replica: Replica;
   readonly trees: SlotTrees;
   readonly dueIndex: DueIndex;
+  readonly unsynced: Votes['unsynced'];
   readonly votes: Votes;
   readonly gcWatermarks: SlotWatermarks;
   readonly promises: KeyPromises;
@@ -160,6 +161,7 @@ export async function replicaRig(
     storage,
     committer,
     replica,
+    unsynced,
     votes,
     gcWatermarks,
     promises,

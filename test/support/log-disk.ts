@@ -209,7 +209,7 @@ export class LogDisk extends VirtualDisk {
     this.#isRunning = true;
     this.#opened = engine;
     this.#closing = undefined;
-    this.onOpened(engine.hasDroppedWrites || engine.hasLostTail);
+    this.onOpened(engine.hasDroppedWrites || engine.lostTail !== undefined);
   }
 
   isClosing(content: ReadonlyMap<string, Uint8Array>): void {

@@ -1,5 +1,5 @@
 /**
- * Detects at startup whether writes that an earlier run acknowledged may be missing. See `src/docs/repair.md`.
+ * Gathers the evidence at startup on whether writes that an earlier run acknowledged may be missing. `classify-loss.ts` judges it.
  *
  * Killing the process loses nothing, because the operating system has the log. These events lose at most its unsynced tail, and
  * nothing if `fsync` is `always`:
@@ -27,7 +27,6 @@ import {
   UNSYNCED_STEPS,
   witnessedPosition,
 } from '../../replication/recovery/log-history.js';
-import type { LostSlots } from '../../replication/recovery/recovery-quorum.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { lastStamp } from '../../storage/commit/commit-stamp.js';
 import type { FsyncPolicy } from '../../storage/commit/group-committer.js';
@@ -37,6 +36,7 @@ import { readMetadata } from '../../storage/read-metadata.js';
 import type { Storage } from '../../storage/storage.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
+import { classifyLoss, type RunEvidence } from './classify-loss.js';
 import {
   combineLosses,
   encodeLoss,
@@ -75,7 +75,7 @@ export interface RunOptions extends RunPorts {
 export function recordLosses(ports: RunPorts, isRestored: boolean): Promise<void> {
   const { engine } = ports;
   const restored = isRestored && engine.getSync(IDENTITY_KEY) !== undefined ? LOST_EVERYTHING : undefined;
-  return storeLosses(engine, lossOfLastRun(ports), restored);
+  return storeLosses(engine, classifyLoss(engine, evidenceOfLastRun(ports)), restored);
 }
 
 /**
@@ -153,22 +153,24 @@ export function disownLastRun({ engine, generation }: Storage, mayLackWrites: bo
 
 /** How many steps of the previous run may be missing with the tail of its log. */
 function unsyncedSteps(ports: RunPorts): number {
-  if (lossOfLastRun(ports) !== LOST_TAIL && ports.engine.hasLostTail !== true) return 0;
-  const last = lastRun(ports.engine) ?? {};
-  const hasRebooted = last.bootId !== ports.bootId;
-  return hasRebooted && last.fsync === 'never' ? ANY_STEPS : UNSYNCED_STEPS;
+  const { engine, bootId } = ports;
+  if (classifyLoss({ lostTail: engine.lostTail }, evidenceOfLastRun(ports))?.loss !== 'end') return 0;
+  const last = lastRun(engine) ?? {};
+  return last.bootId !== bootId && last.fsync === 'never' ? ANY_STEPS : UNSYNCED_STEPS;
 }
 
-/** A run of an older version kept no counter, and is judged by the boot id alone. */
-function lossOfLastRun({ engine, bootId, commitCounters }: RunPorts): LostSlots | undefined {
+/**
+ * Without a run marker, the log ends with a graceful shutdown, or in the fsynced writes of a start.
+ * A run of an older version kept no counter, and is judged by the boot id alone.
+ */
+function evidenceOfLastRun({ engine, bootId, commitCounters }: RunPorts): RunEvidence {
   const last = lastRun(engine);
-  if (last === undefined) return undefined;
-  const isCounted = last.isCounted === true;
+  if (last === undefined) return { isSynced: true, lacks: undefined };
+  const [isSynced, isCounted] = [last.fsync === 'always', last.isCounted === true];
   const committed = isCounted ? commitCounters?.read(last.runId ?? '') : undefined;
-  const isBehind = committed !== undefined && lastStamp(engine) < committed;
-  if (last.fsync === 'always') return isBehind ? LOST_EVERYTHING : undefined;
+  if (committed !== undefined && lastStamp(engine) < committed) return { isSynced, lacks: 'unsynced' };
   const isUnproved = last.bootId !== bootId || (isCounted && committed === undefined);
-  return isBehind || isUnproved ? LOST_TAIL : undefined;
+  return { isSynced, lacks: isUnproved ? 'unknown' : undefined };
 }
 
 /** The run marker, if the previous run did not shut down gracefully. */

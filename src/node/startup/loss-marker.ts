@@ -11,24 +11,12 @@ import { lossInRecovery } from '../../replication/recovery/recovering-slots.js';
 import type { Loss, LostSlots } from '../../replication/recovery/recovery-quorum.js';
 import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
 import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
-import type { LostCommits } from '../../storage/commit/group-committer.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 
 const BITMAP_BYTES = SLOT_COUNT / 8;
 
 export const LOST_TAIL: LostSlots = { loss: 'end', slots: ALL_SLOTS };
 export const LOST_EVERYTHING: LostSlots = { loss: 'everything', slots: ALL_SLOTS };
-
-/** What the engine found when it was opened. Damage can strike records of any age, so it is never just a lost tail. */
-function reportedLoss({ hasDroppedWrites, droppedSlots, hasLostTail }: StorageEngine): LostSlots | undefined {
-  const damaged = hasDroppedWrites === true ? [...(droppedSlots ?? ALL_SLOTS)] : [];
-  return combineLosses({ loss: 'everything', slots: damaged }, hasLostTail === true ? LOST_TAIL : undefined);
-}
-
-/** The loss that a reopen has found by the numbers of the batches. */
-export function lossOfCommits(lost: LostCommits | undefined): LostSlots | undefined {
-  return lost && (lost === 'synced' ? LOST_EVERYTHING : LOST_TAIL);
-}
 
 /** All the slots, with the worst of the losses; undefined if no slot is lost. */
 export function combineLosses(...found: (LostSlots | undefined)[]): LostSlots | undefined {
@@ -54,15 +42,14 @@ export function pendingLoss(engine: StorageEngine): Loss | undefined {
 }
 
 /**
- * Adds the losses that the engine has just reported to the marker, and resolves when that is on disk. It writes to the engine
- * itself, so no batch may be in flight.
- * @param others losses with other evidence.
+ * Adds losses to the marker, and resolves when that is on disk. It writes to the engine itself, so no batch may be in flight.
+ * The first call after an open must include the damage that the engine has reported.
  */
 export async function storeLosses(
   engine: StorageEngine,
-  ...others: (LostSlots | undefined)[]
+  ...losses: (LostSlots | undefined)[]
 ): Promise<void> {
-  const found = combineLosses(reportedLoss(engine), ...others);
+  const found = combineLosses(...losses);
   const all = found && combineLosses(found, storedLoss(engine));
   if (all === undefined) return;
   const batch = engine.batch();

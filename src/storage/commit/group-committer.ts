@@ -293,11 +293,10 @@ export class GroupCommitter {
     if (this.#queue.length > 0) this.#deferFlush();
   }
 
-  /** What the reopened engine lacks, by its own report or by {@link stampBatches}. */
+  /** What the reopened engine lacks, as far as {@link stampBatches} shows it. */
   lostCommits(): LostCommits | undefined {
     const stored = this.#report === undefined ? Infinity : lastStamp(this.#engine);
-    const isBehind = stored < this.#committedSeq || this.#engine.hasLostTail === true;
-    return stored < this.#syncedSeq ? 'synced' : isBehind ? 'unsynced' : undefined;
+    return stored < this.#syncedSeq ? 'synced' : stored < this.#committedSeq ? 'unsynced' : undefined;
   }
 
   /** The engine works again, so writes are accepted. */

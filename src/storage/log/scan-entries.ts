@@ -58,6 +58,8 @@ export interface Scan {
   readonly hasHoles: boolean;
   /** The scan ended at an unwritten sector. */
   readonly hasGap: boolean;
+  /** After the first batch that the scan has dropped, another write had begun. */
+  readonly hasLaterWrite: boolean;
   /** The end mark follows the last complete batch, so no write was in flight. */
   readonly hasMark: boolean;
 }
@@ -98,9 +100,29 @@ export async function scanEntries(words: Int32Array, options: ScanOptions): Prom
     at += length;
     if ((flagsAt(words, at - length) & END) !== 0) whole = { count: operations.count, size: at };
   }
-  if (!isOpen) return { operations, size: words.length, hasHoles, hasGap, hasMark: false };
+  if (!isOpen)
+    return { operations, size: words.length, hasHoles, hasGap, hasLaterWrite: false, hasMark: false };
   operations.count = whole.count;
-  return { operations, size: whole.size, hasHoles, hasGap, hasMark: markAt === whole.size };
+  const hasLaterWrite = hasWriteAfter(words, whole.size, options);
+  return { operations, size: whole.size, hasHoles, hasGap, hasLaterWrite, hasMark: markAt === whole.size };
+}
+
+/**
+ * Whether the bytes from `start` on are more than the remains of one write. That write has replaced the end mark at `start`, and it has
+ * left nothing after its own end mark.
+ */
+function hasWriteAfter(words: Int32Array, start: number, options: ScanOptions): boolean {
+  const isFollowed = (markAt: number): boolean => markAt + MARK_WORDS < words.length;
+  // The file holds neither the mark nor what replaced it, so the write that ended with that mark is incomplete too.
+  if (isFollowed(start) && words[start] === 0 && words[start + 1] === 0) return true;
+  for (let at = nextEntry(words, start, options); at < words.length; at = nextEntry(words, at, options)) {
+    const isEntry = !isMark(words, at, options.number, at);
+    const endsBatch = isEntry ? (flagsAt(words, at) & END) !== 0 : at > start;
+    const end = isEntry ? at + entryLength(words, at) : at;
+    if (endsBatch) return isFollowed(end);
+    at = isEntry ? end : at + 1;
+  }
+  return false;
 }
 
 /** Whether an entry with a valid header starts at `at`, and ends within the file. */

@@ -56,7 +56,7 @@ export async function crashRun(seed: number): Promise<CrashRun> {
     const engine = new LogEngine({ directory: disk.directory(clock), clock, random, ...sizes });
     await engine.open();
     // Damage past the last fsync looks like a power loss. The engine must report that, and keep everything that was fsynced.
-    if (last.name === 'damage after kill' && engine.hasLostTail) history.onPowerLoss();
+    if (last.name === 'damage after kill' && engine.lostTail !== undefined) history.onPowerLoss();
     // A merge leaves a hole for a corrupt entry, which shows as damage if a power loss takes the output's index file.
     const mayShowDamage = !last.isSound && story.some((name) => name.startsWith('damage'));
     const hasNewLoss = engine.hasDroppedWrites && !wasDropped && !mayShowDamage;

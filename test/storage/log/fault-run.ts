@@ -117,7 +117,7 @@ export class FaultRun {
     if (wrong !== undefined) return `${JSON.stringify(wrong)} is not as batch ${last} left it`;
     if (last < this.#acknowledged && this.#mustReportTail) {
       this.#counts.lostTails++;
-      if (!engine.hasLostTail) return 'a lost tail is not reported';
+      if (engine.lostTail === undefined) return 'a lost tail is not reported';
     }
     // What an open has shown must survive any later fault.
     this.#contents.length = last + 1;

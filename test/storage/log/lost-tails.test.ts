@@ -62,7 +62,7 @@ class Store {
     const { engine } = this;
     const values = await engine.getMany(Array.from({ length: keys }, (_, i) => latin1Bytes(keyOf(i))));
     const letters = values.map((value) => (value === undefined ? '-' : (latin1(value)[0] ?? '?')));
-    return letters.join('') + (engine.hasDroppedWrites ? ' damage' : engine.hasLostTail ? ' tail' : '');
+    return letters.join('') + (engine.hasDroppedWrites ? ' damage' : engine.lostTail ? ' tail' : '');
   }
 
   bytes(name: string): Uint8Array {
@@ -154,17 +154,17 @@ t.test('closing fsyncs a first write that is still in flight', async (t) => {
   t.equal(synced!.length, bytes.length);
 });
 
-t.test('the committer learns of a lost tail without a commit counter', async (t) => {
+t.test('a reopen reports a lost tail without a commit counter', async (t) => {
   const store = await new Store().start();
   await store.fill();
   store.strandPage();
   store.disk.evictsAtOnce = true;
   const losses: unknown[] = [];
-  const storeLosses = async (lost: unknown) => void losses.push(lost);
+  const storeLosses = async () => void losses.push(store.engine.lostTail);
   const { storage } = testStorage({ engine: store.engine, clock, storeLosses });
   await t.rejects(storage.generation.synced());
   while (storage.generation.hasEnded) await new Promise((resolve) => setTimeout(resolve, 10));
-  t.strictSame([losses, store.engine.hasDroppedWrites], [['unsynced'], false]);
+  t.strictSame([losses, store.engine.hasDroppedWrites], [['several writes'], false]);
   await storage.close();
 });
 

@@ -34,7 +34,7 @@ async function contentAfterRestart(store: VirtualStore) {
   await store.open();
   const values = (await store.read(ALL)).map(([, value]) => value[0]);
   await store.engine.close();
-  return { values, hasLost: store.engine.hasDroppedWrites || store.engine.hasLostTail };
+  return { values, hasLost: store.engine.hasDroppedWrites || store.engine.lostTail !== undefined };
 }
 
 t.test('with the files of a terabyte, merges keep up, and no step visits every file', async (t) => {

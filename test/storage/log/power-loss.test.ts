@@ -44,7 +44,7 @@ async function survivors(disk: VirtualFiles): Promise<string> {
   const values = await engine.getMany(Array.from({ length: BATCHES }, (_, i) => keysOf(i)).flat());
   disk.kill();
   const entries = values.map((value) => (value === undefined ? '-' : value.length > 0 ? '+' : '?'));
-  return entries.join('') + (engine.hasDroppedWrites ? ' damage' : '') + (engine.hasLostTail ? ' tail' : '');
+  return entries.join('') + (engine.hasDroppedWrites ? ' damage' : '') + (engine.lostTail ? ' tail' : '');
 }
 
 t.test('an unwritten sector ends the log, also at the second start', async (t) => {
@@ -78,3 +78,55 @@ t.test(
     for (const { disk } of [synced, unsynced]) t.matchStrict(await survivors(disk), /^\+\+\?\++$/);
   },
 );
+
+/** The log after the last of {@link BATCHES} fsynced batches, and an fsync marker that a power loss has set back to its start. */
+async function withMarkerSetBack(valueBytes: number) {
+  const [{ disk, logs }, early] = [await written(valueBytes, BATCHES), await written(valueBytes, 1)];
+  disk.files.set('synced', early.disk.files.get('synced')!);
+  return { disk, logs };
+}
+
+t.test('no tear of one write passes for several', async (t) => {
+  const found = new Set<string | undefined>();
+  // The batches end at many places in a sector.
+  for (let valueBytes = 200; valueBytes < 200 + SECTOR / 2; valueBytes += 4) {
+    const { disk, logs } = await withMarkerSetBack(valueBytes);
+    const [before, after] = logs.slice(-2) as [Uint8Array, Uint8Array];
+    const first = Math.floor((before.length - 8) / SECTOR);
+    for (let unwritten = 1; unwritten < 2 ** (Math.ceil(after.length / SECTOR) - first); unwritten++) {
+      const torn = new VirtualFiles(new SeededRandom(1));
+      torn.copyFrom(disk);
+      for (let bit = 0, start = first * SECTOR; start < after.length; bit++, start += SECTOR)
+        if ((unwritten >> bit) & 1)
+          logOf(torn)
+            .fill(0, start, start + SECTOR)
+            .set(before.subarray(start, start + SECTOR), start);
+      const engine = await open(torn);
+      found.add(engine.hasDroppedWrites ? 'damage' : engine.lostTail);
+      torn.kill();
+    }
+  }
+  t.strictSame([...found].filter(Boolean), ['one write']);
+});
+
+t.test('damage past the fsync marker shows if a later write has left a trace', async (t) => {
+  const endOf = (logs: Uint8Array[], batch: number) => logs.at(batch)!.length - 8;
+  const inside = (at: number) => Math.ceil((at + 64) / SECTOR) * SECTOR;
+  const cases: [string, (logs: Uint8Array[]) => [number, number], string][] = [
+    ['a sector of an early batch', (logs) => [inside(endOf(logs, 2)), SECTOR], 'several writes'],
+    ['a sector of the last batch but one', (logs) => [inside(endOf(logs, -3)), SECTOR], 'several writes'],
+    ['all from the start of the last batch', (logs) => [endOf(logs, -2), 4000], 'several writes'],
+    [
+      'a sector of the last batch, which looks like a tear',
+      (logs) => [inside(endOf(logs, -2)), SECTOR],
+      'one write',
+    ],
+  ];
+  for (const [name, rangeIn, expected] of cases) {
+    const { disk, logs } = await withMarkerSetBack(1500);
+    const [start, length] = rangeIn(logs);
+    logOf(disk).fill(0, start, start + length);
+    t.equal((await open(disk)).lostTail, expected, name);
+    disk.kill();
+  }
+});
