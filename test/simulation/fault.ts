@@ -39,6 +39,10 @@ export interface Stage {
   /** Whether a node's tree of a key has a damaged or lost page. */
   readonly lacksPages: (name: string, key: string) => boolean;
   readonly tell: (text: string) => void;
+  /** Fails the run. */
+  readonly blame: (problem: string) => void;
+  /** Whether the time of the faults has ended. */
+  readonly isOver: () => boolean;
 }
 
 export interface Fault {

@@ -8,6 +8,7 @@
  */
 import type { SeededRandom } from '../../src/base/seeded-random.js';
 import { randomStream } from '../support/random-stream.js';
+import { BLACKOUT } from './blackout.js';
 import { DISK_FAULTS } from './disk-faults.js';
 import { type Fault, fault, type Stage, type Struck, shuffled, someNode } from './fault.js';
 import { FORGETTING_FAULTS, mayFailWrites, NEW_ADDRESS, startAgain } from './forgetting-faults.js';
@@ -231,7 +232,7 @@ const BASIC_FAULTS: readonly Fault[] = [
   ...FORGETTING_FAULTS,
 ];
 
-export const FAULTS: readonly Fault[] = [...BASIC_FAULTS, ...DISK_FAULTS, NEW_ADDRESS];
+export const FAULTS: readonly Fault[] = [...BASIC_FAULTS, ...DISK_FAULTS, NEW_ADDRESS, BLACKOUT];
 export const BASIC_FAULT_NAMES: readonly string[] = BASIC_FAULTS.map(({ name }) => name);
 export const FAULT_NAMES: readonly string[] = FAULTS.map(({ name }) => name);
 

@@ -31,6 +31,8 @@ async function victimsAfter(harm: (cluster: Cluster) => void): Promise<string[]>
     identityOf: () => undefined,
     damagedSince: new Map(),
     lacksPages: () => false,
+    blame: () => {},
+    isOver: () => false,
     tell() {},
   };
   const lostDisk = FORGETTING_FAULTS.find(({ name }) => name === 'lost-disk')!;

@@ -107,7 +107,7 @@ function startsWithLoss({ cluster }: Stage, name: string): boolean {
   return disk instanceof LogDisk && disk.hasUnindexedDamage;
 }
 
-function mayEnd(stage: Stage, name: string, ending: Ending): boolean {
+export function mayEnd(stage: Stage, name: string, ending: Ending): boolean {
   if (ending === 'lose power' && !stage.isSynced && !mayForget(stage, name)) return false;
   return !startsWithLoss(stage, name) || !isBesideDamage(stage, name);
 }

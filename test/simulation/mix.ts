@@ -50,6 +50,8 @@ const MIB = 1024 * 1024;
 const LOSSES = [
   'power',
   'late-power',
+  'blackout',
+  'blackout',
   'lost-disk',
   'damaged-log',
   'disk-off',

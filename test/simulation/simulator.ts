@@ -187,6 +187,8 @@ class Simulation {
       failures = [`the run broke off: ${error instanceof Error ? error.stack : String(error)}`];
     }
     this.#stopAiming();
+    for (const name of this.#cluster.losses.unexplained)
+      this.#onWrongState(`recovery: the engine of ${name} reports a loss, but its disk has lost nothing`);
     failures.unshift(...this.#wrongStates);
     if (this.#loggedBug !== undefined) failures.push(this.#loggedBug);
     const history = this.#history;
@@ -406,6 +408,8 @@ class Simulation {
       damagedSince: this.#damagedSince,
       lacksPages: (name, key) => this.#pages?.lacksPages(name, key) === true,
       tell: (text) => this.#transcript.tell('fault', text),
+      blame: (problem) => this.#onWrongState(`recovery: ${problem}`),
+      isOver: () => this.#healedAt > 0,
     };
     const clients = Array.from(
       { length: options.clients },

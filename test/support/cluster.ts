@@ -148,9 +148,9 @@ export class Cluster {
       // The periods of different machines overlap only partly.
       const periodMs = this.#coldPeriodMs * (1 + this.#machines.size / 8);
       disk.setPageCacheShare(this.#pageCacheShare);
+      disk.onLossKnown = (hasLoss, isExplained) => this.losses.onOpened(name, hasLoss, isExplained);
       disk.setCold((nowMs) => Math.floor(nowMs / periodMs) % 2 === 1);
     }
-    disk.onOpened = (hasDroppedWrites) => this.losses.onOpened(name, hasDroppedWrites);
     const { clock, network } = this;
     const random = randomStream(this.seed, `machine ${name}`);
     const environment = {

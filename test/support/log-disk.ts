@@ -8,9 +8,11 @@ import type { Clock } from '../../src/ports/clock.js';
 import type { Disk } from '../../src/ports/disk.js';
 import type { Random } from '../../src/ports/random.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
+import { RUN_KEY } from '../../src/storage/keyspace.js';
 import { FILE_HEADER_WORDS } from '../../src/storage/log/data-file.js';
 import { LogEngine, type LogEngineOptions } from '../../src/storage/log/log-engine.js';
 import { MARK_WORDS } from '../../src/storage/log/log-entry.js';
+import { decodeBody } from '../../src/wire/body.js';
 import { damageFile } from './file-damage.js';
 import { loggedKeys } from './logged-keys.js';
 import { SECTOR, storeIn, VirtualFiles } from './virtual-directory.js';
@@ -23,6 +25,10 @@ const DAMAGED = new Uint8Array(0);
 export class LogDisk extends VirtualDisk {
   /** They apply from the next start on. */
   engineOptions: Partial<LogEngineOptions> = {};
+  /** Called after each opening, with whether acknowledged writes may be missing, and whether a fault of this disk explains that. */
+  onLossKnown: (hasLoss: boolean, isExplained: boolean) => void = () => {};
+  /** A fault has changed, removed or replaced data that may have been fsynced. Any later opening may find that. */
+  wasDamaged = false;
   readonly #disk: VirtualFiles;
   /** The files of a disk that was taken off, once something was opened in its place. */
   #takenOff: VirtualFiles['files'] | undefined;
@@ -138,6 +144,7 @@ export class LogDisk extends VirtualDisk {
 
   /** Reads of the present contents of the data files fail. @returns a function that ends the fault. */
   failReads(): () => void {
+    this.wasDamaged = true;
     const files = [...this.#disk.files].filter(([name]) => name.endsWith('.data'));
     for (const [, { bytes, unreadable }] of files)
       for (let sector = 0; sector * SECTOR < bytes.length; sector++) unreadable.add(sector);
@@ -180,6 +187,7 @@ export class LogDisk extends VirtualDisk {
   }
 
   override copyFrom(other: VirtualDisk): void {
+    this.wasDamaged = true;
     super.copyFrom(other);
     if (!(other instanceof LogDisk)) return;
     this.#disk.copyFrom(other.#disk);
@@ -194,6 +202,7 @@ export class LogDisk extends VirtualDisk {
       this.lose();
       this.#edits = new Map(edits);
       this.#disk.copyFrom(files);
+      this.#disk.mayBeTorn = true;
     };
   }
 
@@ -209,7 +218,14 @@ export class LogDisk extends VirtualDisk {
     this.#isRunning = true;
     this.#opened = engine;
     this.#closing = undefined;
-    this.onOpened(engine.hasDroppedWrites || engine.lostTail !== undefined);
+    const { hasDroppedWrites, lostTail } = engine;
+    // If the last run fsynced each batch, one torn write takes nothing that was acknowledged.
+    const isSynced =
+      lostTail === undefined || (decodeBody(this.get(RUN_KEY) ?? DAMAGED)?.fsync ?? 'always') === 'always';
+    const isDamage = hasDroppedWrites || (isSynced && lostTail === 'several writes');
+    const hasLoss = isDamage || !isSynced;
+    this.onLossKnown(hasLoss, this.wasDamaged || (!isDamage && this.#disk.mayBeTorn));
+    this.onOpened(hasDroppedWrites || lostTail !== undefined);
   }
 
   isClosing(content: ReadonlyMap<string, Uint8Array>): void {
@@ -236,6 +252,7 @@ export class LogDisk extends VirtualDisk {
 
   /** Any file, in any way. */
   override damageLog(): void {
+    this.wasDamaged = true;
     damageFile(this.#disk, this.random);
   }
 
@@ -260,11 +277,13 @@ export class LogDisk extends VirtualDisk {
   }
 
   removeFile(name: string): void {
+    this.wasDamaged = true;
     this.#disk.files.delete(name);
   }
 
   /** Damages one of these files in any way. @returns what it has done. */
   damageOneOf(names: readonly string[]): string {
+    this.wasDamaged = true;
     return damageFile(this.#disk, this.random, undefined, names);
   }
 
@@ -316,6 +335,7 @@ export class LogDisk extends VirtualDisk {
 
   /** Wherever the record lies: merging may have left it in two files. */
   override corrupt(key: Uint8Array, byte: number): void {
+    this.wasDamaged = true;
     const stored = this.get(key);
     if (stored === undefined || stored.length === 0) return;
     for (const { bytes } of this.#disk.files.values()) {
@@ -367,8 +387,9 @@ export class LogDisk extends VirtualDisk {
     for (const entry of this.#entriesOf(key, isLasting)) entry[at]! ^= 1;
   }
 
-  /** Views of the files, each of the padded key and its current record. */
+  /** Views of the files, each of the padded key and its current record, for the caller to damage. */
   #entriesOf(key: Uint8Array, withSynced = false): Uint8Array[] {
+    this.wasDamaged = true;
     const entry = Buffer.concat([Buffer.concat([key], 4 * Math.ceil(key.length / 4)), this.get(key)!]);
     const found: Uint8Array[] = [];
     const files = [...this.#disk.files.values()];

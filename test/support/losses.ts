@@ -6,6 +6,8 @@ export class Losses {
   readonly #lostAt = new Map<string, number>();
   /** Machines with corrupt files, whose losses are not known yet. */
   readonly #damaged = new Set<string>();
+  /** Machines whose engine has reported a loss that nothing on their disk explains. */
+  readonly unexplained = new Set<string>();
 
   constructor(log: readonly string[]) {
     this.#log = log;
@@ -24,9 +26,11 @@ export class Losses {
     this.#damaged.add(name);
   }
 
-  onOpened(name: string, hasDroppedWrites: boolean): void {
-    if (hasDroppedWrites && !this.#lostAt.has(name)) this.note(name);
-    if (!hasDroppedWrites && this.#damaged.has(name)) this.#lostAt.delete(name);
+  /** @param isExplained whether a fault of the disk can have caused the loss. Otherwise it excuses nothing. */
+  onOpened(name: string, hasLoss: boolean, isExplained: boolean): void {
+    if (hasLoss && !isExplained) this.unexplained.add(name);
+    else if (hasLoss && !this.#lostAt.has(name)) this.note(name);
+    if (!hasLoss && this.#damaged.has(name)) this.#lostAt.delete(name);
     this.#damaged.delete(name);
   }
 

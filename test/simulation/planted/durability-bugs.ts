@@ -1,13 +1,17 @@
 /** Rules of the log, of the clock's bound and of expiry: what may be said before it is certain. */
+
+import { LOST_TAIL, storeLosses } from '../../../src/node/startup/loss-marker.js';
 import { RESPOND, ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
+import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
 import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
 import { CLOCK_KEY } from '../../../src/storage/keyspace.js';
+import { LogEngine } from '../../../src/storage/log/log-engine.js';
 import { CacheRing } from '../../../src/storage/records/cache-ring.js';
 import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/records/record-store.js';
 import type { WorkloadOptions } from '../../support/workload.js';
 import { coldReadsBesideAWrite } from '../scenarios/cold-reads-beside-a-write.js';
 import { runFallBack } from './fall-back.js';
-import { finder, playing, workload } from './finders.js';
+import { finder, playing, simulated, workload } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import { NOT_LINEARIZABLE } from './violations.js';
 
@@ -118,10 +122,52 @@ const queuedOverlooked: PlantedBug = {
   },
 };
 
+const BLACKOUTS = { faults: ['blackout'], nodes: 3, replicas: 3, engine: 'log', changeEveryMs: 0 } as const;
+
+const tearIsALoss: PlantedBug = {
+  name: 'a torn batch is a lost tail in every fsync mode',
+  run: simulated({ ...BLACKOUTS, fsync: 'always', virtualSeconds: 10 }),
+  violation: /^audit: recovery: \w recovers after a power loss/,
+  plant() {
+    const { open } = LogEngine.prototype;
+    return patch(LogEngine.prototype, {
+      async open() {
+        await open.call(this);
+        if (this.lostTail !== undefined) await storeLosses(this, LOST_TAIL);
+      },
+    });
+  },
+};
+
+const tearIsDamage: PlantedBug = {
+  ...tearIsALoss,
+  name: 'the engine takes one torn write for several',
+  violation: /^audit: recovery: the engine of \w reports a loss/,
+  plant() {
+    const { open } = LogEngine.prototype;
+    return patch(LogEngine.prototype, {
+      async open() {
+        await open.call(this);
+        this.lostTail &&= 'several writes';
+      },
+    });
+  },
+};
+
+const recoveryIgnoresPromises: PlantedBug = {
+  name: 'a recovered replica votes on its promised keys',
+  run: simulated({ ...BLACKOUTS, fsync: 'everysec', virtualSeconds: 20, growingKeys: 1, thinkMs: 20 }),
+  violation: /^audit: copy: /,
+  plant: () => patch(KeyPromises.prototype, { onVotingStarted() {} }),
+};
+
 export const DURABILITY_BUGS: readonly PlantedBug[] = [
   acknowledgedBeforeLog,
   readFromQueue,
   boundNotStored,
   expiryNotSettled,
   queuedOverlooked,
+  tearIsALoss,
+  tearIsDamage,
+  recoveryIgnoresPromises,
 ];

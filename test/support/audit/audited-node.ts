@@ -5,9 +5,10 @@
 
 import type { NodeParts } from '../../../src/node/node-parts.js';
 import type { StorageEngine } from '../../../src/ports/storage-engine.js';
+import { hasSelf } from '../../../src/replication/peer.js';
 import type { Generation } from '../../../src/storage/generation.js';
 import { checkRecord, isTombstone, recordVersion } from '../../../src/version/record.js';
-import { isAbove } from '../../../src/version/version.js';
+import { isAbove, type Version } from '../../../src/version/version.js';
 import {
   type AuditedKey,
   type AuditedKeys,
@@ -32,6 +33,8 @@ export class AuditedNode {
   /** The last batch that has changed each key, until it has committed. */
   readonly #queued = new Map<AuditedKey, number>();
   readonly #stored = new Map<AuditedKey, Stored>();
+  /** The keys whose records were copied below an outstanding promise, with its ballot. */
+  readonly #undercut = new Map<AuditedKey, Version>();
   #generation: Generation | undefined;
 
   constructor(name: string, parts: NodeParts, engine: StorageEngine, keys: AuditedKeys, blame: Blame) {
@@ -41,6 +44,7 @@ export class AuditedNode {
     this.keys = keys;
     this.#watchWrites();
     this.#watchReplies(blame);
+    this.#watchGrants(blame);
   }
 
   /** False while the engine is being reopened or closed. */
@@ -77,6 +81,7 @@ export class AuditedNode {
     this.#generation = this.parts.storage.generation;
     this.#stored.clear();
     this.#queued.clear();
+    this.#undercut.clear();
   }
 
   #onQueued(key: AuditedKey, seq: number): number {
@@ -92,6 +97,7 @@ export class AuditedNode {
       const key = this.keys.enter(hashHi, hashLo, bytes, start, length);
       if (isTombstone(record.bytes, record.start))
         key.deletedUpTo = higher(key.deletedUpTo, recordVersion(record.bytes, record.start));
+      this.#noteUndercut(key, recordVersion(record.bytes, record.start));
       return this.#onQueued(key, put(hashHi, hashLo, bytes, start, length, record));
     };
     store.remove = (...args) => {
@@ -103,6 +109,35 @@ export class AuditedNode {
       }
       return this.#onQueued(key, remove(...args));
     };
+  }
+
+  #noteUndercut(key: AuditedKey, { time, node }: Version): void {
+    const { votes, promises } = this.parts;
+    this.#forgetIfFailed();
+    const promise =
+      votes.onSlot(key.slot) === 'granted' ? undefined : promises.blockerOf(key.ref, time, node);
+    if (promise?.hasEnded === false) this.#undercut.set(key, { time: promise.time, node: promise.node });
+  }
+
+  #watchGrants(blame: Blame): void {
+    const { votes, promises } = this.parts;
+    const grant = votes.grant.bind(votes);
+    votes.grant = (reason, slots) => {
+      grant(reason, slots);
+      for (const [key, { time, node }] of this.#undercut) {
+        const promise = promises.blockerOf(key.ref, 0, 0);
+        if (promise?.hasEnded !== false || !promise.hasBallot(time, node)) this.#undercut.delete(key);
+        else if (votes.onKey(key.ref.hashHi, key.ref.hashLo) === 'granted' && this.#owns(key))
+          blame(
+            'copy',
+            `${this.name} votes on ${keyText(key)} with a record that it has copied below its promise`,
+          );
+      }
+    };
+  }
+
+  #owns({ slot }: AuditedKey): boolean {
+    return hasSelf(this.parts.coordinator.placement.owners(slot));
   }
 
   #noteCollection(key: AuditedKey): void {
