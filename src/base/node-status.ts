@@ -97,6 +97,8 @@ const STATUS = {
     engine: '',
     fsync: '',
     state: '',
+    /** Why failed storage is not reopened, if its files are the reason. */
+    ...optional({ obstacle: { cause: '', remedy: '' } }),
     cacheRecords: 0,
     corruptRecords: 0,
     /** Of those records. `sinceMs` is the time since the last one was found. */

@@ -24,6 +24,7 @@ import { PageFetcher } from '../replication/pages/fetcher.js';
 import { PageLoader } from '../replication/pages/page-loader.js';
 import type { Placement } from '../replication/peer.js';
 import { CorruptRecovery } from '../replication/recovery/corrupt-recovery.js';
+import { hasIntactSources } from '../replication/recovery/intact-sources.js';
 import { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
 import { HeldVersions } from '../replication/replica/held-versions.js';
 import { IncompleteKeys } from '../replication/replica/incomplete-keys.js';
@@ -81,7 +82,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const space = new Space(options.name, clock, log);
   promises.isDiskFull = () => space.shortage === 'disk';
   const descriptors = new Descriptors(options.descriptorsMax ?? Infinity, engine);
-  const diskWatch = new DiskWatch({ disk: ports.disk, engine, committer, space, descriptors, log });
+  const diskWatch = new DiskWatch({ disk: ports.disk, engine, storage, committer, space, descriptors, log });
   if (ports.disk !== undefined) await diskWatch.measure();
   const held = {
     storage,
@@ -164,6 +165,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       .storeAgain()
       .catch((error) => log.warn('background task failed', { error: messageOrCrash(clock, error) }));
   const peers = new Peers();
+  storage.hasSources = () => hasIntactSources(coordinator.placement, peers.links());
   space.onChange = () => {
     coordinator.admission.cache.refresh();
     peers.announce();

@@ -99,6 +99,7 @@ export function statusOf(input: StatusInput): NodeStatus {
       engine: options.storage,
       fsync: options.fsync,
       state: parts.committer.isFailed ? 'failed' : 'open',
+      ...(parts.storage.obstacle && { obstacle: parts.storage.obstacle }),
       cacheRecords: parts.store.cachedRecords,
       ...parts.corruptRecovery.status(),
       scrub: background.scrub.status(),

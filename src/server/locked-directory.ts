@@ -4,14 +4,14 @@
  * Releases up to 0.4.0 take it by opening an empty LevelDB in `lock/`, and so does a system on which `lockFile` is
  * unsupported. Both ways lock the same file, so they exclude each other.
  */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { definite } from '../base/errors.js';
 import { FileDirectory } from '../os/file-directory.js';
 import { type FileLock, lockFile } from '../os/file-lock.js';
+import { LOCK_FILE } from '../ports/directory.js';
 import { inUseMessage, LevelEngine } from '../storage/level/level-engine.js';
 
-/** Removing this file could let two processes in. */
-const LOCKED_FILE = 'LOCK';
+const LOCKED_FILE = basename(LOCK_FILE);
 const LEVEL_BYTES = 64 * 1024;
 
 export function lockedDirectory(path: string, onCloseError?: (error: Error) => void): FileDirectory {

@@ -30,7 +30,8 @@ import {
 } from './commit/group-committer.js';
 import { Generation } from './generation.js';
 import { KEPT_STATE, type KeptName } from './kept-state.js';
-import { LOSS_KEY } from './keyspace.js';
+import { LOSS_KEY, SYNC_KEY } from './keyspace.js';
+import { type Obstacle, OTHER_STORE, obstacleOf } from './reopen-obstacle.js';
 
 export type StorageState = 'starting' | 'open' | 'failed' | 'reopening' | 'closed';
 
@@ -66,6 +67,8 @@ export interface StorageOptions extends Omit<GroupCommitterOptions, 'onFailed'> 
 export class Storage {
   /** For reads. */
   readonly engine: StorageEngine;
+  /** Whether other nodes can supply all that this one stores. Only then does it reopen without some of its data files. */
+  hasSources: () => Promise<boolean> = async () => false;
   readonly #options: StorageOptions;
   readonly #committer: GroupCommitter;
   readonly #reopener: EngineReopener;
@@ -77,6 +80,8 @@ export class Storage {
   /** What the last load has found. */
   #opening: Opening = { hasLoss: false };
   #marker: { readonly key: Uint8Array; readonly value: Uint8Array } | undefined;
+  #obstacle: Obstacle | undefined;
+  #isWatching = false;
   #closing: Promise<void> | undefined;
 
   /** @param options its engine must be open. */
@@ -92,7 +97,7 @@ export class Storage {
       log,
       delayMsMax: options.reopenDelayMsMax,
       onAttempt: () => this.#enter('reopening', ['failed']),
-      contentProblem: () => this.#contentProblem(),
+      checkFiles: () => this.#checkFiles(),
       load: () => this.#reload(),
       onAttemptFailed: () => this.#enter('failed', ['reopening']),
       onReopen: () => this.#onReopen(),
@@ -101,6 +106,11 @@ export class Storage {
 
   get state(): StorageState {
     return this.#state;
+  }
+
+  /** What keeps a failed storage from reopening, if its files do. */
+  get obstacle(): Obstacle | undefined {
+    return this.#obstacle;
   }
 
   /** The progress of the queued writes. It cannot write. */
@@ -163,6 +173,16 @@ export class Storage {
     this.#marker = { key, value };
   }
 
+  /** Fails the storage if someone has deleted, renamed or replaced one of its files. */
+  async watchFiles(): Promise<void> {
+    if (this.#isWatching || this.#state !== 'open' || this.engine.hasItsFiles === undefined) return;
+    this.#isWatching = true;
+    const hasFiles = await this.engine.hasItsFiles();
+    this.#isWatching = false;
+    // The engine now fails every write, but an idle node would make none.
+    if (!hasFiles) this.#committer.put(SYNC_KEY, new Uint8Array(0));
+  }
+
   /** See {@link GroupCommitter.stampBatches}. */
   stampBatches(report: (seq: number) => void): void {
     this.#committer.stampBatches(report);
@@ -223,7 +243,23 @@ export class Storage {
     this.#opening = { hasLoss: isReported || engine.getSync(LOSS_KEY) !== undefined };
   }
 
+  async #checkFiles(): Promise<void> {
+    const found = (await this.engine.findFiles?.()) ?? 'complete';
+    const obstacle = await obstacleOf(found, this.hasSources);
+    if (obstacle !== undefined) this.#stayFailed(obstacle);
+    if (found === 'incomplete') this.engine.giveUpFiles?.();
+  }
+
+  #stayFailed(obstacle: Obstacle): never {
+    const message = `${obstacle.cause}: ${obstacle.remedy}`;
+    if (obstacle !== this.#obstacle) this.#options.log.error(message, { event: 'storage' });
+    this.#obstacle = obstacle;
+    throw new Error(message);
+  }
+
   async #reload(): Promise<void> {
+    if (!this.#isSameStore()) this.#stayFailed(OTHER_STORE);
+    this.#obstacle = undefined;
     const lost = this.#committer.lostCommits();
     await this.#options.storeLosses?.(lost);
     await this.#load(lost);
@@ -246,12 +282,11 @@ export class Storage {
       this.#committer.putDurable(this.#marker.key, this.#marker.value, () => {});
   }
 
-  #contentProblem(): string | undefined {
+  #isSameStore(): boolean {
     const marker = this.#marker;
     const found = marker === undefined ? undefined : this.engine.getSync(marker.key);
-    if (marker === undefined || (found !== undefined && equalBytes(found, marker.value))) return undefined;
+    if (marker === undefined || (found !== undefined && equalBytes(found, marker.value))) return true;
     // The marker may have been in the dropped part of the log. An empty replacement store reports no dropped writes.
-    if (this.engine.hasDroppedWrites === true) return undefined;
-    return 'the data directory no longer holds the store that this node started with: restore that store, or stop the node, empty the directory and restart with --join';
+    return this.engine.hasDroppedWrites === true;
   }
 }

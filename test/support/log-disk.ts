@@ -276,6 +276,17 @@ export class LogDisk extends VirtualDisk {
       .map(([name]) => name);
   }
 
+  get files(): VirtualFiles['files'] {
+    return this.#disk.files;
+  }
+
+  /** An empty directory takes the place of the disk, whose open files still work. @returns a function that mounts it again. */
+  unmount(): () => void {
+    const { files } = this.#disk;
+    this.#disk.exchange(new Map());
+    return () => this.#disk.exchange(files);
+  }
+
   removeFile(name: string): void {
     this.wasDamaged = true;
     this.#disk.files.delete(name);

@@ -32,8 +32,11 @@ export function nodeFindings(status: ReportedStatus): Finding[] {
 
 function stateFindings(status: ReportedStatus): Finding[] {
   const { disk } = status;
+  const obstacle = status.storage?.obstacle;
   switch (status.state) {
     case 'storage-failed':
+      if (obstacle)
+        return [finding('storage-failed', `storage failed: ${text(obstacle.cause)}`, text(obstacle.remedy))];
       return disk?.state === 'full'
         ? [
             finding(

@@ -6,8 +6,7 @@
  * successful fsync. Each attempt replays the log, so attempts back off. If the engine fails again soon after reopening,
  * as on a nearly full disk, the back-off continues where it left off.
  *
- * The reopened store must be the one that was open before. A removed directory or an unmounted disk looks like an empty
- * store, so the engine stays failed until the original store is back.
+ * A removed directory or an unmounted disk looks like an empty store, so the owner checks the files before the open, and the content after it.
  */
 import { messageOf } from '../../base/errors.js';
 import type { Clock, Timer } from '../../ports/clock.js';
@@ -25,9 +24,9 @@ export interface EngineReopenerOptions {
   readonly engine: StorageEngine;
   readonly clock: Clock;
   readonly log: Log;
-  /** Checks the content of the reopened engine. Returns an error message, or undefined if it is the expected store. */
-  readonly contentProblem: () => string | undefined;
-  /** Reads the expected store, before the probe. */
+  /** Rejects if the closed engine must not be opened. */
+  readonly checkFiles: () => Promise<void>;
+  /** Reads the store, before the probe. Rejects if it is not the expected one. */
   readonly load: () => Promise<void>;
   readonly onAttempt: () => void;
   readonly onAttemptFailed: () => void;
@@ -44,7 +43,6 @@ export class EngineReopener {
   #isStopped = false;
   #delayMs = REOPEN_DELAY_MS;
   #reopenedAtMs = -Infinity;
-  #lastProblem: string | undefined;
 
   constructor(options: EngineReopenerOptions) {
     this.#options = options;
@@ -75,15 +73,12 @@ export class EngineReopener {
   }
 
   async #try(): Promise<void> {
-    const { engine, clock, log, contentProblem, load, onAttempt, onAttemptFailed, onReopen } = this.#options;
+    const { engine, clock, log, checkFiles, load, onAttempt, onAttemptFailed, onReopen } = this.#options;
     onAttempt();
     try {
       await engine.close();
+      await checkFiles();
       await engine.open();
-      const problem = contentProblem();
-      if (problem !== undefined && problem !== this.#lastProblem) log.error(problem);
-      this.#lastProblem = problem;
-      if (problem !== undefined) throw new Error(problem);
       await load();
       await this.#probe();
     } catch (error) {

@@ -22,6 +22,7 @@ import type {
   EngineScan,
   StorageEngine,
 } from '../../ports/storage-engine.js';
+import { FileWatch } from '../file-watch.js';
 import { pageRange, SYNCED_KEY } from '../keyspace.js';
 import { LevelCompactor } from './level-compactor.js';
 import { LevelFsyncMarker } from './level-fsync-marker.js';
@@ -66,11 +67,16 @@ const MIGRATE_ADVICE =
 const SYNC: ChainedBatchWriteOptions = Object.freeze({ sync: true });
 /** Records and pages have a lower first key byte than hints and metadata. */
 const DATA_END = pageRange().to[0]!;
+/** LevelDB creates and removes its logs and tables by itself, so only these files are watched, and the fsync marker. */
+const WATCHED = ['CURRENT', 'LOCK'];
 const EMPTY = new Uint8Array(0);
 const NO_SYNC: ChainedBatchWriteOptions = Object.freeze({ sync: false });
 
 export class LevelEngine implements StorageEngine {
   readonly #options: LevelEngineOptions;
+  readonly #directory: FileWatch | undefined;
+  /** Someone has removed or replaced a file of the open store. */
+  #fileProblem: Error | undefined;
   #db: Db | undefined;
   #fsyncMarker: LevelFsyncMarker | undefined;
   hasDroppedWrites = false;
@@ -83,6 +89,7 @@ export class LevelEngine implements StorageEngine {
 
   constructor(options: LevelEngineOptions) {
     this.#options = options;
+    this.#directory = options.directory && new FileWatch(options.directory, (name) => name !== 'CURRENT');
   }
 
   async open(): Promise<void> {
@@ -98,6 +105,9 @@ export class LevelEngine implements StorageEngine {
       throw definite('STORAGE_FAILED', openMessage(path, error), error);
     }
     try {
+      this.#directory?.reset();
+      this.#fileProblem = undefined;
+      await this.#directory?.begin(WATCHED);
       this.#fsyncMarker = await this.#openFsyncMarker(db);
     } catch (error) {
       await db.close();
@@ -125,6 +135,12 @@ export class LevelEngine implements StorageEngine {
     }
     this.#fsyncMarker?.close();
     this.#fsyncMarker = undefined;
+  }
+
+  async hasItsFiles(): Promise<boolean> {
+    const problem = await this.#directory?.check();
+    this.#fileProblem ??= problem;
+    return problem === undefined;
   }
 
   getSync(key: Uint8Array): Uint8Array | undefined {
@@ -161,7 +177,11 @@ export class LevelEngine implements StorageEngine {
         onChange(key);
         batch.del(key);
       },
-      write: (sync, done) => this.#enqueue(() => writeBatch(batch, sync, marker), done),
+      write: (sync, done) =>
+        this.#enqueue(
+          () => (this.#fileProblem ? Promise.reject(this.#fileProblem) : writeBatch(batch, sync, marker)),
+          done,
+        ),
       abandon: () => void batch.close(),
     };
   }
@@ -195,7 +215,7 @@ export class LevelEngine implements StorageEngine {
   }
 
   async #openFsyncMarker(db: Db): Promise<LevelFsyncMarker | undefined> {
-    const { directory } = this.#options;
+    const directory = this.#directory;
     return directory === undefined ? undefined : LevelFsyncMarker.open(directory, db.getSync(SYNCED_KEY));
   }
 

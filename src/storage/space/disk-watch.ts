@@ -1,5 +1,5 @@
 /**
- * Follows the free space on the data disk, reports it to {@link Space}, and lets the engine reclaim space.
+ * Follows the free space on the data disk, reports it to {@link Space}, and lets the engine reclaim space and check that it has its files.
  *
  * It measures at every tick, because other processes use the disk too. Writes can fill a small disk between two ticks,
  * so it also subtracts each queued write from the last measurement, and measures more often as the reserve comes near.
@@ -12,6 +12,7 @@ import type { Disk, DiskSpace } from '../../ports/disk.js';
 import type { Log } from '../../ports/log.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { Commits } from '../commit/group-committer.js';
+import type { Storage } from '../storage.js';
 import type { Descriptors } from './descriptors.js';
 import { ballastOf, isLow, levelOf, reserveOf, roomOf } from './disk-budget.js';
 import { type Space, spaceAdvice } from './space.js';
@@ -25,6 +26,7 @@ export interface DiskWatchOptions {
   /** Undefined if the storage is not on a disk. */
   readonly disk: Disk | undefined;
   readonly engine: StorageEngine;
+  readonly storage: Pick<Storage, 'watchFiles'>;
   readonly committer: Commits;
   readonly space: Space;
   readonly descriptors: Descriptors;
@@ -67,6 +69,7 @@ export class DiskWatch {
     if (this.#isStopped) return;
     this.#options.committer.latency.onLag(ownLagMs);
     this.#options.engine.reclaim?.(nowMs);
+    void this.#options.storage.watchFiles();
     void this.measure();
   }
 
