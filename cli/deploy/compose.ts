@@ -81,7 +81,7 @@ volumes:
     names.map((name) => `${name}: {}`),
   )}
   # Docker empties a container's own /dev/shm at each restart. This one lasts while any node runs, so a node that crashed
-  # finds its commit counter, and need not recover from its peers.
+  # finds its commit counter, which tells it whether its volume has lost writes.
   shm:
     # Podman would take "size" for a disk quota, and refuse the volume.
     driver_opts: { type: tmpfs, device: tmpfs, o: "nr_blocks=4096,uid=${IMAGE_USER_ID},gid=${IMAGE_USER_ID}" }

@@ -269,7 +269,7 @@ spec:
       volumes:
         - name: credentials
           secret: { secretName: ${quoted(`${name}-credentials`)}, defaultMode: ${0o440} } # 0440
-        # Outlasts a crash of the container, so the node finds its commit counter, and need not recover from its peers.
+        # Outlasts a crash of the container, so the node finds its commit counter, which tells it whether its volume has lost writes.
         - name: counters
           emptyDir: { medium: Memory, sizeLimit: 16Mi }
   ${indented(2, growComment(options))}

@@ -11,7 +11,7 @@ export const PORT = 7400;
 export const HTTP_PORT = 8400;
 /** A node gives two thirds of its open files to clients. */
 export const OPEN_FILES = 65_536;
-/** A graceful shutdown takes a few seconds, most of them for the last fsync. */
+/** A graceful shutdown takes a few seconds, and longer on a slow disk. */
 export const STOP_SECONDS = 60;
 /** The id of the user and group `node` in the official Node.js images. */
 export const IMAGE_USER_ID = 1000;

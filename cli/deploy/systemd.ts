@@ -124,7 +124,7 @@ SuccessExitStatus=143
 TimeoutStopSec=${STOP_SECONDS}
 
 # systemd deletes a dynamic user's files in /dev/shm when the process ends. This directory outlasts a crash, so the node
-# finds its commit counter, and need not recover from its peers.
+# finds its commit counter, which tells it whether its disk has lost writes.
 RuntimeDirectory=quoral/%i
 RuntimeDirectoryPreserve=yes
 BindPaths=%t/quoral/%i:/dev/shm

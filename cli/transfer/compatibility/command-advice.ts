@@ -64,7 +64,9 @@ const ADVICE: readonly (readonly [RegExp, Advice])[] = [
     problem: 'which here returns at once, with 1 for three replicas and 0 on a single node',
     remedy: 'remove it or expect no more than that, because writes are replicated before their replies',
   }),
-  row('waitaof', 'WAITAOF', { remedy: 'remove it, and start the nodes with --fsync always' }),
+  row('waitaof', 'WAITAOF', {
+    remedy: 'remove it: with the default --fsync always, a write is fsynced before its reply',
+  }),
   row('dump restore migrate', 'serialized values', {
     remedy: 'use COPY or MOVE within the cluster, and "kvcli export" and "kvcli import" between clusters',
   }),
