@@ -51,6 +51,19 @@ t.test('a proposal that all replicas refused is not resent after the backoff', a
   t.strictSame(rig.answers, []);
 });
 
+t.test(
+  'a proposal that only a non-voting replica has stored is indeterminate, and does not run again',
+  async (t) => {
+    const rig = changing(undefined, true);
+    answer(rig, REPLICA_PROMISE, () => reply.plain('same'));
+    const busy = new Reply().refused('BUSY', 'the disk is far behind');
+    const replies = [new Reply().unsure(true), busy, busy];
+    answer(rig, REPLICA_APPLY, () => replies.shift()!);
+    rig.clock.advance(100);
+    t.strictSame([rig.answers, rig.sent()], [['QUORUM_CONTESTED'], []]);
+  },
+);
+
 t.test('an operation that changes nothing skips the accept round, except during catch-up', async (t) => {
   for (const isCatchingUp of [false, true]) {
     const rig = changing(() => undefined, isCatchingUp);

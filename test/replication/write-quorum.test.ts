@@ -45,6 +45,7 @@ function decide(c: Case): WriteDecision {
   quorum.unsure = unsure;
   quorum.lost = lost;
   quorum.passed = passed;
+  for (let i = 0; i < accepted + unsure + lost; i++) quorum.addPossibleHolder(i);
   quorum.trustsDenials = c.trustsDenials ?? true;
   quorum.outstanding -= accepted + stale + unsure + lost + refused + passed;
   return quorum.decide();
@@ -162,7 +163,9 @@ t.test('reset clears the previous attempt', async (t) => {
   const quorum = new WriteQuorum();
   quorum.reset(3, 2, 3, false);
   quorum.accepted = quorum.stale = quorum.unsure = quorum.lost = 2;
+  quorum.addPossibleHolder(0);
   quorum.reset(3, 2, 3, false);
   t.equal(quorum.decide(), WAIT);
+  t.notOk(quorum.isPossibleHolder(0));
   t.matchStrict(quorum, { outstanding: 3, accepted: 0, stale: 0, unsure: 0, lost: 0 });
 });

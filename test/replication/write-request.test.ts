@@ -7,6 +7,7 @@ import type { Responder } from '../../src/replication/peer.js';
 import type { Inbox } from '../../src/replication/replica/inbox.js';
 import { Reply } from '../../src/replication/reply.js';
 import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
+import { REPLICA_APPLY } from '../../src/wire/message-type.js';
 import { coordinating } from './coordinator-rig.js';
 import { keyRef } from './replica-rig.js';
 
@@ -121,6 +122,64 @@ t.test('a new owner is asked again until it votes, if a replica fails during the
     coordinator.onReply(peers[2]!, id, next);
   }
   t.equal(answer(), 'done');
+});
+
+const busy = new Reply().refused('BUSY', 'the disk is far behind');
+const passed = new Reply().named('stale', 1e15, 7).passed(true);
+
+/** A two-phase write that a new owner has stored without a vote, and that it has just been sent again. */
+function resentToNewOwner(others: readonly Reply[], isOwnerLive = true) {
+  const rig = coordinating(3, true);
+  const { coordinator, clock, peers, sent } = rig;
+  const { first: owner, id: queryId, answer } = writing(rig);
+  for (const peer of peers.slice(1)) coordinator.onReply(peer, queryId, reply.plain('same'));
+  const { id } = sent()[0]!;
+  coordinator.onReply(owner, id, reply.unsure(true));
+  const othersReply = (): void => {
+    for (const [i, other] of others.entries()) coordinator.onReply(peers[i + 1]!, id, other);
+  };
+  othersReply();
+  owner.isLive = isOwnerLive;
+  clock.advance(20);
+  sent();
+  return { ...rig, owner, id, answer, othersReply };
+}
+
+for (const [name, others, second] of [
+  ['is down, and the others refuse', [busy, busy], undefined],
+  ['refuses the resend too', [busy, busy], busy],
+  ['blocks the resend', [busy, busy], new Reply().named('barred', 1e15, 7)],
+  ['is down, and another replica denies the write', [busy, passed], undefined],
+  ['denies the resend, like one of the others', [new Reply().applied(false), passed], passed],
+] as const)
+  t.test(
+    `a write stays indeterminate under its version if a new owner has stored it and ${name}`,
+    async (t) => {
+      const rig = resentToNewOwner(others, second !== undefined);
+      const { coordinator, clock, owner, id, sent } = rig;
+      if (second !== undefined) coordinator.onReply(owner, id, second);
+      for (let ms = 0; ms < 1000 && rig.answer() === ''; ms += 20) {
+        rig.othersReply();
+        clock.advance(20);
+      }
+      t.matchStrict(rig.answer(), /\?$/);
+      t.ok(
+        sent().every((frame) => frame.id === id),
+        'no other round has begun',
+      );
+    },
+  );
+
+t.test('a write that a new owner has stored keeps its version when the slot moves again', async (t) => {
+  const { coordinator, clock, placement, owner, id, sent } = resentToNewOwner([busy, busy]);
+  coordinator.onReply(owner, id, reply.refused('EPOCH_MISMATCH', 'the configurations differ'));
+  coordinator.setPlacement({ ...placement, epoch: 2, since: () => 2 });
+  clock.advance(100);
+  t.strictSame(
+    sent().map(({ type }) => type),
+    [REPLICA_APPLY, REPLICA_APPLY, REPLICA_APPLY],
+    'no version query',
+  );
 });
 
 t.test('a replica that recovers lost data is not asked again', async (t) => {

@@ -113,25 +113,22 @@ export class AcceptRound {
   /** Counts each replica once, because the network may duplicate a reply. */
   onReply(replica: number, reply: Reply): ReplyEffect {
     if (this.#states[replica] !== PENDING) return 'ignored';
+    const { quorum } = this;
+    const { kind } = reply;
+    if (kind !== 'refused' && kind !== 'stale' && kind !== 'barred') quorum.addPossibleHolder(replica);
     if (this.#isTemporary(reply) && !this.isCrossing) {
       this.#states[replica] = DEFERRED;
       return 'deferred';
     }
-    const { quorum } = this;
     this.#stopWaiting(replica);
-    switch (reply.kind) {
+    switch (kind) {
       case 'applied':
         this.#states[replica] = GRANTED;
         quorum.accepted++;
         this.replaced.onApplied(reply);
         break;
       case 'stale':
-        if (this.#firstRound !== 'none' && reply.isPassed) {
-          this.#states[replica] = PASSED;
-          quorum.passed++;
-        } else if (this.#missedQuery(replica)) quorum.uninformed++;
-        else quorum.stale++;
-        this.#onConflict(reply);
+        this.#onStale(replica, reply);
         break;
       case 'barred':
         this.#states[replica] = BLOCKED;
@@ -139,10 +136,7 @@ export class AcceptRound {
         this.#onConflict(reply);
         break;
       case 'unsure':
-        if (this.#firstRound === 'query' && reply.isPassed) quorum.lost++;
-        else if (reply.isNonVoting || this.#missedQuery(replica)) quorum.uninformed++;
-        else quorum.unsure++;
-        if (this.#willVote(reply)) this.#states[replica] = NON_VOTING;
+        this.#onUnsure(replica, reply);
         break;
       case 'refused':
         if (this.#isTemporary(reply)) break;
@@ -158,9 +152,29 @@ export class AcceptRound {
         quorum.lost++;
         break;
       default:
-        return unreachable(reply.kind);
+        return unreachable(kind);
     }
     return 'counted';
+  }
+
+  #onStale(replica: number, reply: Reply): void {
+    const { quorum } = this;
+    // A replica does not remember what a coordinator has delivered, so it may deny a version that it stored before it had a vote.
+    if (quorum.isPossibleHolder(replica)) this.#onUnsure(replica, reply);
+    else if (this.#firstRound !== 'none' && reply.isPassed) {
+      this.#states[replica] = PASSED;
+      quorum.passed++;
+    } else if (this.#missedQuery(replica)) quorum.uninformed++;
+    else quorum.stale++;
+    this.#onConflict(reply);
+  }
+
+  #onUnsure(replica: number, reply: Reply): void {
+    const { quorum } = this;
+    if (this.#firstRound === 'query' && reply.isPassed) quorum.lost++;
+    else if (reply.isNonVoting || this.#missedQuery(replica)) quorum.uninformed++;
+    else quorum.unsure++;
+    if (this.#willVote(reply)) this.#states[replica] = NON_VOTING;
   }
 
   decide(): WriteDecision {
@@ -186,6 +200,7 @@ export class AcceptRound {
       replyTimes.onAsked();
       if (!isOverdue || replyTimes.silentMs < silentMsMin) continue;
       this.#stopWaiting(i);
+      quorum.addPossibleHolder(i);
       quorum.lost++;
     }
     return isOverdue && this.decide() !== WAIT;

@@ -17,6 +17,9 @@
  *
  * A write has *crossed* if it continues on a new replica set. A previous replica may have accepted the version and
  * transferred it, so the write keeps its version and is never declared dead.
+ *
+ * The counts describe each replica's latest response, and asking a replica again withdraws that. So they cannot show that
+ * the version is nowhere. Only the set of *possible holders* can, which never shrinks.
  */
 import { assert } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
@@ -38,6 +41,8 @@ export class WriteQuorum {
   #needed = 0;
   #isTwoPhase = false;
   #hasCrossed = false;
+  /** A bit for each replica that was sent the version, and whose response did not rule out that it has stored it. */
+  #possibleHolders = 0;
   /** Replicas that were sent the version and have not answered. */
   outstanding = 0;
   accepted = 0;
@@ -60,6 +65,7 @@ export class WriteQuorum {
 
   reset(replicas: number, needed: number, sent: number, isTwoPhase: boolean, hasCrossed = false): void {
     this.#hasCrossed = hasCrossed;
+    this.#possibleHolders = 0;
     this.#replicas = replicas;
     this.#needed = needed;
     this.#isTwoPhase = isTwoPhase;
@@ -73,11 +79,17 @@ export class WriteQuorum {
     this.lost = 0;
   }
 
+  addPossibleHolder(replica: number): void {
+    this.#possibleHolders |= 1 << replica;
+  }
+
+  isPossibleHolder(replica: number): boolean {
+    return (this.#possibleHolders & (1 << replica)) !== 0;
+  }
+
   /** No replica has the version, and none can still receive it. */
   get isNowhere(): boolean {
-    return (
-      !this.#hasCrossed && this.outstanding + this.accepted + this.unsure + this.uninformed + this.lost === 0
-    );
+    return !this.#hasCrossed && this.#possibleHolders === 0 && this.outstanding === 0;
   }
 
   /**
