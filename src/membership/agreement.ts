@@ -88,6 +88,8 @@ interface Electorate {
 interface PendingChange {
   readonly change: Change;
   readonly lost: readonly Member[];
+  /** See {@link Agreement.changeLatest}. */
+  readonly needsLatestBase: boolean;
   readonly resolve: (config: ClusterConfig) => void;
   readonly reject: (error: unknown) => void;
   /** Attempts that ended without choosing this change. */
@@ -134,8 +136,20 @@ export class Agreement {
    *   That error is indeterminate if an acceptor may have accepted the change.
    */
   change(change: Change, lost: readonly Member[] = []): Promise<ClusterConfig> {
+    return this.#enqueue(change, lost, false);
+  }
+
+  /**
+   * Like {@link change}, for an operator, who does not try again when this node learns of a newer configuration. If this node's
+   * own already has the change, a prepare phase must first show that no successor was chosen, which might have undone it.
+   */
+  changeLatest(change: Change, lost: readonly Member[] = []): Promise<ClusterConfig> {
+    return this.#enqueue(change, lost, true);
+  }
+
+  #enqueue(change: Change, lost: readonly Member[], needsLatestBase: boolean): Promise<ClusterConfig> {
     return new Promise((resolve, reject) => {
-      this.#queue.push({ change, lost, resolve, reject, attempts: 0, wasProposed: false });
+      this.#queue.push({ change, lost, needsLatestBase, resolve, reject, attempts: 0, wasProposed: false });
       if (!this.#isProposing) void this.#proposeAll();
     });
   }
@@ -184,7 +198,8 @@ export class Agreement {
 
   /**
    * Applies the pending changes to `base` in order, and returns the result with the changes that it includes. Every
-   * configuration but the first is built here, so no change has to keep the stored acceptors valid itself.
+   * configuration but the first is built here, so no change has to keep the stored acceptors valid itself. The result
+   * is `base` itself if the batch only needs it confirmed as the latest.
    */
   #buildProposal(base: ClusterConfig): { next: ClusterConfig; batch: readonly PendingChange[] } {
     let next = base;
@@ -193,29 +208,35 @@ export class Agreement {
       // The electorate depends on the lost members, so a change that names any is proposed alone.
       if (batch.length > 0 && (pending.lost.length > 0 || batch[0]!.lost.length > 0)) break;
       const changed = this.#applyChange(pending, next, batch.length === 0);
-      if (changed === next) continue;
-      next = { ...changed, epoch: base.epoch };
+      if (changed === undefined) continue;
+      if (changed !== next) next = { ...changed, epoch: base.epoch };
       batch.push(pending);
     }
-    return { next: withAcceptors({ ...next, epoch: base.epoch + 1 }), batch };
+    return { next: next === base ? base : withAcceptors({ ...next, epoch: base.epoch + 1 }), batch };
   }
 
   /**
-   * Applies one change to `config`. Returns `config` if the change is a no-op or throws.
+   * Applies one change to `config`. Returns undefined if the change throws, or is a no-op that needs no ballot.
    * @param isOnChosenBase whether `config` is the chosen base. Only then is a no-op or an error final and reported to the
    *   caller. On top of other pending changes, which may never be chosen, the change stays queued.
    */
-  #applyChange(pending: PendingChange, config: ClusterConfig, isOnChosenBase: boolean): ClusterConfig {
+  #applyChange(
+    pending: PendingChange,
+    config: ClusterConfig,
+    isOnChosenBase: boolean,
+  ): ClusterConfig | undefined {
     try {
       const changed = pending.change(config, pending.wasProposed) ?? config;
-      if (changed === config && isOnChosenBase)
-        for (const { resolve } of this.#dequeue([pending])) resolve(config);
-      return changed;
+      if (changed !== config) return changed;
+      if (!isOnChosenBase) return undefined;
+      // A change that reached the accept phase has already been through a prepare phase that found no successor.
+      if (pending.needsLatestBase && !pending.wasProposed) return config;
+      for (const { resolve } of this.#dequeue([pending])) resolve(config);
     } catch (error) {
       crashOnAssertion(this.#options.clock, error);
       if (isOnChosenBase) for (const { reject } of this.#dequeue([pending])) reject(error);
-      return config;
     }
+    return undefined;
   }
 
   /** Removes these changes from the queue, so that the caller can resolve or reject them. */
@@ -265,6 +286,8 @@ export class Agreement {
     const promises = await this.#askQuorum(names, CONFIG_PREPARE, proposal, needed);
     assert(promises.length >= needed, 'a proposer has a quorum of promises before it asks for acceptance');
     const config = highestAccepted(promises)?.config ?? next;
+    // No acceptor of the quorum has accepted a successor, so none was chosen, and there is nothing to propose.
+    if (config === base) return base;
     if (config === next) for (const pending of batch) pending.wasProposed = true;
     await this.#askQuorum(names, CONFIG_ACCEPT, { ...proposal, config }, needed);
     await this.#publish(base, config);

@@ -73,6 +73,38 @@ t.test('a chosen configuration takes effect even if its proposer cannot store it
   t.strictSame([b.config?.copyRate, c.config?.copyRate], [5000, 5000]);
 });
 
+/** b has set a copy rate, of which a knows nothing. */
+async function outdated() {
+  const { world, machines } = worldOf(3);
+  const { a, b } = machines;
+  world.crash(a);
+  await Promise.all([b.change({ change: 'throttle', bytesPerSecond: 5000 }), world.pass(ALL)]);
+  a.start();
+  return { world, ...machines };
+}
+
+t.test('a member that is behind applies a change that its own configuration already has', async (t) => {
+  const { world, a, b } = await outdated();
+  t.strictSame((await Promise.all([a.change({ change: 'throttle' }), world.pass(ALL)]))[0], DONE);
+  t.equal(b.config?.copyRate, undefined);
+});
+
+t.test('a member that cannot catch up refuses a change that its own configuration already has', async (t) => {
+  const { world, a } = await outdated();
+  a.isFull = true;
+  const [{ said, isRefused }] = await Promise.all([a.change({ change: 'throttle' }), world.pass(ALL)]);
+  t.ok(isRefused, said);
+});
+
+t.test('a change that the latest configuration already has takes no epoch', async (t) => {
+  const { world, machines } = worldOf(3);
+  const { a, c } = machines;
+  const { epoch } = a.config!;
+  world.crash(c);
+  t.strictSame((await Promise.all([a.change({ change: 'throttle' }), world.pass(ALL)]))[0], DONE);
+  t.equal(a.config?.epoch, epoch);
+});
+
 t.test('the remaining members decide when all acceptors are lost', async (t) => {
   const { world, machines } = worldOf(4);
   const gone = ['a', 'b', 'c'] as const;

@@ -80,7 +80,7 @@ export class Admission {
     const { state, agreement, requireVotes } = this.#options;
     if (dead.length > 0 && body.acceptLoss !== true) await requireVotes(dead, this.#shortageAfter(body));
     const lost = dead.flatMap((name) => (state.config && memberNamed(state.config, name)) ?? []);
-    const { epoch } = await agreement.change((config, wasProposed) => {
+    const { epoch } = await agreement.changeLatest((config, wasProposed) => {
       requireNotReplaced(config, lost);
       return change(config, wasProposed);
     }, lost);

@@ -7,7 +7,7 @@ import { featureLevelOf, REDIS_BEHAVIOR_LEVEL } from '../../membership/config/fe
 
 export interface BehaviorParts {
   readonly state: { readonly config: ClusterConfig | undefined };
-  readonly agreement: { change(change: (config: ClusterConfig) => ClusterConfig): Promise<unknown> };
+  readonly agreement: { changeLatest(change: (config: ClusterConfig) => ClusterConfig): Promise<unknown> };
 }
 
 export class BehaviorSetting {
@@ -28,7 +28,7 @@ export class BehaviorSetting {
     if (behavior === '7.0') requireMembership(node);
     else requireFeature('the scans and numbers of Redis 7.4', REDIS_BEHAVIOR_LEVEL, node);
     const redisBehavior = behavior === '7.0' ? undefined : behavior;
-    await agreement.change((config) =>
+    await agreement.changeLatest((config) =>
       config.redisBehavior === redisBehavior ? config : successor(config, { redisBehavior }),
     );
   }
