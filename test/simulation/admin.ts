@@ -234,6 +234,9 @@ export class Admin {
       if (answer?.kind === 'result') this.#mayBePending = false;
       return 'an earlier change may be pending';
     }
+    // A node whose storage has failed still answers, with the last configuration that it could store.
+    const epochs = cluster.names.map((name) => cluster.machine(name).parts?.state.epoch ?? 0);
+    if (Number(ring.epoch) < Math.max(...epochs)) return `${at} has an outdated configuration`;
     return ring.move === undefined ? '' : 'data moves';
   }
 
