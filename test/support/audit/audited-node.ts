@@ -5,7 +5,7 @@
 
 import type { NodeParts } from '../../../src/node/node-parts.js';
 import type { StorageEngine } from '../../../src/ports/storage-engine.js';
-import { hasSelf } from '../../../src/replication/peer.js';
+import { hasSelf, keepsSlot } from '../../../src/replication/peer.js';
 import type { Generation } from '../../../src/storage/generation.js';
 import { checkRecord, isTombstone, recordVersion } from '../../../src/version/record.js';
 import { isAbove, type Version } from '../../../src/version/version.js';
@@ -140,9 +140,11 @@ export class AuditedNode {
     return hasSelf(this.parts.coordinator.placement.owners(slot));
   }
 
+  /** A previous owner purges tombstones too, which the owners keep. Even an old one may be a recent expired form that some of them lack. */
   #noteCollection(key: AuditedKey): void {
     const stored = this.stored(key);
-    const { gcWatermarks, state } = this.parts;
+    const { coordinator, gcWatermarks, state } = this.parts;
+    if (!keepsSlot(coordinator.placement, key.slot)) return;
     if (stored.kind !== 'tombstone' || stored.version.time > gcWatermarks.collected(key.slot)) return;
     if (isAbove(stored.version, key.collected.version))
       key.collected = { version: stored.version, epoch: state.epoch };
