@@ -57,6 +57,7 @@ export async function quorum(session: Session, request: QuorumRequest): Promise<
   requireUpgraded(reports);
   // The node checks the ranges. `force` skips its check of a single step, which the steps below make unnecessary.
   await client.planChange({ change: 'quorum', ...given, force: true }, readOptions(settings, session.signal));
+  requireLatestQuorums(ring, reports);
   const n = effectiveReplicas(ring);
   const target = { readQuorum: ring.readQuorum, writeQuorum: ring.writeQuorum, ...given };
   // If the target's reads may miss writes anyway, there is no guarantee to preserve.
@@ -183,6 +184,18 @@ function requireUpgraded(reports: readonly NodeReport[]): void {
   throw new UsageError(`an older version runs on ${older}, which cannot change the quorums`, {
     advice: 'finish the upgrade first',
   });
+}
+
+/** The steps start from the quorums of the node that answered, which may be behind. There may then seem to be nothing to change. */
+function requireLatestQuorums(ring: RingInfo, reports: readonly NodeReport[]): void {
+  const { r, w } = quorumSizes(ring, effectiveReplicas(ring));
+  const ahead = reports.find(
+    ({ status }) =>
+      numberOf(status?.epoch) > ring.epoch && (status?.readQuorum !== r || status.writeQuorum !== w),
+  );
+  if (ahead === undefined) return;
+  const message = `${ahead.name} has a newer configuration with other quorums: run the command against ${ahead.address}`;
+  throw definite('CONFIG_CHANGING', message);
 }
 
 /** A member that is down keeps its old quorums, and a repair covers neither it nor the slots that are moving. */

@@ -125,6 +125,17 @@ t.test('it changes nothing while a member is down or data moves', async (t) => {
   t.strictSame(await quorums(cluster), ['2/2', '2/2', '2/2']);
 });
 
+t.test('a node that has missed a change does not pass its own quorums off as those in force', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.disk('a').failure = 'input/output error';
+  t.equal(await cluster.change('b', 'quorum', { readQuorum: 3 }), 'done');
+  for (const flags of ['--read majority', '--read majority --force']) {
+    const { exitCode, notes } = await quorum(cluster, flags);
+    t.not(exitCode, 0);
+    t.matchStrict(notes.join(), /has a newer configuration with other quorums/);
+  }
+});
+
 t.test('an interrupt leaves the larger quorums, and the same command finishes the change', async (t) => {
   const cluster = await Cluster.formed();
   const interrupt = new AbortController();
