@@ -45,7 +45,6 @@ async function untilCutover(cluster: Cluster): Promise<string[]> {
 
 t.test('a write that only a new owner has stored is indeterminate after its link breaks', async (t) => {
   const cluster = await Cluster.formed({
-    storage: 'log',
     delayMs: [1, 1],
     options: { diskBacklog: BACKLOG },
   });

@@ -7,7 +7,7 @@ import type { Stage } from './fault.js';
 import type { WorkloadContext } from './workload.js';
 
 t.test('the operator undoes a change that the first node has not stored yet', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd'], storage: 'log' });
+  const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd'] });
   cluster.disk('a').failure = 'input/output error';
   t.equal(await cluster.change('b', 'weight', { name: 'c', weight: 0 }), 'done');
   cluster.clock.setTimer(2000, () => (cluster.disk('a').failure = undefined));

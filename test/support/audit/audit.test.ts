@@ -14,7 +14,7 @@ async function expiredWithoutOneOwner() {
   const problems: string[] = [];
   const audit = new Audit({ isDurable: true, onProblem: (problem) => problems.push(problem) });
   const nodes = ['a', 'b', 'c', 'd'];
-  const cluster = await Cluster.formed({ nodes, storage: 'log', audit, options: { tombstoneGraceMs: 2000 } });
+  const cluster = await Cluster.formed({ nodes, audit, options: { tombstoneGraceMs: 2000 } });
   const slotOf = (key: string) => slotOfEngineKey(cluster.engineKey(key));
   const owners = cluster.machine('a').parts!.coordinator.placement.owners(slotOf(KEY));
   const [first, second, last] = owners.map(({ name }) => name) as [string, string, string];
