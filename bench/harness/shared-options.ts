@@ -43,7 +43,7 @@ export const GET_SHARE = mapped(
 
 export const FSYNC = oneOf(
   'fsync MODE',
-  'everysec',
+  'always',
   ['always', 'everysec', 'never'],
   'always, everysec or never',
 );

@@ -20,7 +20,7 @@ export type Fsync = 'always' | 'everysec' | 'never';
 export type Storage = 'log' | 'level' | 'memory';
 
 export interface ClusterOptions {
-  /** Default: 3 nodes on the log engine, which fsync every second. */
+  /** Default: 3 nodes on the log engine, which fsync before they reply. */
   readonly nodes?: number;
   readonly fsync?: Fsync;
   readonly storage?: Storage;
@@ -118,7 +118,7 @@ export class Cluster {
   }
 
   async #newNode(name: string, more: readonly string[]): Promise<NodeProcess> {
-    const { fsync = 'everysec', storage = 'log', dataOf, kvd, links, flags = [] } = this.options;
+    const { fsync = 'always', storage = 'log', dataOf, kvd, links, flags = [] } = this.options;
     const address = await freeAddress();
     const advertised = await links?.expose(address);
     const region = advertised === undefined ? [] : ['--advertise', advertised, '--zone', name];

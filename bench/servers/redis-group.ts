@@ -1,6 +1,6 @@
 /**
- * Starts Redis for the comparison: a primary and two replicas on loopback. Each fsyncs its append-only file every second, as
- * the Quoral nodes do. No configuration file is read.
+ * Starts Redis for the comparison: a primary and two replicas on loopback. Each fsyncs its append-only file every second.
+ * No configuration file is read.
  */
 import { openRedis } from '../../cli/redis/connection.js';
 import { messageOf } from '../../src/base/errors.js';

@@ -14,11 +14,12 @@ import { helpOf, reportOf, valuesOf } from './suites.js';
 
 t.test('without options: five nodes, 100,000 keys, half gets', async (t) => {
   const settings = valuesOf(faultsSuite);
-  t.matchStrict(settings, { nodes: 5, keys: 100_000, getShare: 0.5, durationS: 15, fsync: 'everysec' });
+  t.matchStrict(settings, { nodes: 5, keys: 100_000, getShare: 0.5, durationS: 15, fsync: 'always' });
 });
 
 t.test('every option is parsed', async (t) => {
-  const args = '--nodes 3 --keys 10 --rate 7.5 --gets 95 --duration 4 --value-size 8 --fsync always --seed 2';
+  const args =
+    '--nodes 3 --keys 10 --rate 7.5 --gets 95 --duration 4 --value-size 8 --fsync everysec --seed 2';
   const options = valuesOf(faultsSuite, `${args} --data /somewhere`);
   t.strictSame(options, {
     nodes: 3,
@@ -27,7 +28,7 @@ t.test('every option is parsed', async (t) => {
     getShare: 0.95,
     durationS: 4,
     valueBytes: 8,
-    fsync: 'always',
+    fsync: 'everysec',
     seed: 2,
     dataParent: '/somewhere',
   });
@@ -220,7 +221,7 @@ t.test('the report has a row per phase, followed by its events', async (t) => {
   const lines = reportOf(faultsSuite, RESULT_OF_FAULTS).split('\n');
   t.equal(
     lines[0],
-    '5 nodes, fsync everysec; 3,000 operations per second (50 % gets) over 100,000 keys, values of 100 B',
+    '5 nodes, fsync always; 3,000 operations per second (50 % gets) over 100,000 keys, values of 100 B',
   );
   t.strictSame(lines.slice(2, 13), [
     'phase       seconds   ops/s       p50       p99     p99.9        max   sent late   failed   indeterminate   server µs/op   load',

@@ -161,7 +161,7 @@ const RESULT_OF_HEALING: HealingResult = {
 t.test('the report shows the idle cluster, then the cost of each repair', async (t) => {
   const lines = reportOf(healingSuite, RESULT_OF_HEALING, '--keys', '2000000').split('\n');
   t.strictSame(lines.slice(0, -3), [
-    'three nodes, storage log, fsync everysec; 2,000,000 keys, values of 100 B',
+    'three nodes, storage log, fsync always; 2,000,000 keys, values of 100 B',
     'written in 33.3 s, CPU 25.0 µs per write',
     '',
     'idle cluster          seconds   cores   rounds   bytes/round                         trees               memory per node   load',

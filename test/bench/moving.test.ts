@@ -33,7 +33,7 @@ const JOIN: MoveResult = {
 
 t.test('the defaults are small, and invalid options are rejected', async (t) => {
   const settings = valuesOf(movingSuite);
-  t.matchStrict(settings, { nodes: 3, keys: 20_000, rate: 2000, durationS: 5, fsync: 'everysec' });
+  t.matchStrict(settings, { nodes: 3, keys: 20_000, rate: 2000, durationS: 5, fsync: 'always' });
   t.matchStrict(valuesOf(movingSuite, ['--nodes', '5', '--keys', '7']), { nodes: 5, keys: 7 });
   t.throws(() => valuesOf(movingSuite, ['--nodes', '2']), {
     message: /--nodes must be an integer from 3 to 20/,

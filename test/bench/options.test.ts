@@ -1,17 +1,21 @@
 import t from 'tap';
 import { COMMANDS } from '../../bench/suites/commands.js';
-import { mainHelp, matrixSyncRun, parseThroughputOptions } from '../../bench/suites/throughput/options.js';
+import {
+  mainHelp,
+  matrixEverysecRun,
+  parseThroughputOptions,
+} from '../../bench/suites/throughput/options.js';
 import { runName } from '../../bench/suites/throughput/result.js';
 import { printed } from './suites.js';
 
-const OWN = { nodes: 3, fsync: 'everysec', storage: 'log' } as const;
+const OWN = { nodes: 3, fsync: 'always', storage: 'log' } as const;
 const names = (args: string[]) => parseThroughputOptions(args).runs.map((run) => runName(run, OWN));
 
 t.test('without options: gets, then sets, in a closed loop on a new cluster', async (t) => {
   const options = parseThroughputOptions([]);
   t.strictSame(names([]), ['get 50×1', 'set 50×1']);
   t.equal(options.addresses, undefined);
-  t.matchStrict(options, { nodes: 3, fsync: 'everysec', storage: 'log' });
+  t.matchStrict(options, { nodes: 3, fsync: 'always', storage: 'log' });
   t.matchStrict(options.runs[0], {
     keys: 100_000,
     valueBytes: 100,
@@ -66,8 +70,8 @@ t.test('every option is parsed', async (t) => {
 
 t.test('the matrix is the standard set', async (t) => {
   t.strictSame(names(['--matrix']), ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16']);
-  const sync = matrixSyncRun(parseThroughputOptions(['--matrix']).runs[0]!);
-  t.equal(runName(sync, { ...OWN, fsync: 'always' }), 'set 256×1 fsync=always');
+  const sync = matrixEverysecRun(parseThroughputOptions(['--matrix']).runs[0]!);
+  t.equal(runName(sync, { ...OWN, fsync: 'everysec' }), 'set 256×1 fsync=everysec');
 });
 
 t.test('a wrong option is refused by name', async (t) => {

@@ -39,7 +39,7 @@ async function runOver(settings: RunSettings, prepare: (nodes: ScriptedNode[], c
     ownCpu: () => ({ userUs: (clock.monotonicMs() * 1000) / 3, systemUs: 0 }),
     say: (line) => said.push(line),
   };
-  const cluster = { nodes: 3, fsync: 'always', storage: 'level' } as const;
+  const cluster = { nodes: 3, fsync: 'everysec', storage: 'level' } as const;
   const target = { addresses: [...network.nodes.keys()], cluster };
   let outcome: Outcome | undefined;
   const run = async () => {
@@ -68,7 +68,7 @@ t.test('a run reports throughput, latencies and the CPU of all nodes', async (t)
       if (i === 2) node.responseMs = 7;
     });
   });
-  t.equal(result.name, 'a 6×1 fsync=always');
+  t.equal(result.name, 'a 6×1 fsync=everysec');
   t.equal(result.seconds, 1);
   t.strictSame(result.errors, {});
   t.equal(result.operations, result.operationsPerSecond);

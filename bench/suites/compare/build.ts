@@ -2,7 +2,7 @@
 import type { Host } from '../../harness/host.js';
 import type { Values } from '../../harness/options.js';
 import { decimal, integer, mapped } from '../../harness/options.js';
-import { turnTimes } from '../../harness/shared-options.js';
+import { FSYNC, turnTimes } from '../../harness/shared-options.js';
 import { defineSuite } from '../../harness/suite.js';
 import { grouped, table } from '../../harness/table.js';
 import { Contest, inTurns } from './contest.js';
@@ -35,7 +35,7 @@ const OPTIONS = {
     ),
     protocol: PROTOCOL,
   },
-  Servers: buildOptions(RELEASE),
+  Servers: { ...buildOptions(RELEASE), fsync: FSYNC },
 };
 
 type BuildValues = Values<typeof OPTIONS>;
@@ -59,8 +59,8 @@ The rounds run in up to ten blocks, each on new clusters, on loopback with tempo
 
   isComplete: ({ loads }) => isComplete(loads),
 
-  report: ({ kvd, loads }, { protocol, keys, valueBytes, durationS }) => [
-    `${buildsLine(kvd)} Three nodes each, ${protocol} protocol.`,
+  report: ({ kvd, loads }, { protocol, fsync, keys, valueBytes, durationS }) => [
+    `${buildsLine(kvd)} Three nodes each, fsync ${fsync}, ${protocol} protocol.`,
     `${grouped(keys)} keys, ${valueBytes} B values; alternating turns of ${durationS} s`,
     ...loads.flatMap((load) => ['', ...formatLoad(load, 'other')]),
     '',

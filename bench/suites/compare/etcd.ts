@@ -149,7 +149,7 @@ export async function startContestants(settings: ContestantSettings, host: Host)
   const etcd = await host.serverGroup(ETCD, dataParent);
   await startEtcd(etcd);
   shell.say(`starting ${MEMBERS} nodes`);
-  const cluster = await host.startCluster({ nodes: MEMBERS, fsync: 'always', dataParent, kvd });
+  const cluster = await host.startCluster({ nodes: MEMBERS, dataParent, kvd });
   const contestants = {
     quoral: nativeContestant(cluster, settings, shell),
     etcd: etcdContestant(etcd, settings),

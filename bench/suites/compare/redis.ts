@@ -44,7 +44,7 @@ Requires redis-server on the PATH. Both stores run on loopback with temporary da
     const group = await host.serverGroup(REDIS, settings.dataParent);
     const redis = { addresses: [await startRedis(group)], pids: group.pids };
     shell.say('starting 3 nodes');
-    const cluster = await host.startCluster(settings);
+    const cluster = await host.startCluster({ ...settings, fsync: 'everysec' });
     const baseline = settings.withBaseline ? host.track(new BaselineGroup()) : undefined;
     await baseline?.start(cluster.nodes.length, settings.valueBytes);
     const contestants = {

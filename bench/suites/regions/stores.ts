@@ -31,7 +31,7 @@ interface StoreSettings {
 export const STORES = { quoral: startNodes, etcd: startMembers };
 
 async function startNodes(settings: StoreSettings, host: Host): Promise<Store> {
-  const cluster = await host.startCluster({ ...settings, fsync: 'always' });
+  const cluster = await host.startCluster(settings);
   return {
     clients: cluster.addresses.map((address) => nodeClient(address, host)),
     loseFirstRegion: () => cluster.nodes[0]!.signal('SIGSTOP'),

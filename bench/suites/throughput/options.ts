@@ -50,7 +50,7 @@ const OPTIONS = {
   'With --nodes': LOGIN_OPTIONS,
   Load: {
     workloads: option('workload NAME,…', 'get,set', 'workloads to run in order; see below', parseWorkloads),
-    matrix: toggle('matrix', 'get and set at 50×1 and 16×16, then set at 256×1 with fsync=always'),
+    matrix: toggle('matrix', 'get and set at 50×1 and 16×16, then set at 256×1 with fsync=everysec'),
     keys: keyCount(100_000, 2 ** 32 - 1),
     distribution: oneOf(
       'distribution NAME',
@@ -117,8 +117,8 @@ export function parseThroughputOptions(args: readonly string[]) {
   return { ...values, access: accessOf(given), runs };
 }
 
-/** The run with fsync=always that the matrix makes on a cluster of its own. */
-export function matrixSyncRun(base: RunSettings): RunSettings {
+/** The run with fsync=everysec that the matrix makes on a cluster of its own. */
+export function matrixEverysecRun(base: RunSettings): RunSettings {
   return { ...base, workload: 'set', connections: 256, pipeline: 1 };
 }
 

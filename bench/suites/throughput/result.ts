@@ -99,7 +99,7 @@ export function runName(settings: RunSettings, cluster: ClusterInfo): string {
   const parts = [`${settings.workload} ${settings.connections}×${settings.pipeline}`];
   if (settings.routed === true) parts.push('routed');
   if (settings.rate !== null) parts.push(`at ${settings.rate}/s`);
-  if (cluster.fsync !== null && cluster.fsync !== 'everysec') parts.push(`fsync=${cluster.fsync}`);
+  if (cluster.fsync !== null && cluster.fsync !== 'always') parts.push(`fsync=${cluster.fsync}`);
   if (cluster.storage === 'memory') parts.push('memory');
   return parts.join(' ');
 }

@@ -12,7 +12,7 @@ import { trialTls } from '../../servers/trial-tls.js';
 import { withAccess } from './access.js';
 import { formatComparison, parseResult } from './compare.js';
 import type { ThroughputOptions } from './options.js';
-import { mainHelp, matrixSyncRun, parseThroughputOptions } from './options.js';
+import { mainHelp, matrixEverysecRun, parseThroughputOptions } from './options.js';
 import { formatResult } from './report.js';
 import type { BenchResult, RunResult, RunSettings } from './result.js';
 import { runName } from './result.js';
@@ -40,7 +40,7 @@ export async function measureThroughput(
 
 async function onRunningCluster(addresses: readonly Address[], options: ThroughputOptions, host: Host) {
   const shell = await withAccess(host.shell, options.access);
-  if (options.matrix) shell.say('skipping the fsync=always run: it cannot be combined with --nodes');
+  if (options.matrix) shell.say('skipping the fsync=everysec run: it cannot be combined with --nodes');
   const cluster = { nodes: addresses.length, fsync: null, storage: null };
   return runAll({ addresses, cluster }, options, shell);
 }
@@ -56,7 +56,7 @@ async function onNewClusters(options: ThroughputOptions, host: Host): Promise<Ru
       return runAll({ addresses, cluster }, { ...options, runs }, shell);
     });
   const results = await onCluster(options.fsync, options.runs);
-  if (options.matrix) results.push(...(await onCluster('always', [matrixSyncRun(options.runs[0]!)])));
+  if (options.matrix) results.push(...(await onCluster('everysec', [matrixEverysecRun(options.runs[0]!)])));
   return results;
 }
 
