@@ -1,5 +1,9 @@
 import t from 'tap';
-import type { CommitListener, FsyncPolicy } from '../../src/storage/commit/group-committer.js';
+import {
+  type CommitListener,
+  type FsyncPolicy,
+  UNHURRIED_MS,
+} from '../../src/storage/commit/group-committer.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { RecordedLog } from './fixtures/recorded-log.js';
 import { ScriptedEngine } from './fixtures/scripted-engine.js';
@@ -37,6 +41,53 @@ t.test('a hold commits what is queued, and nothing later until it ends', async (
     clock.runDeferred();
     t.strictSame(engine.last.operations, ['b=v', 'c=v'], end);
   }
+});
+
+t.test('an unhurried write', async (t) => {
+  function setUpWrite(fsync: FsyncPolicy) {
+    const parts = setUp(fsync);
+    const write = () => void parts.put('u');
+    parts.committer.withNextBatch(write);
+    parts.clock.runDeferred();
+    return { ...parts, write };
+  }
+
+  t.test('starts no fsync, and joins the next batch once', async (t) => {
+    const { clock, engine, committer, put, write } = setUpWrite('always');
+    committer.withNextBatch(write);
+    clock.advance(UNHURRIED_MS - 1);
+    t.equal(engine.written.length, 0);
+    put('a');
+    clock.runDeferred();
+    t.strictSame(engine.last.operations, ['a=v', 'u=v']);
+    engine.last.complete();
+    clock.advance(2 * UNHURRIED_MS);
+    t.equal(engine.written.length, 1);
+  });
+
+  t.test('outwaits a slow batch, and is then written alone', async (t) => {
+    const { clock, engine, committer, write } = setUpWrite('always');
+    clock.advance(UNHURRIED_MS + 1);
+    t.strictSame(engine.last.operations, ['u=v']);
+    committer.withNextBatch(write);
+    clock.advance(3.5 * UNHURRIED_MS);
+    engine.last.complete();
+    clock.runDeferred();
+    t.equal(engine.written.length, 1, 'the next request finds the disk idle');
+    clock.advance(UNHURRIED_MS);
+    t.equal(engine.written.length, 2);
+  });
+
+  t.test('is written before the committer closes', async (t) => {
+    const { clock, engine, committer } = setUpWrite('always');
+    void committer.close();
+    clock.runDeferred();
+    t.ok(engine.last.operations.includes('u=v'));
+  });
+
+  t.test('does not wait where batches are not fsynced', async (t) => {
+    t.strictSame(setUpWrite('everysec').engine.last.operations, ['u=v']);
+  });
 });
 
 t.test('grouping', async (t) => {

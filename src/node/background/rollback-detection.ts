@@ -45,6 +45,7 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
   #stored: number;
   /** The first step after the last rollback. It follows the non-voting state in the log. */
   #stepAfterLoss = 0;
+  readonly #takeStep = (): void => this.takeStep();
 
   constructor(options: RollbackDetectionOptions) {
     this.#options = options;
@@ -62,7 +63,7 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
     if (nowMs < this.#nextMs || this.#stepsDue === 0) return;
     this.#nextMs = nowMs + STEP_MS;
     this.#stepsDue--;
-    this.takeStep();
+    this.#committer.withNextBatch(this.#takeStep);
   }
 
   onLinkUp(link: PeerLink): void {

@@ -32,6 +32,7 @@ export class WitnessedPositions {
   readonly #committer: CommitWriter;
   /** By the member's identity. */
   readonly #positions = new Map<string, WitnessedPosition>();
+  readonly #storeLatest = (): void => this.#store();
 
   constructor(options: WitnessedPositionsOptions) {
     this.#options = options;
@@ -53,7 +54,7 @@ export class WitnessedPositions {
     const known = this.#positions.get(identity);
     if (known?.run === position.run && known.step === position.step) return;
     this.#positions.set(identity, { ...position, identity });
-    this.#store();
+    this.#committer.withNextBatch(this.#storeLatest);
   }
 
   /** The write follows the fsync policy. */

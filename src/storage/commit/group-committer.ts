@@ -33,6 +33,8 @@ export type FsyncPolicy = 'always' | 'everysec' | 'never';
 
 /** How long a write may stay unsynced under `everysec`. */
 export const SYNC_INTERVAL_MS = 1000;
+/** How long an idle committer leaves the writes of {@link GroupCommitter.withNextBatch} waiting for others. */
+export const UNHURRIED_MS = 100;
 /** A larger batch would delay the batches behind it for too long. */
 const BATCH_OPS_MAX = 1000;
 /** Values can be large, so batches also have a byte limit: half of LevelDB's write buffer. */
@@ -117,6 +119,8 @@ export class GroupCommitter {
   /** Batches have committed since the last fsync. */
   #isUnsynced = false;
   #syncTimer: Timer | undefined;
+  readonly #unhurried = new Set<() => void>();
+  #unhurriedTimer: Timer | undefined;
   #isFailed = false;
   #closing: Promise<void> | undefined;
   #onIdle: (() => void) | undefined;
@@ -218,6 +222,29 @@ export class GroupCommitter {
     } finally {
       this.#stretched = undefined;
     }
+  }
+
+  /**
+   * For periodic writes that no request waits for. Under `always`, a batch of their own would keep the next request waiting for its fsync.
+   * So `write` is called when a batch is about to start anyway, on an idle committer within {@link UNHURRIED_MS}, and before it closes.
+   * A function that is already waiting is called only once.
+   */
+  withNextBatch(write: () => void): void {
+    if (this.#fsync !== 'always' || this.#closing !== undefined) return write();
+    this.#unhurried.add(write);
+    this.#unhurriedTimer ??= this.#clock.setTimer(UNHURRIED_MS, () => {
+      this.#unhurriedTimer = undefined;
+      if (this.#inFlight === undefined) this.#queueUnhurried();
+      else this.withNextBatch(write);
+    });
+  }
+
+  #queueUnhurried(): void {
+    if (this.#unhurriedTimer !== undefined) this.#clock.clearTimer(this.#unhurriedTimer);
+    this.#unhurriedTimer = undefined;
+    const writes = [...this.#unhurried];
+    this.#unhurried.clear();
+    for (const write of writes) write();
   }
 
   /** Has the trailer add an entry to the batch of the operation just queued, once that batch takes no more operations. */
@@ -382,6 +409,7 @@ export class GroupCommitter {
   #writeNext(): void {
     const batch = this.#queue[0];
     if (batch === undefined || batch.seq > this.#heldAfterSeq) return;
+    if (this.#unhurried.size > 0) this.#queueUnhurried();
     this.#queue.shift();
     if (this.#queue.length === 0) this.#putTrailer(batch);
     this.#inFlight = batch;
@@ -450,6 +478,7 @@ export class GroupCommitter {
   }
 
   async #close(): Promise<void> {
+    this.#queueUnhurried();
     if (this.#heldAfterSeq !== Infinity) this.resume();
     const isPending = this.#inFlight !== undefined || this.#queue.length > 0;
     const isSyncDue = this.#fsync !== 'never' && (isPending || this.#isUnsynced);
