@@ -2,6 +2,9 @@
  * Hands out the ids of pending transaction records. A *lane* is the key of a record that this node reuses: when an attempt
  * has ended, the Begin for a future one replaces its record. That saves a step and a tombstone, keeps the key on the fast
  * path, and takes the Begin out of the client's wait.
+ *
+ * A replica writes one batch at a time, so a Begin that has an fsync to itself delays the next attempt's locks. While transactions follow
+ * each other, a freed lane therefore waits, and its Begin travels with the releases of the next attempt.
  */
 import { copyBytes, latin1, setU32At, u32At, viewOf, writeU64 } from '../../base/bytes.js';
 import { assert } from '../../base/errors.js';
@@ -18,6 +21,8 @@ import { recordKeyOf } from './transaction-record.js';
 const IDLE_MS = 500;
 /** Opening a lane takes two round trips, so a lane lasts longer where they are slow. */
 const IDLE_ROUND_TRIPS = 40;
+/** A freed lane waits this long at most, because the sweeper takes its record for abandoned. */
+const FREED_MS_MAX = 100;
 const SEQUENCE_MAX = 0xffffffff;
 /** The most keys that are tried to find one that this node stores. */
 const CANDIDATES_MAX = 256;
@@ -37,6 +42,10 @@ export class Lanes {
   readonly #spare: { readonly id: TransactionId; readonly sinceMs: number }[] = [];
   /** The ids that are spare or being begun, in Latin-1. */
   readonly #reserved = new Set<string>();
+  /** The last id of each lane whose next Begin has not started. */
+  readonly #freed: TransactionId[] = [];
+  #lastTaken: TransactionId | undefined;
+  #freedTimer: Timer | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -54,6 +63,7 @@ export class Lanes {
     const id = this.#spare.pop()?.id ?? (await this.begin(this.#newLane(), options));
     assert(this.isReserved(id), 'an id serves one attempt');
     this.#reserved.delete(latin1(id));
+    this.#lastTaken = id;
     return id;
   }
 
@@ -64,6 +74,24 @@ export class Lanes {
   free(last: TransactionId, hasPages = false): void {
     assert(!this.isReserved(last), 'only a taken lane is freed');
     if (hasPages || this.#isClosed || u32At(last, LANE_BYTES) === SEQUENCE_MAX) return this.#delete(last);
+    // The next attempt would find no lane, and none is under way that the Begin could delay.
+    if (this.#reserved.size === 0 && last === this.#lastTaken) return this.#reuse(last);
+    this.#freed.push(last);
+    this.#freedTimer ??= this.#options.clock.setTimer(FREED_MS_MAX, () => this.beginFreed());
+  }
+
+  /** Call it in the turn in which an attempt starts its releases. */
+  beginFreed(): void {
+    for (const last of this.#takeFreed()) this.#reuse(last);
+  }
+
+  #takeFreed(): TransactionId[] {
+    if (this.#freedTimer !== undefined) this.#options.clock.clearTimer(this.#freedTimer);
+    this.#freedTimer = undefined;
+    return this.#freed.splice(0);
+  }
+
+  #reuse(last: TransactionId): void {
     const id = copyBytes(last);
     setU32At(id, LANE_BYTES, u32At(last, LANE_BYTES) + 1);
     // A lane whose Begin may still arrive is abandoned.
@@ -86,12 +114,13 @@ export class Lanes {
     }
   }
 
-  /** Deletes the records of all spare lanes, and keeps none from now on. */
+  /** Deletes the records of all spare and freed lanes, and keeps none from now on. */
   close(): void {
     if (this.#timer !== undefined) this.#options.clock.clearTimer(this.#timer);
     this.#timer = undefined;
     this.#isClosed = true;
     this.#retire(this.#spare.length);
+    for (const last of this.#takeFreed()) this.#delete(last);
   }
 
   #keep(id: TransactionId): void {

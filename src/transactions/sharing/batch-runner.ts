@@ -72,6 +72,7 @@ export class BatchRunner {
     const decided = attempt.decide();
     // The releases start before the replies, so that they are ahead of each client's next request.
     const released = decided.then(async () => {
+      lanes.beginFreed();
       if (await attempt.cleanUp()) lanes.free(id, attempt.hasPagedRecord);
       return true;
     });
