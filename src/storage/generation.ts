@@ -58,6 +58,15 @@ export class Generation {
    */
   async scan(range: EngineScan, onChunk: ChunkHandler, size?: ChunkSize): Promise<ChunksRead> {
     await this.committed();
+    return this.scanLogged(range, onChunk, size);
+  }
+
+  /**
+   * Like {@link scan}, without what is still queued. On a node that takes writes, a wait for that lasts an fsync or two, so a task that
+   * reads slot by slot uses this.
+   */
+  async scanLogged(range: EngineScan, onChunk: ChunkHandler, size?: ChunkSize): Promise<ChunksRead> {
+    this.require();
     return this.guard(
       readChunks(
         this.#engine.iterate(range),

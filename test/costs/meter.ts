@@ -1,4 +1,5 @@
 /** Counts what the nodes of a virtual cluster send and write for some requests. */
+import { median } from '../../bench/harness/statistics.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import { Cluster } from '../support/cluster.js';
 import type { LogDisk } from '../support/log-disk.js';
@@ -20,6 +21,9 @@ export const COUNTS = Object.keys(NO_COSTS) as (keyof Costs)[];
 const AFTERMATH_MS = 5;
 /** A power of two, so that equal arrival times do not depend on rounding. */
 const DELAY_MS = 0.125;
+/** Long enough that the round trips of a request add up to less than half of it. */
+export const FSYNC_MS = 20;
+const FSYNC_SAMPLES = 7;
 
 /** A settled cluster on the log engine, whose network and disks have no random timing. */
 export async function steadyCluster(nodes = ['a', 'b', 'c']): Promise<Cluster> {
@@ -39,6 +43,29 @@ export async function costsOf(cluster: Cluster, send: () => Promise<unknown>): P
   const read = startMeter(cluster);
   await complete(cluster, send());
   return read().costs;
+}
+
+/**
+ * The fsyncs that a client waits for, one after another, if it sends each request as soon as the last has its reply. That includes those
+ * that the previous request has left behind. The median leaves out the occasional prepare round that renews the fast path.
+ * @param prepare runs before each request, and is not counted.
+ */
+export async function serialFsyncsOf(
+  cluster: Cluster,
+  send: () => Promise<unknown>,
+  prepare: () => Promise<unknown> = async () => {},
+): Promise<number> {
+  for (const disk of disksOf(cluster)) disk.syncMs = FSYNC_MS;
+  const samples: number[] = [];
+  while (samples.length < FSYNC_SAMPLES) {
+    await prepare();
+    const startMs = cluster.clock.monotonicMs();
+    await send();
+    samples.push(Math.round((cluster.clock.monotonicMs() - startMs) / FSYNC_MS));
+  }
+  for (const disk of disksOf(cluster)) disk.syncMs = 0;
+  await cluster.run(10 * FSYNC_MS);
+  return median(samples)!;
 }
 
 /** @returns a function that reports the costs since now, and the frames between the nodes. */

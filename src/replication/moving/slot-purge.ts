@@ -5,6 +5,7 @@
 import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import type { Generation } from '../../storage/generation.js';
 import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
 import { recordNode, recordTime } from '../../version/record.js';
 import type { Coordinator } from '../coordinator.js';
@@ -18,6 +19,9 @@ export interface SlotPurgeOptions
   readonly coordinator: Coordinator;
 }
 
+/** Removals take disk space before a merge frees any, so the purge waits for the log after this many key bytes. */
+const QUEUED_BYTES_MAX = 32 * 1024;
+
 export class SlotPurge {
   readonly #options: SlotPurgeOptions;
   readonly #key = new KeyRef();
@@ -26,6 +30,8 @@ export class SlotPurge {
   #foreign: readonly Slot[] = [];
   /** Records deleted since the node started. */
   records = 0;
+  /** The key bytes of the removals since the last wait for the log. */
+  #queuedBytes = 0;
   #isBusy = false;
   #isStopped = false;
   #running: Promise<void> = Promise.resolve();
@@ -80,8 +86,11 @@ export class SlotPurge {
   }
 
   async #purge(slots: readonly Slot[]): Promise<void> {
+    const { generation } = this.#options.storage;
     let count = 0;
-    for (const slot of slots) count += await this.#purgeSlot(slot);
+    // A record that is still queued stays until a later tick.
+    for (const slot of slots) count += await this.#purgeSlot(slot, generation);
+    await this.#committed(generation);
     this.records += count;
     if (count > 0)
       this.#options.log.info('purged slots that moved to other nodes', {
@@ -90,20 +99,27 @@ export class SlotPurge {
       });
   }
 
-  async #purgeSlot(slot: Slot): Promise<number> {
-    const { storage, scheduler, isSound } = this.#options;
-    const { generation } = storage;
+  async #purgeSlot(slot: Slot, generation: Generation): Promise<number> {
+    const { scheduler, isSound } = this.#options;
     let count = 0;
-    await generation.scan(wholeSlot(slot), async (entries, work) => {
+    await generation.scanLogged(wholeSlot(slot), async (entries, work) => {
       await generation.guard(scheduler.turn('move', { ...work, written: work.read }));
       // The slot may have moved back to this node.
       if (this.#isStopped || this.keeps(slot, this.#options.coordinator.placement)) return 'stop';
       // A corrupt record puts the slot in doubt, and `recovery/doubtful-slots.ts` then discards it.
-      for (const [engineKey, record] of entries)
-        if (isSound(engineKey, record) && this.#drop(keyOfEngineKey(engineKey), record)) count++;
-      return generation.committed();
+      for (const [engineKey, record] of entries) {
+        if (!isSound(engineKey, record) || !this.#drop(keyOfEngineKey(engineKey), record)) continue;
+        count++;
+        this.#queuedBytes += engineKey.length;
+      }
+      return this.#queuedBytes >= QUEUED_BYTES_MAX && this.#committed(generation);
     });
     return count;
+  }
+
+  #committed(generation: Generation): Promise<void> {
+    this.#queuedBytes = 0;
+    return generation.committed();
   }
 
   #drop(key: Uint8Array, record: Uint8Array): boolean {

@@ -18,6 +18,8 @@ import type { PageFetcher } from './fetcher.js';
 const LANES = 4;
 /** The pages that all walks together hold in memory. */
 const WINDOW_BYTES = 16 * 1024 * 1024;
+/** Pages stay in memory until they are in the log, so walks wait for it while this much is queued. */
+const QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 /** The inner pages that a lane expands at once. */
 const PARENTS_BYTES = 16 * 1024;
 /** A task waits for its turn once its walks have done this much, so that a small repair does not wait at all. */
@@ -151,8 +153,9 @@ export class TreeCopier {
       if (bytes !== undefined && pages.put(key, { name: refs[i]!.name, bytes }) !== 0)
         walk.onStored?.(bytes.length);
     if (all.includes(undefined)) throw new PageLost(refs[all.indexOf(undefined)]!);
-    // The pages stay in memory until then.
-    await committer.whenCommitted();
+    // A record follows its pages in the log, so a copy need not wait for them. A repair must, because its record is there already.
+    if (walk.verifies || committer.queuedBytes - committer.writtenBytes > QUEUED_BYTES_MAX)
+      await committer.whenCommitted();
     return all as Uint8Array[];
   }
 

@@ -105,7 +105,7 @@ export class RecordScrub {
 
   async #read(slot: Slot): Promise<void> {
     const { scheduler, storage, isSound, audit, verifyTree } = this.#options;
-    const { nameless } = await storage.generation.scan(
+    const { nameless } = await storage.generation.scanLogged(
       audit.compares(slot) ? slotRange(slot) : wholeSlot(slot),
       async (entries, { read, bytes }) => {
         const valid = entries.filter(([engineKey, record]) => isSound(engineKey, record));

@@ -65,7 +65,7 @@ export class SlotVerifier {
   async #verify(slot: Slot, task: TaskName, isRecovery: boolean): Promise<boolean> {
     const { storage, scheduler, hasher, treeRepair, incomplete } = this.#options;
     let isComplete = true;
-    await storage.generation.scan(
+    await storage.generation.scanLogged(
       wholeSlot(slot),
       async (entries, work) => {
         await scheduler.turn(task, work);
