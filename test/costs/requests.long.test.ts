@@ -1,6 +1,6 @@
 /**
  * Compares the costs of the most frequent requests with `requests.tsv`, so that none grows unnoticed. A row is the total of all
- * nodes for one request, or for a pipeline of several. `QUORAL_COSTS=record` rewrites the table.
+ * nodes for one request, or for a pipeline of several, except that `serialFsyncs` counts only those that the client waits for. `QUORAL_COSTS=record` rewrites the table.
  *
  * @ownProcess
  */
@@ -12,21 +12,23 @@ import { median } from '../../bench/harness/statistics.js';
 import { Sampler } from '../../src/service/load/sampler.js';
 import { CHANGE, COMMAND } from '../../src/wire/message-type.js';
 import { show } from '../clients/resp-reply.js';
+import { ScriptedQueue } from '../support/bullmq-scripts.js';
 import { type Answer, brief } from '../support/frame-client.js';
 import { projectRoot } from '../support/project-root.js';
 import { RespClient } from '../support/resp-client.js';
 import { bytesAllocatedBy, HEAP_TOLERANCE, IS_HEAP_COMPARABLE } from './allocations.js';
-import { COUNTS, type Costs, complete, costsOf, steadyCluster } from './meter.js';
+import { COUNTS, type Costs, complete, costsOf, serialFsyncsOf, steadyCluster } from './meter.js';
 
 const TABLE = join(projectRoot(), 'test/costs/requests.tsv');
 const ADVICE = 'if the change is intended, run QUORAL_COSTS=record npm test -- costs/';
 const COUNT_SAMPLES = 21;
 const HEAP_SAMPLES = 5;
-const COLUMNS = [...COUNTS, 'heapBytes'] as const;
+const COLUMNS = [...COUNTS, 'heapBytes', 'serialFsyncs'] as const;
 const VALUE = 'v'.repeat(100);
 
-/** `heapBytes` is null where it is not measured. */
-type Row = Costs & { readonly heapBytes: number | null };
+/** A cost is null where it is not measured. */
+type Row = Record<(typeof COLUMNS)[number], number | null>;
+const UNMEASURED = Object.fromEntries(COLUMNS.map((column) => [column, null])) as Row;
 
 /** Sends a request for each key in one write, and checks the replies. */
 type Send = (keys: readonly string[]) => Promise<void>;
@@ -94,6 +96,49 @@ const LARGER_REQUESTS: Record<string, readonly Send[]> = {
   'one hash, native hget': [hashSet, nativeHashGet].map(onOneKey),
 };
 
+async function ask(...words: readonly (string | Uint8Array)[]): Promise<string> {
+  return show((await cluster.until(redisClient.ask(...words)))!);
+}
+
+async function incrementBoth(x: string, y: string): Promise<void> {
+  const commands = [['MULTI'], ['INCR', x], ['INCR', y], ['EXEC']];
+  assert.match(show((await cluster.until(redisClient.pipeline(commands))).at(-1)!), /^\[:\d+, :\d+\]$/);
+}
+
+/**
+ * Each prepares its keys, and returns a function that sends the next request. Only their fsyncs are in the table, because their other
+ * costs depend on the time and on the earlier requests.
+ */
+const TRANSACTIONS: Record<string, () => Promise<() => Promise<void>>> = {
+  'redis multi, two keys': async () => () => incrementBoth('x', 'y'),
+  async 'redis multi, two new keys'() {
+    let serial = 0;
+    return () => incrementBoth(`x${++serial}`, `y${serial}`);
+  },
+  async 'redis script, two keys'() {
+    const source = "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])";
+    return async () => assert.match(await ask('EVAL', source, '2', 'x', 'y'), /^:\d+$/);
+  },
+  async 'bullmq job, busy worker'() {
+    const queue = new ScriptedQueue(cluster, redisClient, 'busy', ask);
+    for (let i = 0; i < 3; i++) await queue.add();
+    await queue.fetch();
+    let id = 0;
+    return async () => {
+      await queue.add();
+      assert.ok((await queue.complete(++id)).includes(`"${id + 1}"`), 'the script takes the next job too');
+    };
+  },
+  async 'bullmq job, idle worker'() {
+    const queue = new ScriptedQueue(cluster, redisClient, 'idle', ask);
+    return async () => {
+      const id = await queue.add();
+      assert.ok((await queue.fetch()).includes(id));
+      assert.doesNotMatch(await queue.complete(Number(JSON.parse(id))), /^(-|:-)/);
+    };
+  },
+};
+
 /** Their allocations vary by up to a fifth with the seed. */
 const UNSTABLE_HEAP = ['redis incr', 'native incr', 'one hash, redis hget', 'one hash, native hget'];
 
@@ -111,9 +156,13 @@ async function measure(steps: readonly Send[], keys: readonly string[], withHeap
   const counts = await repeat(COUNT_SAMPLES, () => costsOf(cluster, send));
   const allocated = () => bytesAllocatedBy(() => complete(cluster, send()));
   const medianOf = (name: keyof Costs) => median(counts.map((costs) => costs[name]));
+  async function prepare(): Promise<void> {
+    for (const step of steps.slice(0, -1)) await cluster.until(step(keys));
+  }
   return {
     ...(Object.fromEntries(COUNTS.map((name) => [name, medianOf(name)])) as Costs),
     heapBytes: withHeap ? median(await repeat(HEAP_SAMPLES, allocated)) : null,
+    serialFsyncs: await serialFsyncsOf(cluster, () => cluster.until(send()), prepare),
   };
 }
 
@@ -142,6 +191,11 @@ t.test('frequent requests cost what the table says', async (t) => {
       measured.set(`${name} ×${length}`, await measure(steps, keys, withHeap));
     }
   }
+  for (const [name, prepare] of Object.entries(TRANSACTIONS))
+    measured.set(`${name} ×1`, {
+      ...UNMEASURED,
+      serialFsyncs: await serialFsyncsOf(cluster, await prepare()),
+    });
   if (process.env.QUORAL_COSTS === 'record') writeTable(measured);
   const table = readTable();
   for (const [name, costs] of measured) {

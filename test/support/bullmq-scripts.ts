@@ -18,8 +18,11 @@ export class ScriptedQueue {
   readonly #client: RespClient;
   readonly #name: string;
   readonly #prefix: string;
+  readonly #send: RespClient['run'];
 
-  constructor(cluster: Cluster, client: RespClient, name: string) {
+  /** @param send runs a script. By default, up to 50 ms pass after its reply. */
+  constructor(cluster: Cluster, client: RespClient, name: string, send = client.run.bind(client)) {
+    this.#send = send;
     this.#cluster = cluster;
     this.#client = client;
     this.#name = name;
@@ -81,7 +84,7 @@ export class ScriptedQueue {
   }
 
   #run(script: string, keys: readonly string[], ...args: Word[]): Promise<string> {
-    return this.#client.run('EVAL', SCRIPTS[script]!.content, ...this.#keys(keys), ...args);
+    return this.#send('EVAL', SCRIPTS[script]!.content, ...this.#keys(keys), ...args);
   }
 
   #keys(keys: readonly string[]): string[] {
