@@ -1,7 +1,9 @@
 /** Copies of a tree that is being rewritten meanwhile. */
 import { mock } from 'node:test';
 import t from 'tap';
+import { pause } from '../../../src/ports/pause.js';
 import { CopyRate } from '../../../src/replication/moving/copy-rate.js';
+import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
 import { PagedCluster } from './paged-cluster.js';
 
 t.test('a lagging replica of a hot key catches up, and then follows every write', async (t) => {
@@ -30,8 +32,17 @@ t.test('the sources keep a replaced tree for as long as a slow replica copies it
   await paged.fill('a', 1500, 'second');
   const [copied, before] = [paged.versionOn('a'), paged.storedPages('c')];
   await paged.swept(['a']);
+  let fetchMs = 8000;
+  const { fetchBatch } = PageFetcher.prototype;
+  t.capture(
+    PageFetcher.prototype,
+    'fetchBatch',
+    async function (this: PageFetcher, ...args: Parameters<typeof fetchBatch>) {
+      await pause(cluster.clock, fetchMs);
+      return fetchBatch.apply(this, args);
+    },
+  );
   await cluster.restart('c');
-  cluster.disk('c').writeMs = [8000, 8000];
   await cluster.eventually(() => paged.storedPages('c') > before);
   await paged.fill('a', 500, 'third');
   await cluster.run(100);
@@ -39,7 +50,7 @@ t.test('the sources keep a replaced tree for as long as a slow replica copies it
   await cluster.run(25_000);
   t.ok(paged.versionOn('c') < copied, 'the copy outlasts one pin');
   t.ok(paged.storedPages('a') === stored, 'nothing is freed');
-  cluster.disk('c').writeMs = [1, 1];
+  fetchMs = 0;
   await paged.converged();
   await paged.swept();
 });
