@@ -247,6 +247,8 @@ export class Storage {
     const found = (await this.engine.findFiles?.()) ?? 'complete';
     const obstacle = await obstacleOf(found, this.hasSources);
     if (obstacle !== undefined) this.#stayFailed(obstacle);
+    // Only the opened store can show whether it has this run's marker.
+    if (this.#obstacle !== OTHER_STORE) this.#obstacle = undefined;
     if (found === 'incomplete') this.engine.giveUpFiles?.();
   }
 
