@@ -19,6 +19,8 @@ interface Outage {
   readonly lost: readonly string[];
   /** The returning nodes whose log has lost something that it had written. */
   readonly torn: number;
+  /** The returning nodes that have reported a loss. One of them alone would wait for the absent node. */
+  readonly recovered: readonly string[];
 }
 
 async function startCluster(t: Test, options: readonly string[]): Promise<RealCluster> {
@@ -85,7 +87,8 @@ async function* outagesOf(cluster: RealCluster): AsyncGenerator<Outage> {
     const client = await cluster.client();
     const lost = await missingOf(client, keys);
     await client.close();
-    yield { acknowledged: keys.length, lost, torn: torn.length };
+    const recovered = returning.filter((name) => /may have lost/.test(cluster.node(name).program.stderr));
+    yield { acknowledged: keys.length, lost, torn: torn.length, recovered };
     await powerOn(cluster, [absent]);
   }
 }
@@ -93,8 +96,9 @@ async function* outagesOf(cluster: RealCluster): AsyncGenerator<Outage> {
 t.test('with the default options, any two nodes serve every acknowledged write', async (t) => {
   const cluster = await startCluster(t, []);
   let [cuts, tornLogs] = [0, 0];
-  for await (const { acknowledged, lost, torn } of outagesOf(cluster)) {
+  for await (const { acknowledged, lost, torn, recovered } of outagesOf(cluster)) {
     t.strictSame(lost, [], `none of ${acknowledged} writes is lost, with ${torn} torn logs`);
+    t.strictSame(recovered, [], 'no node needs a recovery');
     tornLogs += torn;
     if (++cuts >= NAMES.length && tornLogs > 0) break;
   }
