@@ -112,7 +112,23 @@ for (const redisPipeline of PIPELINE_MODES)
       else t.equal(atomics, 60);
     });
 
-    t.test('plain writes and reads start no batch, and an explicit quorum joins none', async (t) => {
+    t.test('after the first of eight SETs of one key, the others are one atomic operation', async (t) => {
+      const sets = (count: number) => times(count, (i) => `SET run ${i}`);
+      t.matchStrict(await run([...sets(8), 'GET run']), {
+        replies: [...times(8, () => '+OK'), '"7"'],
+        writes: 1,
+        atomics: 1,
+      });
+      t.matchStrict(await run(sets(7)), { writes: 7, atomics: 0 }, 'seven are too few');
+      const alternating = times(16, (i) => `SET run${i % 2} v`);
+      t.matchStrict(await run(alternating), { writes: 16, atomics: 0 }, 'alternating keys');
+      const reads = ['SET run 1', 'SET run 2', ...times(8, () => 'GET run')];
+      t.matchStrict(await run(reads), { writes: 2, atomics: 0 }, 'reads do not count');
+      const toOne = ['QUORAL LEVEL 1 1', ...sets(8), 'QUORAL LEVEL 0 0'];
+      t.matchStrict(await run(toOne), { writes: 8, atomics: 0 }, 'W = 1');
+    });
+
+    t.test('a few plain writes and reads start no batch, and an explicit quorum joins none', async (t) => {
       t.matchStrict(await run(['SET p 1', 'SET p 2', 'GET p', 'SETEX p 9 3']), {
         atomics: 0,
         writes: 3,

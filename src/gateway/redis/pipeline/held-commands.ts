@@ -5,6 +5,7 @@
  * when it is the first of its line, or together with the first, so nothing in a line overtakes anything else. A command that a batch has
  * definitely not run is held again, and later begins anew from its arguments.
  */
+import { equalBytes } from '../../../base/bytes.js';
 import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.js';
 import { refusalOf } from '../catalog/authorization.js';
 import { ABORTED, CLOSED } from '../errors.js';
@@ -49,6 +50,17 @@ export class HeldCommands {
     this.#current = args;
     this.#keyAt = keyAt;
     return this.#parser.isFollowedBy(1, this.#hasCurrentKey);
+  }
+
+  /** Whether the next `count` requests have arrived, and have the entry's command and key. */
+  isRepeatedOnKey({ command, key }: PipelineEntry, count: number): boolean {
+    return this.#parser.isFollowedBy(
+      count,
+      (next) =>
+        next.count > 1 &&
+        this.#session.commands.find(next.bytes, next.start(0), next.length(0)) === command &&
+        equalBytes(key.key(), next.bytes.subarray(next.start(1), next.start(1) + next.length(1))),
+    );
   }
 
   /** Takes over an admitted command in place of `begin`. It must be the last of its line. */

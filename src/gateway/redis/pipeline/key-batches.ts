@@ -13,6 +13,8 @@ import { mayBeBatched } from './pipeline-rule.js';
 
 /** A batch ends before its results exceed this. The largest value fits. */
 const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
+/** A batch competes with the key's plain writes from other connections, so it replaces only a run of at least this many. */
+const SETS_MIN = 7;
 
 export class KeyBatches implements BatchRule {
   readonly #session: Session;
@@ -32,8 +34,18 @@ export class KeyBatches implements BatchRule {
   /** Whether a command should be held behind `last`, which is the last of its key's chain. */
   shouldFollow(entry: PipelineEntry, last: PipelineEntry): boolean {
     const { batching } = entry.command!;
-    const isWanted = batching === 'joins' ? last.member?.isHeld === true : batching === 'leads';
+    const isWanted =
+      batching === 'joins'
+        ? last.member?.isHeld === true || this.#beginsRunOfSets(entry)
+        : batching === 'leads';
     return isWanted && this.#mayHold(entry);
+  }
+
+  /** Plain writes to one key wait for a round trip and an fsync each. Those with a small W stay plain, because a batch needs a majority. */
+  #beginsRunOfSets(entry: PipelineEntry): boolean {
+    const { host, store } = this.#session;
+    if (entry.command!.kind !== 'set' || !this.#held.isRepeatedOnKey(entry, SETS_MIN - 1)) return false;
+    return host.service.writesToMajority(store);
   }
 
   isFirst(entry: PipelineEntry): boolean {
