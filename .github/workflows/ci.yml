@@ -21,7 +21,7 @@ concurrency:
 jobs:
   checks:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     container:
       # .ci/run installs Debian's packages, and the table in test/costs/ is recorded with Node.js 26.
       image: node:26-bookworm

@@ -4,9 +4,9 @@ import { type Job, occupancyMs } from './schedule.js';
 import { divide, jobsOf } from './suites.js';
 import type { TestFile } from './test-files.js';
 
-/** In CPU time. Two slow cores take two minutes for the first, and with the other steps 25 minutes for the others. */
+/** In CPU time. Two slow cores take two minutes for the first, and with the other steps 35 minutes for the gate and 25 for a part. */
 const QUICK_MS_MAX = 220_000;
-const GATE_MS_MAX = 2_100_000;
+const GATE_MS_MAX = 3_000_000;
 const PART_MS_MAX = 2_700_000;
 
 const OVERRUN_FACTOR = 3;

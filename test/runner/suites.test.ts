@@ -84,15 +84,15 @@ t.test('the table survives an editor, and a typo is an error', async (t) => {
 
 t.test('a missing cost, a stale row and a full suite are reported', async (t) => {
   const cases: [files: string, rows: string[], expected: RegExp][] = [
-    ['a b', ['a short - 220 220 1 1', 'b - long - - 1880 1880'], /^$/],
+    ['a b c', ['a short - 220 220 1 1', 'b - long - - 1390 1390', 'c - long - - 1390 1390'], /^$/],
     ['a', [], /^a has no recorded cost: run QUORAL_TESTS=long npm test -- --record test\/a.test.ts$/],
     ['a', ['a - short - - 1 1'], /^a has no recorded cost: run npm test/],
     ['x.full', [], /QUORAL_TESTS=full/],
     ['a', ['a - - - - 1 1', 'b - - - - 1 1'], /^b does not exist/],
     ['a b', ['a short - 220 220 1 1', 'b short - 1 1 1 1'], /^npm test takes 221.0 of 220 CPU/],
-    ['a', ['a short long 220 220 1881 1881'], /^the gate takes 2101.0 of 2100 CPU/],
+    ['a', ['a short long 220 220 2781 2781'], /^the gate takes 3001.0 of 3000 CPU/],
     ['real', ['real short - 1 600 1 1'], /^npm test takes 240.0 of 220 core seconds/],
-    ['real-alone', ['real-alone - long - - 1 1100'], /^the gate takes 2200.0 of 2100 core seconds/],
+    ['real-alone', ['real-alone - long - - 1 1600'], /^the gate takes 3200.0 of 3000 core seconds/],
     ['a', ['a - - - - 2701 2701'], /^part 1\/2 takes/],
   ];
   for (const [files, rows, expected] of cases)
