@@ -17,7 +17,7 @@ const ask = async (client: RespClient, lines: readonly string[]): Promise<string
 /** Node `a` has distant peers, and this many Redis clients. */
 async function slowNode(delayMs: number, count: number, requestsMax = 100_000) {
   const transactionLimits = { small: { keysMax: 16 } };
-  const cluster = await Cluster.formed({ options: { requestsMax, transactionLimits } });
+  const cluster = await Cluster.formed({ hasLargeFiles: true, options: { requestsMax, transactionLimits } });
   const clients = await cluster.until(Promise.all(times(count, () => RespClient.open(cluster, 'a'))));
   const native = cluster.client('a');
   await cluster.until(native.connect());
@@ -213,7 +213,7 @@ t.test('a forwarded command outlasts slow replicas, but not silent ones', async 
   t.capture(coordinator, 'forwardingTargetOf', () => target);
   t.capture(coordinator, 'prefersAtomicWrite', () => false);
   await clients[0]!.run('INCR', 'n');
-  for (const name of ['b', 'c']) cluster.disk(name).writeMs = [600, 600];
+  for (const name of ['b', 'c']) cluster.disk(name).syncMs = 600;
   const replies: Promise<string[]>[] = [];
   for (let i = 0; i < 40; i++) {
     void native.set(`other${i}`, 'v');
@@ -268,11 +268,16 @@ longTest('slow nodes that grow from three to six give a pipeline no error', asyn
   const { cluster, clients } = await slowNode(1, 1);
   for (const name of 'def') cluster.add(name);
   await cluster.until(Promise.all([...'def'].map((name) => cluster.start(name))));
-  for (const name of 'bcdef') cluster.disk(name).writeMs = [500, 1100];
+  // A batch takes two writes, and three with a configuration. Both together stay below the 1.5 s after which a replica counts as silent.
+  for (const name of 'bcdef') cluster.disk(name).writeMs = [250, 295];
   const replies: string[] = [];
+  let longestMs = 0;
   for (let i = 0; i < 60; i++) {
     const sets = times(16, (j) => `SET k${i}:${j} v`);
+    const startMs = cluster.clock.monotonicMs();
     replies.push(...(await cluster.until(ask(clients[0]!, sets))));
+    longestMs = Math.max(longestMs, cluster.clock.monotonicMs() - startMs);
   }
+  t.ok(longestMs > 2000, `a pipeline has outlasted the default timeout: ${longestMs} ms`);
   t.strictSame(new Set(replies), new Set(['+OK']));
 });

@@ -251,6 +251,8 @@ for (const [where, line, bug] of FATAL)
     for (const node of ['a', 'b']) {
       const own = await Cluster.formed({ nodes: ['a', 'b'], allowsGatewayFaults: true });
       const client = await RespClient.connect(own, node);
+      // The peer replies first. A throw in the disk's callback would be an unhandled rejection, which ends the test's process too.
+      own.disk(node).syncMs = 50;
       plant(t, bug);
       await t.rejects(client.lines(line), /planted/);
     }

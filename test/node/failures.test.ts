@@ -2,6 +2,7 @@
 import t from 'tap';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
+import type { LogDisk } from '../support/log-disk.js';
 
 /** Until a corrupt record has been found again and fetched: by then no request is in flight that was when it was found. */
 const MENDED_MS = 15_000;
@@ -288,26 +289,29 @@ t.test(
 );
 
 t.test('storage that reopens empty stays failed until the original returns', async (t) => {
-  const cluster = await Cluster.formed({ storage: 'level' });
+  const cluster = await Cluster.formed();
   cluster.crash('a');
   await cluster.run(3000);
   await cluster.until(cluster.client('b').set('k', 'v'));
-  const disk = cluster.disk('b');
-  disk.takeOff('input/output error');
+  const disk = cluster.disk('b') as LogDisk;
+  const mount = disk.unmount();
+  disk.failure = 'input/output error';
   await cluster.until(cluster.client('c').set('other', 'v', { quorum: 1 }));
   await cluster.run(1000);
   disk.failure = undefined;
   await cluster.run(5000);
   t.matchStrict(await cluster.status('b'), { state: 'storage-failed' });
   t.equal(
-    cluster.log.filter((line) => line.startsWith('b error the data directory no longer holds')).length,
+    cluster.log.filter((line) =>
+      line.startsWith('b error the data directory was deleted, replaced or unmounted'),
+    ).length,
     1,
   );
   cluster.crash('c');
   await cluster.until(cluster.start('a'));
   await cluster.run(3000);
   t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'QUORUM_UNAVAILABLE!', 'b says nothing');
-  disk.putBack();
+  mount();
   await cluster.run(12_000);
   t.matchStrict(await cluster.status('b'), { state: 'serving' });
   t.equal(brief(await cluster.until(cluster.client('a').get('k'))), 'v');

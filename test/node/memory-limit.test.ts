@@ -37,7 +37,10 @@ t.test('the cache shrinks first, then new keys are refused, and both recover wit
   await redis.lines('SET one 1', 'SET two 2');
   t.equal(await use(91), 'ok, cache 4');
   t.equal(await use(95), 'low, cache 2');
-  t.matchStrict(await warnings(), /low on memory \(95.0 MiB of 104.0 MiB\): .* raise --max-memory/);
+  t.matchStrict(
+    await warnings(),
+    /low on memory \(2 of [\d,]+ keys, 95.0 MiB of 104.0 MiB\): .* raise --max-memory/,
+  );
   t.equal(await redis.run('SET', 'three', '3'), '+OK');
 
   t.equal(await use(99), 'full, cache 2');

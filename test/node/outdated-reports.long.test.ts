@@ -172,7 +172,11 @@ t.test('a new owner without Merkle trees catches up on the writes that its sourc
     }),
   );
   // a and b drive the move while the owners c, d and e are partitioned.
-  const cluster = await Cluster.formed({ nodes: [...'abcdef'], optionsOf: withoutSlots('a', 'b', 'f') });
+  const cluster = await Cluster.formed({
+    nodes: [...'abcdef'],
+    hasLargeFiles: true,
+    optionsOf: withoutSlots('a', 'b', 'f'),
+  });
   await cluster.run(2000);
   isHeld = true;
   await cluster.restart('f');
@@ -193,7 +197,6 @@ t.test('a new owner without Merkle trees catches up on the writes that its sourc
   const client = cluster.client('e');
   await cluster.until(client.connect());
   const [diskC, diskE] = [cluster.disk('c'), cluster.disk('e')];
-  const { writeMs } = diskC;
   const writes: Promise<Answer>[] = [];
   let storedAtReport: number | undefined;
   onReportRequest(t, (source, _, reply) => {
@@ -205,24 +208,27 @@ t.test('a new owner without Merkle trees catches up on the writes that its sourc
   });
   // c accepts e's writes while it stores the cutover. Their batch then stalls for longer than f needs to list c's keys.
   const raceWithCutover = (): void => {
-    diskC.writeMs = [30, 30];
+    // A configuration takes two fsyncs.
+    diskC.syncMs = 10;
     cluster.clock.setTimer(5, () => writes.push(...keys.map((key) => client.set(key, 'v'))));
-    cluster.clock.setTimer(20, () => {
-      diskC.writeMs = [600, 600];
-      diskE.writeMs = [900, 900];
+    cluster.clock.setTimer(17, () => {
+      diskC.syncMs = 600;
+      diskE.syncMs = 900;
     });
     cluster.clock.setTimer(500, () => {
-      diskC.writeMs = diskE.writeMs = writeMs;
+      diskC.syncMs = diskE.syncMs = 0;
       cluster.cut('c', 'f');
     });
   };
-  let hasComparedWithoutTrees = false;
+  let [lacksTrees, hasComparedWithoutTrees] = [false, false];
   const { roots } = TreeComparison.prototype;
   t.teardown(
     patch(TreeComparison.prototype, {
       async roots(slots, withCounts) {
+        // The comparison with c never returns: it waits for the stalled batch, and the link is cut first.
+        hasComparedWithoutTrees ||= storedAtReport === 0 && lacksTrees;
         const found = await roots.call(this, slots, withCounts);
-        hasComparedWithoutTrees ||= storedAtReport === 0 && found.unbuilt.length === slots.length;
+        lacksTrees = found.unbuilt.length === slots.length;
         return found;
       },
     }),

@@ -98,8 +98,8 @@ t.test('a burst above the limit is not refused while the disks keep up', async (
 });
 
 t.test('a few writes wait for a slow disk as long as their timeout allows', async (t) => {
-  const cluster = await Cluster.formed({ options: { diskBacklog: BACKLOG } });
-  cluster.disk('c').writeMs = [600, 600];
+  const cluster = await Cluster.formed({ hasLargeFiles: true, options: { diskBacklog: BACKLOG } });
+  cluster.disk('c').syncMs = 600;
   void cluster.client('a').set('first', 'v');
   await cluster.run(2 * BACKLOG.waitMs);
   t.not((await cluster.until(cluster.client('a').set('k', 'v', { quorum: 3 }))).kind, 'error');

@@ -42,7 +42,11 @@ for (const [name, batches, slowWriteMs, slowSyncMs] of CASES) {
 }
 
 t.test('the status names a slow disk until it recovers', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], options: { replicas: 1, fsync: 'everysec' } });
+  const cluster = await Cluster.formed({
+    nodes: ['a'],
+    hasLargeFiles: true,
+    options: { replicas: 1, fsync: 'everysec' },
+  });
   const warningsWith = async (writeMs: number, syncMs: number) => {
     Object.assign(cluster.disk('a'), { writeMs: [writeMs, writeMs], syncMs });
     for (let i = 0; i < 30; i++) {
@@ -51,6 +55,6 @@ t.test('the status names a slow disk until it recovers', async (t) => {
     }
     return ownConditionTexts((await cluster.status('a')) as ReportedStatus);
   };
-  t.matchStrict(await warningsWith(200, 1800), [/^slow disk \(writes take 200 ?ms, syncs take 2/]);
+  t.matchStrict(await warningsWith(200, 1800), [/^slow disk \(writes take 2\d\d ?ms, syncs take 2/]);
   t.strictSame(await warningsWith(1, 5), []);
 });

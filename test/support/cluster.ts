@@ -43,6 +43,8 @@ export interface ClusterOptions {
   readonly delayMs?: readonly [number, number];
   /** What is on the disks: the log engine on emulated files by default, or an emulated LevelDB. */
   readonly storage?: 'level' | 'log';
+  /** By default the files are tiny, so that logs rotate and merge all the time. On a slow disk, that delays writes by seconds. */
+  readonly hasLargeFiles?: boolean;
   /** See {@link LogDisk.setPageCacheShare}. */
   readonly pageCacheShare?: number;
   /** Each log engine's files are cold in every other period of this length. Default: never. */
@@ -60,6 +62,7 @@ const TIMEOUT_MS = 60_000;
 const keyHasher = remembering(await loadKeyHasher());
 const CLIENT_HOST = 'client';
 const PORT = 7400;
+const LARGE_FILES = { fileBytesMax: 2 ** 25, fileBytesMin: 2 ** 22, garbageBytes: 2 ** 26 };
 
 export class Cluster {
   readonly seed: number;
@@ -76,6 +79,7 @@ export class Cluster {
   readonly stops: Cluster['crashes'] = [];
   readonly #machines = new Map<string, VirtualMachine>();
   readonly #overrides: (name: string) => Partial<NodeOptions>;
+  readonly #hasLargeFiles: boolean;
   readonly #pageCacheShare: number;
   readonly #coldPeriodMs: number;
   readonly #storage: 'level' | 'log';
@@ -92,6 +96,7 @@ export class Cluster {
     this.network = new VirtualNetwork({ clock: this.clock, seed: this.seed, delayMs });
     this.#overrides = (name) => ({ ...options.options, ...options.optionsOf?.(name) });
     this.#storage = options.storage ?? 'log';
+    this.#hasLargeFiles = options.hasLargeFiles === true;
     this.#pageCacheShare = options.pageCacheShare ?? 0;
     this.#coldPeriodMs = options.coldPeriodMs ?? Infinity;
     this.#allowsGatewayFaults = options.allowsGatewayFaults === true;
@@ -147,6 +152,7 @@ export class Cluster {
     if (disk instanceof LogDisk) {
       // The periods of different machines overlap only partly.
       const periodMs = this.#coldPeriodMs * (1 + this.#machines.size / 8);
+      if (this.#hasLargeFiles) disk.engineOptions = LARGE_FILES;
       disk.setPageCacheShare(this.#pageCacheShare);
       disk.onLossKnown = (hasLoss, isExplained) => this.losses.onOpened(name, hasLoss, isExplained);
       disk.setCold((nowMs) => Math.floor(nowMs / periodMs) % 2 === 1);

@@ -91,6 +91,8 @@ t.test('a corrupt record is restored with its pages from the only other replica'
   cluster.disk('b').corrupt(cluster.engineKey('h'), 1);
   await cluster.restart('b');
   await paged.converged();
+  // The replica votes again shortly after its disk has the record.
+  await cluster.run(1000);
   t.equal(await paged.run('b', 'HLEN h'), ':200');
 });
 

@@ -7,11 +7,14 @@ import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
 import { PagedCluster } from './paged-cluster.js';
 
 t.test('a lagging replica of a hot key catches up, and then follows every write', async (t) => {
-  const paged = await PagedCluster.withFields(100, { options: { hintsMax: 0, cacheBytes: 1 << 22 } });
+  const paged = await PagedCluster.withFields(100, {
+    hasLargeFiles: true,
+    options: { hintsMax: 0, cacheBytes: 1 << 22 },
+  });
   const { cluster } = paged;
   await cluster.stop('c');
   await paged.fill('a', 1000, 'second');
-  cluster.disk('c').writeMs = [10, 10];
+  cluster.disk('c').syncMs = 10;
   await cluster.restart('c');
   const stop = await paged.keepWriting('a', 1000, 4);
   const lagging = paged.versionOn('c');
@@ -71,7 +74,7 @@ for (const storage of ['level', 'log'] as const) {
     const fields = await paged.run('a', 'HGETALL h');
     cluster.crash('a');
     t.equal(await paged.run('d', 'HGETALL h'), fields);
-    if (storage === 'level') await paged.swept(['b', 'c', 'd']);
+    await paged.swept(['b', 'c', 'd']);
   });
 }
 

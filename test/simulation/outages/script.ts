@@ -163,13 +163,15 @@ export class Script {
     return gate;
   }
 
-  /** Starts the member, which stalls between its first attempt at a resync and the change of its mark. */
+  /** Starts the member, which stalls between the end of its resync and the change of its mark. */
   async startAndStall(): Promise<Gate> {
     const gate = new Gate();
     const { attempt } = Resync.prototype;
     this.#patch(Resync.prototype, {
-      attempt() {
-        return attempt.call(this).finally(() => gate.pass());
+      async attempt() {
+        const left = await attempt.call(this);
+        if (left.length === 0) await gate.pass();
+        return left;
       },
     });
     await this.start(this.#member);

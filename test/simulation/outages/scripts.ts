@@ -218,6 +218,9 @@ export const powerLossAfterTheCopy = scripted(async (s) => {
   await s.outage();
   await s.startAndStall();
   s.cluster.losePower('c', true);
+  // Only an opening shows what the files have kept.
+  s.cluster.isolate('c');
+  await s.start('c');
   s.expectGone();
 }, UNSYNCED);
 

@@ -14,7 +14,7 @@ const BULKY_VALUE = 'x'.repeat(SLOW_BYTES + 1);
 t.test('on slow disks, its steps do not make the node shed the writes of others', async (t) => {
   const cluster = await largeCluster();
   const other = await RespClient.connect(cluster, 'a');
-  for (const name of cluster.names) cluster.disk(name).writeMs = [300, 300];
+  for (const name of cluster.names) cluster.disk(name).syncMs = 300;
   let isOver = false;
   const large = appendAll(sessionOn(cluster, 'a'), numbered('k', 1000), 'x').finally(() => (isOver = true));
   const replies = new Set<string>();

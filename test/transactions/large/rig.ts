@@ -12,6 +12,7 @@ export function largeCluster(nodes = ['a', 'b', 'c'], tombstoneGraceMs = 60_000)
   return Cluster.formed({
     nodes,
     delayMs: [0.5, 0.5],
+    hasLargeFiles: true,
     options: { tombstoneGraceMs, transactionLimits: { small: { keysMax: 2 } } },
   });
 }
