@@ -163,14 +163,14 @@ export class Script {
     return gate;
   }
 
-  /** Starts the member, which stalls between the end of its resync and the change of its mark. */
-  async startAndStall(): Promise<Gate> {
+  /** Starts the member, which stalls between an attempt at a resync and the change of its mark. */
+  async startAndStall(after: 'first attempt' | 'last attempt' = 'first attempt'): Promise<Gate> {
     const gate = new Gate();
     const { attempt } = Resync.prototype;
     this.#patch(Resync.prototype, {
       async attempt() {
         const left = await attempt.call(this);
-        if (left.length === 0) await gate.pass();
+        if (after === 'first attempt' || left.length === 0) await gate.pass();
         return left;
       },
     });

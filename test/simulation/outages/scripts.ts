@@ -216,7 +216,7 @@ export const sourceLosesData = scripted(async (s) => {
 /** The others can choose the member's proposal without it, so its disk must be ready before it proposes. */
 export const powerLossAfterTheCopy = scripted(async (s) => {
   await s.outage();
-  await s.startAndStall();
+  await s.startAndStall('last attempt');
   s.cluster.losePower('c', true);
   // Only an opening shows what the files have kept.
   s.cluster.isolate('c');

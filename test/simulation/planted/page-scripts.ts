@@ -82,11 +82,13 @@ export const deletedDuringBackup = scripted(async ({ cluster, port }) => {
   );
 });
 
-/** The second flip restores the record, and so shows whether its pages were kept. */
+/** The record is restored in the end, which shows whether its pages were kept. */
 export const sweptWhileCorrupt = scripted(async ({ cluster }) => {
   cluster.isolate('b');
-  for (let flips = 0; flips < 2; flips++) {
-    cluster.disk('b').corrupt(cluster.engineKey(KEY), 0);
+  const intact = cluster.storedBytes('b', KEY)!;
+  for (const record of [intact.with(0, intact[0]! ^ 1), intact]) {
+    cluster.crash('b');
+    cluster.putStored('b', KEY, record);
     await cluster.restart('b');
     await cluster.run(SWEPT_MS);
   }
