@@ -34,10 +34,10 @@ t.test('plan shows what would move and changes nothing', async (t) => {
   t.equal(exitCode, 0);
   t.matchStrict(
     text,
-    /^NAME +CHANGE +SHARE +AFTER +COPIES +BYTES\na +- +2\d\.\d % +33\.3 % +[\d,]+ slots +-\n/,
+    /^NAME +CHANGE +SHARE +AFTER +COPIES +BYTES\na +- +2\d\.\d % +33\.3 % +[\d,]+ slots +[\d.]+ KiB\n/,
   );
   t.matchStrict(text, /\nb +leaves +2\d\.\d % +0\.0 % +- +-\n/);
-  t.matchStrict(text, /\n\n3,\d\d\d slot replicas to copy\n$/);
+  t.matchStrict(text, /\n\n3,\d\d\d slot replicas to copy, about [\d.]+ KiB\n$/);
   const join = await kvcli(cluster, 'a', 'cluster', 'plan', 'join', 'e', '--weight', '2', '--json');
   const [{ plan }] = join.json() as [{ plan: { members: { name: string; slots: number; after: object }[] } }];
   const e = plan.members.at(-1)!;
@@ -51,7 +51,7 @@ t.test('leave --wait returns once the member has left', async (t) => {
   const cluster = await filled(['a', 'b', 'c', 'd']);
   const { exitCode, text } = await kvcli(cluster, 'a', 'cluster', 'leave', 'b', '--wait');
   t.equal(exitCode, 0);
-  t.matchStrict(text, /slot replicas to copy\ndone in [\d.]+ m?s\n$/);
+  t.matchStrict(text, /slot replicas to copy, about [\d.]+ KiB\ndone in [\d.]+ m?s\n$/);
   t.equal(await members(cluster, 'a'), 'a1 c1 d1');
   t.equal((await kvcli(cluster, 'a', 'cluster', 'moves')).text, 'no rebalance in progress\n');
 });

@@ -10,8 +10,8 @@ import { brief } from '../support/frame-client.js';
 
 const KEYS = Array.from({ length: 120 }, (_, i) => `key-${i}`);
 
-/** More than a write waits for replicas that are none any more. */
-const SLOW_MS = [60, 200] as const;
+/** Of each of the two writes of a batch, which then takes more than a write waits for replicas that are none any more. */
+const SLOW_MS = [30, 100] as const;
 
 async function filled(nodes: readonly string[]): Promise<Cluster> {
   const cluster = await Cluster.formed({ nodes });
@@ -104,7 +104,7 @@ t.test('a cluster that proxies have founded has its first owners as soon as they
 });
 
 t.test('no write fails that is in flight while its key moves, however slow the disks are', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const cluster = await Cluster.formed({ nodes: ['a'], hasLargeFiles: true });
   cluster.disk('a').writeMs = SLOW_MS;
   const answers = new Set<string>();
   let isOver = false;
