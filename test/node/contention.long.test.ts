@@ -84,6 +84,8 @@ t.test('when a node pauses, writes with an undecided conflict end within a secon
     const replies = await cluster.until(Promise.all(clients.map((each) => each.ask('SET', key, '1'))));
     return replies.map((reply) => show(reply!).replace(/^-.*(it may have happened)$/, '$1')).sort();
   };
+  // Each node then stores its own write before it hears of the other.
+  cluster.network.setDelay('b', 'c', [5, 5]);
   cluster.pause('a');
   const startMs = cluster.clock.monotonicMs();
   t.strictSame(await setBoth('first'), ['+OK', 'it may have happened']);

@@ -12,6 +12,8 @@ export async function unheardAppend(
   world: World,
 ): Promise<{ readonly writing: Promise<Answer>; readonly appending: Promise<Answer> }> {
   const { network } = await world.formed();
+  // A replica that restarts before it has stored its full-vote marker withholds every promised key.
+  await world.quiet(1000);
   world.equal(await world.set('c', 'k', 'old', { quorum: 3 }), 'done', 'a write everywhere');
   for (const other of ['a', 'b']) network.setDelayOneWay('c', other, [NEVER_MS, NEVER_MS]);
   const writing = world.client('c').set('k', 'new', { budgetMs: 1000 });

@@ -9,9 +9,9 @@ const FILLER = 'x'.repeat(100);
 export const failedFsyncDropsAPage: Scenario = {
   name: 'failed-fsync-drops-a-page',
   story:
-    'A single node changes a paged hash, and its next fsync fails and drops 4 KiB of the log, at another place each time. The node loses only the last changes, and every field stays readable.',
+    'A single node with fsync everysec changes a paged hash, and its next fsync fails and drops 4 KiB of the log, at another place each time. The node loses only the last changes, and every field stays readable.',
   async run(world) {
-    const cluster = world.machines({ nodes: ['a'], storage: 'log', options: { pageBytes: 2048 } });
+    const cluster = world.machines({ nodes: ['a'], options: { pageBytes: 2048, fsync: 'everysec' } });
     const disk = cluster.disk('a') as LogDisk;
     // With files of the default size, no rotation fsyncs the log in between.
     disk.limitTo(2 ** 32);
