@@ -61,7 +61,8 @@ t.test('a key that is written all the time does not keep its slot from being col
   t.ok(stored(cluster, beside) > 0);
   cluster.network.setDelay('a', 'c', [30, 30]);
   const client = cluster.client('a');
-  const endMs = cluster.clock.monotonicMs() + 2 * GRACE_MS;
+  // The log engine keeps deadlines in steps of 2 s.
+  const endMs = cluster.clock.monotonicMs() + 3 * GRACE_MS;
   while (cluster.clock.monotonicMs() < endMs) {
     void client.set('hot', 'v');
     await cluster.run(10);
