@@ -5,7 +5,7 @@ import { type JoinWait, joinWaitsOf } from '../base/join-waits.js';
 import { ClientHold } from '../gateway/client-hold.js';
 import { requestOnce } from '../links/request-once.js';
 import { type ClusterConfig, type Member, memberNamed } from '../membership/config/cluster-config.js';
-import { ownSupport } from '../membership/config/feature-level.js';
+import { ownSupport, ZERO_FILLED_LOGS_LEVEL } from '../membership/config/feature-level.js';
 import { SlotOwners } from '../membership/config/slot-owners.js';
 import { JOIN } from '../membership/rpcs.js';
 import type { Forming } from '../membership/startup/forming.js';
@@ -178,6 +178,8 @@ export class OwnMembership {
       return peer;
     });
     const placement = this.#placements.of(config, slots, members);
+    ports.engine.mayZeroFill =
+      options.fsync === 'always' && parts.state.guardedLevel >= ZERO_FILLED_LOGS_LEVEL;
     this.#background.intake.enter(placement);
     if (placement.epoch > 0) parts.promises.onPlacement(placement);
     this.#background.memberReturn.enter(placement);

@@ -1,6 +1,10 @@
 /** All nodes fail at once during writes, and only a majority returns. */
 import t from 'tap';
-import { FEATURE_LEVEL_MAX, FULL_VOTE_LEVEL } from '../../src/membership/config/feature-level.js';
+import {
+  FEATURE_LEVEL_MAX,
+  FULL_VOTE_LEVEL,
+  ZERO_FILLED_LOGS_LEVEL,
+} from '../../src/membership/config/feature-level.js';
 import { Coordinator } from '../../src/replication/coordinator.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { hashedKey } from '../../src/ring/key-ref.js';
@@ -32,7 +36,7 @@ async function get(cluster: Cluster, name: string, key: string): Promise<string 
 /** `SET k 100` is only on b. An INCR has promises from a and c, and its result is only on c. Then a and b recover from each other. */
 async function copiedBelowAPromise(featureLevelMax: number): Promise<Cluster> {
   const options = { fsync: 'everysec', featureLevelMax } as const;
-  const cluster = await Cluster.formed({ storage: 'log', delayMs: [1, 1], options });
+  const cluster = await Cluster.formed({ delayMs: [1, 1], options });
   const [viaB, viaC] = [await RespClient.connect(cluster, 'b'), await RespClient.connect(cluster, 'c')];
   await cluster.until(viaB.ask('SET', 'k', '0'));
   await cluster.run(6000);
@@ -94,14 +98,20 @@ t.test(
   'with fsync=always, a majority with torn batches serves every acknowledged write at once',
   async (t) => {
     let torn = 0;
-    for (let seed = 1; seed <= 8; seed++) {
-      const cluster = await Cluster.formed({ seed, storage: 'log', options: { fsync: 'always' } });
+    for (let seed = 1; seed <= 16; seed++) {
+      // Zero-filled logs always look torn, so only the others show that the schedule tears a batch.
+      const isFilled = seed > 8;
+      const options = {
+        fsync: 'always',
+        featureLevelMax: ZERO_FILLED_LOGS_LEVEL - (isFilled ? 0 : 1),
+      } as const;
+      const cluster = await Cluster.formed({ seed, options });
       const acknowledged: string[] = [];
       for (const name of cluster.names) {
         cluster.disk(name).syncMs = 2;
         const client = await RespClient.connect(cluster, name);
         void (async () => {
-          for (let i = 0; (await client.ask('SET', name + i, 'v'.repeat(100)))?.kind === 'simple'; i++)
+          for (let i = 0; (await client.ask('SET', name + i, 'v'.repeat(1500)))?.kind === 'simple'; i++)
             acknowledged.push(name + i);
         })();
       }
@@ -109,7 +119,7 @@ t.test(
       for (const name of cluster.names) cluster.losePower(name);
       await cluster.until(Promise.all([...'ab'].map((name) => cluster.start(name))));
       const parts = [...'ab'].map((name) => cluster.machine(name).parts!);
-      torn += parts.filter(({ storage }) => storage.engine.lostTail !== undefined).length;
+      if (!isFilled) torn += parts.filter(({ storage }) => storage.engine.lostTail !== undefined).length;
       t.strictSame(
         parts.map(({ unsynced }) => unsynced.count),
         [0, 0],

@@ -109,12 +109,13 @@ export async function scanEntries(words: Int32Array, options: ScanOptions): Prom
 
 /**
  * Whether the bytes from `start` on are more than the remains of one write. That write has replaced the end mark at `start`, and it has
- * left nothing after its own end mark.
+ * left only zeros after its own end mark.
  */
 function hasWriteAfter(words: Int32Array, start: number, options: ScanOptions): boolean {
-  const isFollowed = (markAt: number): boolean => markAt + MARK_WORDS < words.length;
-  // The file holds neither the mark nor what replaced it, so the write that ended with that mark is incomplete too.
-  if (isFollowed(start) && words[start] === 0 && words[start + 1] === 0) return true;
+  const used = words.findLastIndex((word) => word !== 0) + 1;
+  const isFollowed = (markAt: number): boolean => markAt + MARK_WORDS < used;
+  // The file holds neither the mark nor what replaced it. A tear explains that only in a sector of its own, with nothing after it.
+  if (words[start] === 0 && words[start + 1] === 0) return start % SECTOR_WORDS !== 0 || isFollowed(start);
   for (let at = nextEntry(words, start, options); at < words.length; at = nextEntry(words, at, options)) {
     const isEntry = !isMark(words, at, options.number, at);
     const endsBatch = isEntry ? (flagsAt(words, at) & END) !== 0 : at > start;

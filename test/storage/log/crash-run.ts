@@ -55,6 +55,7 @@ export async function crashRun(seed: number): Promise<CrashRun> {
     };
     const engine = new LogEngine({ directory: disk.directory(clock), clock, random, ...sizes });
     await engine.open();
+    engine.mayZeroFill = (seed + round) % 2 === 0;
     // Damage past the last fsync looks like a power loss. The engine must report that, and keep everything that was fsynced.
     if (last.name === 'damage after kill' && engine.lostTail !== undefined) history.onPowerLoss();
     // A merge leaves a hole for a corrupt entry, which shows as damage if a power loss takes the output's index file.
