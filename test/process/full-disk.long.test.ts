@@ -62,6 +62,8 @@ async function fillAndRelax(t: Test, storage: string): Promise<void> {
     await disk.fill(small);
     // A node that refuses growth still stores tombstones.
     await client.delete(`${batches}${VALUE.slice(0, 500)}`);
+    // It also stores overwrites, and these use up the zero-filled part of its log.
+    await write(client, 0);
     if (!(await isFull(cluster))) failedSinceMs = performance.now();
     return performance.now() - failedSinceMs > STAYS_MS;
   });
