@@ -225,7 +225,10 @@ export class LogDisk extends VirtualDisk {
     const isDamage = hasDroppedWrites || (isSynced && lostTail === 'several writes');
     const hasLoss = isDamage || !isSynced;
     this.onLossKnown(hasLoss, this.wasDamaged || (!isDamage && this.#disk.mayBeTorn));
-    this.onOpened(hasDroppedWrites || lostTail !== undefined);
+    // A zero-filled log reports a lost tail even if it is whole.
+    const isTorn = lostTail !== undefined && [...this.#disk.torn].some((name) => name.endsWith('.data'));
+    this.#disk.torn.clear();
+    this.onOpened(hasLoss || isTorn);
   }
 
   isClosing(content: ReadonlyMap<string, Uint8Array>): void {
