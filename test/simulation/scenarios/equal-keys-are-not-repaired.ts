@@ -11,6 +11,8 @@ export const equalKeysAreNotRepaired: Scenario = {
     const cluster = await world.formed();
     const keys = keysOf(200);
     await world.tally(keys.map((key) => world.client('a').set(key, 'old')));
+    await world.quiet();
+    world.equal(world.stored(keys), { old: 600 }, 'on the disks before the crash');
     world.crash('c');
     await world.tally(keys.slice(0, 20).map((key) => world.client('a').set(key, 'new')));
     await world.tally(keys.slice(20, 40).map((key) => world.client('b').delete(key)));
