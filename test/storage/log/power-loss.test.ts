@@ -161,6 +161,24 @@ t.test('a zero-filled log keeps its length, and its zeros are at most one lost w
   t.matchStrict(await survivors(disk), /^\+{24} tail$/);
 });
 
+t.test('zero-filling ends at a size limit that is no whole number of words', async (t) => {
+  const disk = new VirtualFiles(new SeededRandom(1));
+  const sizes = { fileBytesMin: 9999, fileBytesMax: 9999 };
+  const engine = new LogEngine({
+    directory: disk.directory(clock),
+    clock,
+    random: new SeededRandom(1),
+    ...sizes,
+  });
+  await engine.open();
+  engine.mayZeroFill = true;
+  const batch = engine.batch();
+  batch.put(keysOf(0)[0]!, Uint8Array.of(7));
+  t.equal(await new Promise((resolve) => batch.write(true, resolve)), undefined);
+  t.equal(logOf(disk).length, 9996);
+  disk.kill();
+});
+
 t.test('fsynced data that was zeroed is damage in a zero-filled log too', async (t) => {
   for (const batch of [0, 5, BATCHES - 2]) {
     const { disk, logs } = await written(1500, BATCHES, true);
