@@ -7,7 +7,7 @@ export type Slowness = (cluster: Cluster, name: string, ms: number) => () => voi
 /** A starved node runs for this long between its pauses. */
 const SLICE_MS = 10;
 /** An fsync on a slow disk takes as long as this many writes. */
-const WRITES_PER_SYNC = 10;
+export const WRITES_PER_SYNC = 10;
 
 const disk: Slowness = (cluster, name, ms) => {
   const slowed = cluster.disk(name);

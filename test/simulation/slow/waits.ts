@@ -6,7 +6,7 @@ import { randomStream } from '../../support/random-stream.js';
 import { shuffled } from '../fault.js';
 import type { SimulationOptions } from '../options.js';
 import { PAIRS, type PairName, runPairs } from './pairs.js';
-import { SLOWNESS, type SlownessKind } from './slowness.js';
+import { SLOWNESS, type SlownessKind, WRITES_PER_SYNC } from './slowness.js';
 
 export interface SlowCase {
   readonly kind: SlownessKind;
@@ -40,18 +40,26 @@ export async function findWaits(cluster: Cluster, slowCase: SlowCase): Promise<s
     measureMs: MEASURE_MS,
   };
   const slowed = pause(cluster.clock, HEALTHY_MS).then(() => SLOWNESS[kind](cluster, slow, slowMs));
+  const waitedMs = pause(cluster.clock, timing.settleMs).then(
+    () => cluster.machine(slow).parts!.committer.longestWaitMs,
+  );
   const competing = rivals.map((pair) => runPairs(cluster, { ...timing, pair, nodes: [slow] }));
   const measured = await Promise.all(
     pairs.map((pair) => runPairs(cluster, { ...timing, pair, nodes: through })),
   );
   (await slowed)();
   await Promise.all(competing);
-  return measured.flatMap(({ errors, latenciesMs }, i) => {
+  const problems = measured.flatMap(({ errors, latenciesMs }, i) => {
     const what = `${slow} has a slow ${kind}, and ${pairs[i]} through ${through.join(' and ')}`;
     if (errors.length > 0) return [`${what} failed ${errors.length} times: ${errors[0]}`];
     const longestMs = latenciesMs.at(-1)!;
     return longestMs > WAIT_SHARE_MAX * slowMs ? [`${what} took up to ${Math.round(longestMs)} ms`] : [];
   });
+  // In any mode, the next log begins with fsyncs. If one has held up the last votes, only the later measurement is fair.
+  const wasSyncing = kind === 'disk' && (await waitedMs) > WRITES_PER_SYNC * slowMs;
+  if (problems.length === 0 || !wasSyncing || slowCase.syncsAlways === true) return problems;
+  await pause(cluster.clock, REQUEST_TIMEOUT_MS_MAX);
+  return findWaits(cluster, { ...slowCase, syncsAlways: true });
 }
 
 /**
