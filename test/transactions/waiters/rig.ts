@@ -6,8 +6,9 @@ export const SMALL_KEYS_MAX = 8;
 /** Several times the longest timeout. */
 export const HOLD_MS = 25_000;
 
-export function formed(options: Partial<NodeOptions> = {}): Promise<Cluster> {
+export function formed(options: Partial<NodeOptions> = {}, seed = 1): Promise<Cluster> {
   return Cluster.formed({
+    seed,
     options: { transactionLimits: { small: { keysMax: SMALL_KEYS_MAX } }, ...options },
   });
 }
