@@ -382,7 +382,7 @@ t.test('a restored node whose disk is full of deleted values recovers', async (t
   await rig.write('v', live);
   await cluster.stop('c');
   // The copy leaves less free space than the reserve, which is an eighth of the disk.
-  disk.limitTo(Math.ceil(copyBytes * 1.125));
+  disk.limitTo(Math.ceil(copyBytes * 1.1));
   await restore();
   await rig.recovered('c');
   t.ok(rig.hasLogged('c warn refusing new data'), 'the disk was full');

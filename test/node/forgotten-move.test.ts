@@ -1,6 +1,7 @@
 import t from 'tap';
 import { latin1 } from '../../src/base/bytes.js';
 import { SlotIntake } from '../../src/replication/moving/slot-intake.js';
+import type { GroupCommitter } from '../../src/storage/commit/group-committer.js';
 import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
@@ -14,13 +15,10 @@ function holdMoves(): () => void {
 }
 
 function crashAfterNextConfig(cluster: Cluster, name: string): void {
-  const disk = cluster.disk(name);
-  const write = disk.write.bind(disk);
-  disk.write = (changes, sync, clock, isPoisoned, done) => {
-    const hasConfig = changes.some(([key]) => key === latin1(CLUSTER_KEY));
-    if (hasConfig) disk.write = write;
-    write(changes, sync, clock, isPoisoned, hasConfig ? () => cluster.crash(name) : done);
-  };
+  const committer = cluster.machine(name).parts!.committer as GroupCommitter;
+  const putDurable = committer.putDurable.bind(committer);
+  committer.putDurable = (key, value, done) =>
+    putDurable(key, value, latin1(key) === latin1(CLUSTER_KEY) ? () => cluster.crash(name) : done);
 }
 
 for (const { name, isRunning, crashes } of sampleOf(

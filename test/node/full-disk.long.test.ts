@@ -147,7 +147,8 @@ t.test('an idle node gives back the space of deleted keys', async (t) => {
   await remove(cluster, stored);
   t.ok(diskOf(cluster).usedBytes > stored.length * VALUE.length);
   await cluster.run(20_000);
-  t.ok(diskOf(cluster).usedBytes < MIB / 4, `${diskOf(cluster).usedBytes} bytes are left`);
+  // The active log has up to a quarter of a MiB of zeros.
+  t.ok(diskOf(cluster).usedBytes < MIB / 4 + MIB / 4, `${diskOf(cluster).usedBytes} bytes are left`);
 });
 
 t.test('restarts leave no growing number of files', async (t) => {

@@ -260,6 +260,7 @@ export class LogDisk extends VirtualDisk {
   }
 
   override cutLog(): void {
+    this.wasDamaged = true;
     const start = 4 * FILE_HEADER_WORDS;
     const logs = [...this.#disk.files].filter(
       ([name, { bytes }]) => name.endsWith('.data') && bytes.length > start + 4 * MARK_WORDS,

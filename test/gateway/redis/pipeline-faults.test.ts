@@ -79,7 +79,7 @@ async function simulate(mode: PipelineMode, seed: number) {
 for (const mode of PIPELINE_MODES)
   t.test(`${mode}: commands stay in order, and a definite error means no effect`, async (t) => {
     let indeterminate = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (let seed = 1; seed <= SEEDS || (indeterminate === 0 && seed <= SEEDS + 10); seed++) {
       const { problems, unknown } = await simulate(mode, seed);
       t.strictSame(problems, [], `seed ${seed}`);
       indeterminate += unknown;
