@@ -25,7 +25,7 @@ export type {
  * Starts a node in this process: by default in memory, on a free loopback port, as a cluster of its own. Resolves when
  * it serves.
  *
- * @throws KvError `BAD_REQUEST` for an invalid option, `CONNECT_FAILED` for an address in use, `STORAGE_FAILED` for the
+ * @throws KvError `BAD_REQUEST` for an invalid or a missing option, `CONNECT_FAILED` for an address in use, `STORAGE_FAILED` for the
  *   data directory, `TIMEOUT` after `startTimeoutMs`, or the error with which a cluster refuses the node.
  */
 export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode> {

@@ -73,10 +73,16 @@ const EPILOGUE = `
 Every option can also be set in the environment (--read-quorum as QUORAL_READ_QUORUM) or in the JSON file given
 by --config or QUORAL_CONFIG ({"readQuorum":2}). Flags override the environment, which overrides the file.
 
+A node that listens beyond loopback needs a cluster secret and a password. Create each file with "kvcli secret new".
+
 Examples:
   kvd dev                                                   five nodes on this machine
   kvd --name n1 --listen db1:7400 --data /var/lib/kv \\
-    --join db1:7400,db2:7400,db3:7400 --bootstrap-expect 3  one of three nodes; all get this list`;
+    --cluster-secret-file cluster.secret --password-file password \\
+    --join db1:7400,db2:7400,db3:7400 --bootstrap-expect 3  one of three nodes; all get these files and this list
+  kvd --name n1 --listen db1:7400 --data /var/lib/kv \\
+    --cluster-secret-file cluster.secret --password-file password \\
+    --bootstrap                                             a single node`;
 
 /** Runs kvd. Errors are printed, not thrown. */
 export async function runKvd(args: readonly string[], world: DaemonWorld): Promise<number> {

@@ -91,7 +91,7 @@ const ALERTS: readonly Alert[] = [
     name: 'QuoralCondition',
     // The other conditions have rules of their own, or need none.
     expression:
-      'max by (job, name, member) (quoral_condition{name=~"not-a-member|recovery-blocked|records-unreadable|records-lost|member-flapping|frozen|running-slowly|slow-disk|eviction-.*|certificate-unusable"}) == 1',
+      'max by (job, name, member) (quoral_condition{name=~"not-a-member|recovery-blocked|records-unreadable|records-lost|member-flapping|frozen|running-slowly|slow-disk|eviction-.*|certificate-unusable|bootstrap-enabled"}) == 1',
     duration: '1m',
     severity: 'warning',
     summary: '{{ $labels.member }} has the condition {{ $labels.name }}.',

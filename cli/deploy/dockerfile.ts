@@ -11,7 +11,10 @@ export interface DockerOptions {
 /** Where Docker mounts secrets. */
 export const DOCKER_SECRETS = '/run/secrets';
 
-/** The credentials are part of it, so a container without them fails to start instead of serving without a login. */
+/**
+ * The credentials are part of it, so a container without them fails to start instead of serving without a login.
+ * `QUORAL_BOOTSTRAP` is not, or a container that has lost its volume could start a second cluster.
+ */
 const ENVIRONMENT: Environment = {
   QUORAL_LISTEN: `0.0.0.0:${PORT}`,
   QUORAL_HTTP: `0.0.0.0:${HTTP_PORT}`,
@@ -36,8 +39,9 @@ export function dockerfile({ base, image }: DockerOptions): string {
       `A node needs QUORAL_NAME, QUORAL_ADVERTISE, and the files cluster-secret and password in ${DOCKER_SECRETS}.`,
     ],
     [
-      '"kvcli secret new" prints the content for each. "kvcli deploy compose" and "kvcli deploy kubernetes" set all this up.',
+      '"kvcli secret new" prints the content for each. It also needs QUORAL_JOIN, or QUORAL_BOOTSTRAP=true to start a cluster alone.',
     ],
+    ['"kvcli deploy compose" and "kvcli deploy kubernetes" set all this up.'],
   );
   const variables = Object.entries(ENVIRONMENT).map(([name, value]) => `${name}=${value}`);
   return `${header}

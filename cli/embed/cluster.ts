@@ -21,7 +21,8 @@ export async function launchCluster(
 ): Promise<EmbeddedCluster> {
   const keepsData = plans.some(({ storage, data }) => storage !== 'memory' && hasFiles(data));
   const { join, onListening } = rendezvous(plans.length, startup.signal);
-  const seeds = plans.length > 1 ? { join, bootstrapExpect: plans.length, founderWait: 0 } : {};
+  const seeds =
+    plans.length > 1 ? { join, bootstrap: false, bootstrapExpect: plans.length, founderWait: 0 } : {};
   const launches = plans.map((plan) =>
     launchNode({ ...plan, ...seeds }, startup, { onListening, keepsData }),
   );

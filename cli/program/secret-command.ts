@@ -4,9 +4,9 @@ import { printNewSecret } from '../commands/secret.js';
 import type { ActionMaker } from './action.js';
 
 const HELP = `
-Give the same file to every node:
-  (umask 077; kvcli secret new > cluster.secret)
-  kvd --name n1 --cluster-secret-file cluster.secret`;
+Give the same files to every node:
+  (umask 077; kvcli secret new > cluster.secret; kvcli secret new > password)
+  kvd --name n1 --cluster-secret-file cluster.secret --password-file password`;
 
 export function addSecretCommand(program: Command, action: ActionMaker): void {
   program

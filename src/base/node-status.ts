@@ -80,6 +80,8 @@ const STATUS = {
   uptimeMs: 0,
   state: '',
   health: 0,
+  /** Present if the node runs with `--bootstrap`. */
+  ...optional({ bootstrap: false }),
   /** How long the conditions that this node sees have held. */
   conditionAges: [{ name: '', forMs: 0, ...optional({ member: '' }) }],
   clock: { aheadMs: 0, versionsAheadMs: 0, refused: 0, problem: '' },

@@ -90,7 +90,7 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly clientsMax?: number;
   /** The process's limit on file descriptors, from which the default of `clientsMax` follows. */
   readonly descriptorsMax?: number | undefined;
-  /** Whether the node listens on an address other than loopback, for the status; false by default. */
+  /** Whether the node listens on an address other than loopback; false by default. Such a node needs `bootstrap` to start a cluster alone. */
   readonly isExposed?: boolean;
   /** The size of the record cache; 0 disables it. */
   readonly cacheBytes: number;

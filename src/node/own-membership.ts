@@ -21,7 +21,7 @@ import type { NodeContext } from './compose.js';
 import { composeForming } from './compose-forming.js';
 import type { NodeParts } from './node-parts.js';
 import { EMPTY_PLACEMENT, Placements } from './placement.js';
-import { ownFounder, ownMember } from './startup/bootstrap.js';
+import { bootstrapProblem, ownFounder, ownMember } from './startup/bootstrap.js';
 import { duplicateProblem, markDuplicate } from './startup/duplicate-mark.js';
 import { pendingLoss } from './startup/loss-marker.js';
 import { requireReachable } from './startup/startup-checks.js';
@@ -53,6 +53,8 @@ export class OwnMembership {
   readonly #stopSignal: StopSignal;
   readonly #onRemoved: () => void;
   readonly #bootstrapWaitMs: number;
+  /** The node started with a loss of writes of any age, which may include configurations. */
+  readonly #hasFullLoss: boolean;
   /** The addresses of the members of another cluster that have dialled this node as one of theirs. */
   readonly #formerPeers: string[] = [];
   readonly #placements = new Placements();
@@ -69,11 +71,11 @@ export class OwnMembership {
     this.#onRemoved = onRemoved;
     const { join, founderWaitMs = BOOTSTRAP_WAIT_MS } = node.options;
     const { config } = parts.state;
+    const loss = pendingLoss(node.ports.engine);
+    this.#hasFullLoss = loss === 'everything';
     // A single node that has lost writes may also have lost the configurations in which it had peers.
     const mayHavePeers =
-      config === undefined
-        ? join.length === 0
-        : config.members.length === 1 && pendingLoss(node.ports.engine) !== undefined;
+      config === undefined ? join.length === 0 : config.members.length === 1 && loss !== undefined;
     this.#bootstrapWaitMs = mayHavePeers ? founderWaitMs : 0;
     this.clientHold = this.#bootstrapWaitMs > 0 ? new ClientHold() : undefined;
   }
@@ -82,6 +84,7 @@ export class OwnMembership {
    * Resumes the stored membership. Without one, joins through the seeds, forms a cluster with them under
    * `--bootstrap-expect`, or bootstraps one alone if there are no seeds.
    * @param laterConfig supersedes the stored one.
+   * @throws KvError `BAD_REQUEST` if the node would have to serve alone, and lacks `--bootstrap`.
    */
   async establish(laterConfig: ClusterConfig | undefined): Promise<void> {
     const { state } = this.#parts;
@@ -91,8 +94,9 @@ export class OwnMembership {
     if (options.join.length > 0) requireReachable(me.address);
     if (options.bootstrapExpect) return this.#form(me);
     const seeds = this.#bootstrapWaitMs > 0 ? await this.#awaitFormerPeers() : options.join;
-    const bootstrap = () => firstConfig([ownFounder(options, me)], randomId(ports.random));
-    await state.adopt(seeds.length === 0 ? bootstrap() : await this.#join(me, seeds));
+    if (seeds.length > 0) return void (await state.adopt(await this.#join(me, seeds)));
+    this.#requireBootstrap('empty');
+    await state.adopt(firstConfig([ownFounder(options, me)], randomId(ports.random)));
   }
 
   /** The node does not vote before this resolves. A former peer that dials it meanwhile brings the later configuration. */
@@ -106,6 +110,19 @@ export class OwnMembership {
       await this.#stopSignal.sleep(this.#bootstrapWaitMs);
       this.#awaitsLaterConfig = false;
     }
+    const { options, address } = this.#node;
+    // With seeds, `checkStoredMembership` has already required one of them to respond.
+    const isAlone =
+      this.#parts.state.config?.members.length === 1 && options.join.every((seed) => seed === address());
+    if (isAlone && this.#hasFullLoss && !this.#stopSignal.isStopped) this.#requireBootstrap('damaged');
+  }
+
+  #requireBootstrap(data: 'empty' | 'damaged'): void {
+    const problem = bootstrapProblem(this.#node.options, data);
+    if (problem === undefined) return;
+    // The shutdown releases the held clients, and their writes must not be stored.
+    this.#parts.coordinator.setPlacement(EMPTY_PLACEMENT);
+    throw definite('BAD_REQUEST', problem);
   }
 
   async #form(member: Member): Promise<void> {
@@ -127,7 +144,7 @@ export class OwnMembership {
 
   /**
    * A new bootstrap node and one that lost its disk both have an empty data directory, but the latter is still dialled
-   * by its peers. This is best effort: members that are down or cut off for the whole wait go unnoticed.
+   * by its peers. Members that are down or cut off for the whole wait go unnoticed, so an empty list proves nothing.
    * @returns the members to rejoin through, or none. The list grows as more of them dial, in case the first one dies.
    */
   async #awaitFormerPeers(): Promise<readonly string[]> {

@@ -84,6 +84,7 @@ export function statusOf(input: StatusInput): NodeStatus {
     uptimeMs: Math.round(ports.clock.monotonicMs() - input.startedMs),
     state: stateOf(parts),
     health: background.detection.health,
+    ...(options.bootstrap && { bootstrap: true }),
     conditionAges: input.conditionAges,
     ...(crashes && { crashes }),
     ...(freeze && { freeze }),

@@ -82,10 +82,15 @@ const TABLE = {
   }),
   /** The data directory, created if missing. Unused with the memory engine. */
   data: option(DIRECTORY, { fallback: undefined, help: 'data directory (default: ./data/NAME)' }),
-  /** Seed addresses, tried in turn. If empty, the node bootstraps a cluster. A member needs them only after its address has changed. */
+  /** Seed addresses, tried in turn. If empty, the node may bootstrap a cluster. A member needs them only after its address has changed. */
   join: option(ADDRESSES, {
     fallback: [],
-    help: 'addresses of existing members, or of all nodes of a new cluster; omit to bootstrap a cluster alone',
+    help: 'addresses of existing members, or of all nodes of a new cluster',
+  }),
+  /** Lets a node without data and without `join` start a cluster alone. A node that listens only on loopback does not need it. */
+  bootstrap: option(SWITCH, {
+    fallback: false,
+    help: 'with no data and no --join, start a new cluster alone; needed only beyond loopback',
   }),
   /** The number of nodes in `join`, if they form a cluster together when none of them is in one; 0: they do not. */
   bootstrapExpect: option(FOUNDERS, {
@@ -216,7 +221,12 @@ const TABLE = {
     fallback: '',
     help: 'file with the password of the user "default"; needs --cluster-secret-file',
   }),
-  /** Also accepts peers and clients without credentials. */
+  /** Lets the node listen beyond loopback without `passwordFile`. It has no effect on a node with a password. */
+  allowNoPassword: option(SWITCH, {
+    fallback: false,
+    help: 'listen beyond loopback without a password, so that anyone who reaches the node can read and change all data',
+  }),
+  /** Also accepts peers and clients without credentials. Implies `allowNoPassword`. */
   authOptional: option(SWITCH, {
     fallback: false,
     help: 'also accept peers and clients without credentials, while you secure a running cluster',

@@ -6,17 +6,16 @@ const LOOPBACK = new BlockList();
 LOOPBACK.addSubnet('127.0.0.0', 8, 'ipv4');
 LOOPBACK.addAddress('::1', 'ipv6');
 
-/** Any host name but `localhost` counts as reachable. The address of a disabled port is empty. */
-export function isExposed({
-  listen,
-  http,
-  sentinelListen = '',
-}: {
+/** The address of a disabled port is empty. */
+interface ListenAddresses {
   readonly listen: string;
   readonly http: string;
-  readonly sentinelListen?: string;
-}): boolean {
-  return [listen, http, sentinelListen].some(
+  readonly sentinelListen: string;
+}
+
+/** The addresses beyond loopback. Any host name but `localhost` counts as one. */
+export function exposedAddresses({ listen, http, sentinelListen }: ListenAddresses): string[] {
+  return [listen, http, sentinelListen].filter(
     (address) => address !== '' && !isLoopback(splitAddress(address).host),
   );
 }

@@ -17,7 +17,7 @@ import { consoleLog } from '../os/console-log.js';
 import { ownShareOfContainer } from '../os/container-memory.js';
 import { CredentialFiles } from '../os/credential-files.js';
 import { SystemDisk } from '../os/disk-space.js';
-import { isExposed } from '../os/exposure.js';
+import { exposedAddresses } from '../os/exposure.js';
 import { SystemLineFile } from '../os/line-file.js';
 import { installedLuaBinary } from '../os/lua-binary.js';
 import { openFilesMax } from '../os/open-files.js';
@@ -40,6 +40,7 @@ import { loadKeyHasher } from '../ring/hash.js';
 import { adviseOnAllocator, cacheSizes, followContainer, memoryLimit } from './memory-limit.js';
 import { openEngine } from './open-engine.js';
 import { openTls } from './open-tls.js';
+import { requirePassword } from './require-password.js';
 import { type HttpSettings, httpAddressOf, serveHttp } from './serve-http.js';
 import { WORKER_FILE } from './worker-entry.js';
 
@@ -93,12 +94,13 @@ const REMOVED_MS = 5000;
 
 /**
  * Resolves when the node is serving.
- * @throws KvError `BAD_REQUEST` for an invalid option, `CONNECT_FAILED` for an address in use, `STORAGE_FAILED` for the
+ * @throws KvError `BAD_REQUEST` for an invalid or a missing option, `CONNECT_FAILED` for an address in use, `STORAGE_FAILED` for the
  *   data directory, or `JOIN_REFUSED`, `NOT_A_MEMBER` or `REMOVED` for the cluster.
  */
 export async function serve(options: ServeOptions, world = ownProcess(options)): Promise<InspectableServer> {
   const problem = nameProblem(options.name) ?? addressProblem(options.listen);
   if (problem !== undefined) throw definite('BAD_REQUEST', problem);
+  await requirePassword(options);
   const { clock, log } = world;
   const credentials = new CredentialFiles(options, clock, log);
   const tls = await openTls(options, options.advertise || options.listen, clock, log);
@@ -223,7 +225,7 @@ async function makeNode(
       excuseAfterMs: options.excuseAfter * 1000,
       autoRemoveAfterMs: options.autoRemoveAfter * 1000,
       software: SOFTWARE,
-      isExposed: isExposed(options),
+      isExposed: exposedAddresses(options).length > 0,
       httpAddress,
       descriptorsMax: openFilesMax(),
     },

@@ -7,6 +7,7 @@ import { OPTION_SPECS } from '../../src/options/table.js';
 import { kvcli } from '../cli/kvcli-run.js';
 import {
   composeLaunches,
+  imageEnvironment,
   kubernetesLaunches,
   manifestsOf,
   printed,
@@ -17,6 +18,15 @@ import {
 
 const HOSTS = ['--hosts', 'db1,db2,db3'];
 const dockerfile = await printed('docker');
+
+t.test('the image neither opens a node nor lets it start a cluster alone', async (t) => {
+  const names = Object.keys(imageEnvironment(dockerfile));
+  t.ok(names.includes('QUORAL_PASSWORD_FILE'));
+  t.strictSame(
+    names.filter((name) => /BOOTSTRAP|NO_PASSWORD|OPTIONAL/.test(name)),
+    [],
+  );
+});
 
 t.test(
   'each file is the same at every run, so it holds no generated secret, and needs no node',

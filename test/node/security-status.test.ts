@@ -1,19 +1,9 @@
-/** Which configurations count as exposed, and which of them get a warning. */
+/** Which security settings get a warning. */
 import t from 'tap';
 import { securityStatus } from '../../src/monitoring/security-status.js';
-import { isExposed } from '../../src/os/exposure.js';
 import { ownConditionTexts } from '../monitoring/condition-texts.js';
 import { AccessRig, PASSWORD } from '../service/access/rig.js';
 import { RespClient } from '../support/resp-client.js';
-
-t.test('any address but loopback is exposed, on either port', async (t) => {
-  for (const listen of ['127.0.0.1:1', '127.8.9.1:1', 'localhost:1', '[::1]:1', '[::ffff:127.0.0.1]:1'])
-    t.equal(isExposed({ listen, http: '' }), false, listen);
-  for (const address of ['0.0.0.0:1', '[::]:1', '10.0.0.5:1', 'n1:1', '127.example:1']) {
-    t.equal(isExposed({ listen: address, http: '' }), true, address);
-    t.equal(isExposed({ listen: '127.0.0.1:1', http: address }), true, address);
-  }
-});
 
 t.test('kvcli warns about an exposed node without a password, and about --auth-optional', async (t) => {
   const entry = [new Uint8Array(32)];

@@ -68,7 +68,7 @@ export function founderListProblem(count: number, addresses: readonly string[]):
   if (count === 0) return undefined;
   if (count === 1) {
     const cause = '--bootstrap-expect 1 cannot tell a new cluster from a lost disk';
-    return `${cause}: list at least two nodes, or start a single node without --bootstrap-expect and --join`;
+    return `${cause}: list at least two nodes, or start a single node with --bootstrap instead of --bootstrap-expect and --join`;
   }
   const repeated = addresses.find((address, i) => addresses.indexOf(address) !== i);
   if (repeated !== undefined)

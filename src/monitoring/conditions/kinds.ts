@@ -121,6 +121,7 @@ const TABLE = {
   'certificate-unusable': { severity: 'warning', effect: 'some clients or peers may be unable to connect' },
   'no-authentication': { severity: 'warning', effect: NO_EFFECT, event: 'options' },
   'wildcard-address': { severity: 'warning', effect: NO_EFFECT, event: 'options' },
+  'bootstrap-enabled': { severity: 'warning', effect: NOT_YET },
   'under-replicated': { severity: 'warning', effect: 'keys survive fewer failures' },
   'repair-failing': { severity: 'notice', effect: 'quorum reads are still correct' },
   'taking-over': { severity: 'notice', effect: 'the other replicas serve those slots', event: 'config' },

@@ -1,12 +1,25 @@
-/** The conditions of a node's credentials, address and certificates. */
+/** The conditions of a node's credentials, address, certificates and `--bootstrap`. */
 import type { ReportedPart, ReportedStatus } from '../../base/node-status.js';
 import { plural } from '../../base/quantity.js';
 import { isWildcard } from '../../ports/network.js';
 import { duration, isNumber, numberOf } from '../status-fields.js';
 import { type Finding, finding } from './kinds.js';
 
-export function setupFindings({ security, address, tls }: ReportedStatus): Finding[] {
-  return [...securityFindings(security), ...addressFindings(address), ...tlsFindings(tls)];
+export function setupFindings(status: ReportedStatus): Finding[] {
+  const { security, address, tls } = status;
+  return [
+    ...securityFindings(security),
+    ...addressFindings(address),
+    ...tlsFindings(tls),
+    ...bootstrapFindings(status),
+  ];
+}
+
+function bootstrapFindings({ bootstrap, members = [] }: ReportedStatus): Finding[] {
+  if (bootstrap !== true || members.length < 2) return [];
+  const problem =
+    'the cluster has grown, but --bootstrap lets this node start a second one if it loses its disk';
+  return [finding('bootstrap-enabled', problem, 'restart it with --join instead')];
 }
 
 function securityFindings(security: ReportedPart<'security'> = {}): Finding[] {
@@ -19,7 +32,7 @@ function securityFindings(security: ReportedPart<'security'> = {}): Finding[] {
         ? finding(
             'no-authentication',
             `no authentication, so ${danger}, or join the cluster`,
-            'set --cluster-secret-file and --password-file',
+            'set --cluster-secret-file and --password-file, with --auth-optional until all nodes have them',
           )
         : finding('no-authentication', `no password, so ${danger}`, 'set --password-file'),
     );

@@ -65,7 +65,7 @@ export async function checkStoredMembership(
   if (isUnanswered && pendingLoss(engine) === 'everything')
     throw definite(
       'JOIN_REFUSED',
-      `the data directory is damaged or restored, and lists ${name} as the only member, but no member in --join responds: start one of them, or omit --join to run alone`,
+      `the data directory is damaged or restored, and lists ${name} as the only member, but no member in --join responds: start one of them, or replace --join with --bootstrap to run alone`,
     );
   const foreign = seeds.find(
     (_, i) => (stringField(responses[i]!, 'clusterId') ?? config.clusterId) !== config.clusterId,
