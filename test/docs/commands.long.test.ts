@@ -33,6 +33,22 @@ t.test('the commands in the pages exist', async (t) => {
   );
 });
 
+t.test('every example of a node beyond loopback has a password, and a way to find its cluster', async (t) => {
+  const texts = [
+    ...pagesIn().map((page) => readPage(page)),
+    `\`\`\`sh\n${helpOf(['kvd']).split('Examples:')[1]}\`\`\``,
+  ];
+  const examples = texts
+    .flatMap(commandsOf)
+    .filter((command) => /^kvd .*--(listen|http|sentinel-listen) (?!127\.)/.test(command));
+  t.ok(examples.length > 10, `${examples.length} examples`);
+  const needs = [/--cluster-secret-file /, /--password-file /, /--join |--bootstrap( |$)/];
+  t.strictSame(
+    examples.filter((command) => !needs.every((need) => need.test(command))),
+    [],
+  );
+});
+
 function commandsOf(page: string): string[] {
   const inline = [...page.matchAll(/`(kv(?:cli|d) [^`]+)`/g)].map(([, code]) => code!.replaceAll('\n', ' '));
   return [...codeBlocks(page, 'sh'), ...inline].flatMap(
