@@ -177,7 +177,7 @@ export function composeService(context: ServiceContext) {
     tracking,
     watches,
     monitor,
-    authenticator: new Authenticator({ executor, crypto, log, credentials, isOptional }),
+    authenticator: new Authenticator({ executor, recordSync, crypto, log, credentials, isOptional }),
     collections,
     blocking,
     administration: new Admin({ name, log, hasher, storedBytes, parts, repairs, onStopRequested }),

@@ -11,6 +11,7 @@ import type { Credentials } from '../../ports/credentials.js';
 import type { Crypto } from '../../ports/crypto.js';
 import type { Log } from '../../ports/log.js';
 import type { Executor } from '../execution/executor.js';
+import type { RecordSync } from '../system/record-sync.js';
 import { DenialLog, hostOf } from './denial-log.js';
 import { Grants } from './grants.js';
 import { GuessLimit } from './guess-limit.js';
@@ -21,6 +22,7 @@ import { UserDirectory } from './user-directory.js';
 
 export interface AuthenticatorOptions {
   readonly executor: Executor;
+  readonly recordSync: RecordSync;
   readonly crypto: Crypto;
   readonly log: Log;
   readonly credentials: Credentials;
@@ -50,8 +52,8 @@ export class Authenticator {
   /** The enabled users that have logged in on this node, by name. */
   readonly #active = new Map<string, { readonly salt: Uint8Array; readonly principal: Principal }>();
 
-  constructor({ executor, crypto, log, credentials, isOptional }: AuthenticatorOptions) {
-    this.directory = new UserDirectory(executor, () => this.#applyUsers());
+  constructor({ executor, recordSync, crypto, log, credentials, isOptional }: AuthenticatorOptions) {
+    this.directory = new UserDirectory(executor, recordSync, () => this.#applyUsers());
     this.hasher = new PasswordHasher(crypto);
     this.denials = new DenialLog(executor.clock, log);
     this.crypto = crypto;
@@ -70,7 +72,7 @@ export class Authenticator {
     return this.hasPassword && !this.#isOptional ? ANONYMOUS : DEFAULT_PRINCIPAL;
   }
 
-  /** Polls for changes to the users, but only once one of them has logged in. A failed poll keeps the last rules. */
+  /** Polls for a change whose announcement this node has missed, once a user has logged in. A failed poll keeps the last rules. */
   onTick(): void {
     if (this.#active.size > 0) this.directory.load().catch(() => {});
   }

@@ -3,6 +3,7 @@ import { definite } from '../../base/errors.js';
 import { USERS_KEY } from '../../base/system-keys.js';
 import { SYSTEM_KEYSPACE_LEVEL } from '../../membership/config/feature-level.js';
 import type { Executor } from '../execution/executor.js';
+import type { RecordSync } from '../system/record-sync.js';
 import { type RecordType, SystemRecord } from '../system/system-record.js';
 import { decodeUsers, encodeUsers, type Users } from './user.js';
 
@@ -26,8 +27,18 @@ const USERS: RecordType<Users> = {
 };
 
 export class UserDirectory extends SystemRecord<Users> {
-  constructor(executor: Executor, onChange: () => void) {
+  readonly #sync: RecordSync;
+
+  constructor(executor: Executor, sync: RecordSync, onChange: () => void) {
     super(USERS, executor, onChange);
+    this.#sync = sync;
+    sync.follow(this);
+  }
+
+  /** Also waits for the responding members to apply the users, even unchanged ones: the caller may be repeating an indeterminate change. */
+  override async update(change: (users: Users) => Users | Promise<Users>): Promise<void> {
+    await super.update(change);
+    await this.#sync.announce(this);
   }
 
   get users(): Users {

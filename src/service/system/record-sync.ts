@@ -23,7 +23,7 @@ export const POLL_INTERVAL_MS = 5000;
 const RELOAD_TIMEOUT_MS = 2000;
 
 export interface RecordSyncOptions {
-  readonly links: () => Iterable<AnnouncedLink>;
+  readonly links: () => Iterable<AnnouncedLink & { readonly hasFailedStorage: boolean }>;
   /** Whether this node's replica has a record of the key, committed or not. */
   readonly isStored: (key: Uint8Array) => boolean;
 }
@@ -58,11 +58,12 @@ export class RecordSync {
     this.#followed.set(record.type.name, { record, announcements, pollAtMs: 0 });
   }
 
-  /** Resolves when every live peer has this node's version of a followed record, or has failed to load it. It never rejects. */
+  /** Resolves when every responding peer has this node's version of a followed record, or has failed to load it. It never rejects. */
   async announce({ type, version }: SystemRecord<unknown>): Promise<void> {
     if (version === NO_VERSION) return;
     const { announcements } = this.#followed.get(type.name)!;
-    const links = [...this.#options.links()].filter(({ isLive }) => isLive);
+    // A member whose storage has failed still serves its clients.
+    const links = [...this.#options.links()].filter((link) => link.isLive || link.hasFailedStorage);
     await Promise.all(links.map((link) => announcements.inform(link)));
   }
 

@@ -291,6 +291,7 @@ export class Rig {
       clusterEvents: {} as never,
       authenticator: new Authenticator({
         executor,
+        recordSync: { follow() {} } as never,
         crypto: { ...systemCrypto, scrypt: async (password) => password },
         log: this.log,
         credentials: NO_CREDENTIALS,

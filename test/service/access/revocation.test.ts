@@ -63,3 +63,35 @@ t.test('a user that keeps a node at its request limit loses its access too', asy
   await cluster.run(2000);
   t.ok(outcomes.has('AUTH_REQUIRED'));
 });
+
+t.test('a change holds on the other members as soon as it is acknowledged', async (t) => {
+  const rig = await AccessRig.formed();
+  const { cluster } = rig;
+  const remove = () => cluster.until(rig.root().users().remove(['app']));
+  const changes: [title: string, change: () => Promise<unknown>, read: string, login: string][] = [
+    ['fewer keys', () => rig.setUser('app', 'resetkeys ~other'), 'PERMISSION_DENIED', 'ok'],
+    ['fewer commands', () => rig.setUser('app', '-get'), 'PERMISSION_DENIED', 'ok'],
+    ['a new password', () => rig.setUser('app', 'resetpass >two'), 'ok', 'AUTH_FAILED'],
+    ['disabled', () => rig.setUser('app', 'off'), 'AUTH_REQUIRED', 'AUTH_FAILED'],
+    ['deleted', remove, 'AUTH_REQUIRED', 'AUTH_FAILED'],
+  ];
+  const check = async (state: string) => {
+    for (const [title, change, ...expected] of changes) {
+      await rig.setUser('app', 'reset on >one +@all ~*');
+      const session = await rig.logIn('app', 'one', 'c');
+      await change();
+      const read = outcomeOf(session.execute(toBytes('k'), { op: 'get' }));
+      const login = await rig.tryLogIn('app', 'one', 'c');
+      t.strictSame([await cluster.until(read), login], expected, `${title}, ${state}`);
+    }
+  };
+  await check('all members up');
+  cluster.pause('b');
+  await check('b stalled');
+  cluster.resume('b');
+  await cluster.run(5000);
+  cluster.disk('c').failure = 'EIO';
+  await rig.outcome(rig.root().write(toBytes('k'), toBytes('v')));
+  await cluster.run(2000);
+  await check("c's storage failed");
+});

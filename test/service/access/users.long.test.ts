@@ -4,6 +4,7 @@ import { latin1, toBytes } from '../../../src/base/bytes.js';
 import { USERS_KEY } from '../../../src/base/system-keys.js';
 import { GUESSES_BURST, GUESSES_PER_SECOND, GuessLimit } from '../../../src/service/access/guess-limit.js';
 import type { ServiceSession } from '../../../src/service/session.js';
+import { RecordSync } from '../../../src/service/system/record-sync.js';
 import { inLong } from '../../support/long.js';
 import { VIRTUAL_SCRYPT_MS } from '../../support/virtual-crypto.js';
 import { AccessRig, outcomeOf, PASSWORD } from './rig.js';
@@ -31,32 +32,36 @@ t.test(
   },
 );
 
-t.test('a change reaches the sessions on other nodes within two seconds', async (t) => {
-  const rig = await AccessRig.formed();
-  const { cluster } = rig;
-  const remove = () => cluster.until(rig.root().users().remove(['app']));
-  const changes: [string, () => Promise<unknown>, string][] = [
-    ['fewer keys', () => rig.setUser('app', 'resetkeys ~other'), 'PERMISSION_DENIED'],
-    ['fewer commands', () => rig.setUser('app', '-get'), 'PERMISSION_DENIED'],
-    ['a new password', () => rig.setUser('app', 'resetpass >two'), 'ok'],
-    ['disabled', () => rig.setUser('app', 'off'), 'AUTH_REQUIRED'],
-    ['deleted', remove, 'AUTH_REQUIRED'],
-    [
-      'deleted and created again',
-      () => remove().then(() => rig.setUser('app', 'on nopass +@all ~*')),
-      'AUTH_REQUIRED',
-    ],
-  ];
-  for (const [title, change, expected] of changes) {
-    await rig.setUser('app', 'reset on >one +@all ~*');
-    await cluster.run(2000);
-    const session = await rig.logIn('app', 'one', 'c');
-    t.equal(await rig.outcome(read(session, 'k')), 'ok');
-    await change();
-    await cluster.run(2000);
-    t.equal(await rig.outcome(read(session, 'k')), expected, title);
-  }
-});
+t.test(
+  'a change whose announcement is lost reaches the sessions on other nodes within two seconds',
+  async (t) => {
+    t.capture(RecordSync.prototype, 'announce');
+    const rig = await AccessRig.formed();
+    const { cluster } = rig;
+    const remove = () => cluster.until(rig.root().users().remove(['app']));
+    const changes: [string, () => Promise<unknown>, string][] = [
+      ['fewer keys', () => rig.setUser('app', 'resetkeys ~other'), 'PERMISSION_DENIED'],
+      ['fewer commands', () => rig.setUser('app', '-get'), 'PERMISSION_DENIED'],
+      ['a new password', () => rig.setUser('app', 'resetpass >two'), 'ok'],
+      ['disabled', () => rig.setUser('app', 'off'), 'AUTH_REQUIRED'],
+      ['deleted', remove, 'AUTH_REQUIRED'],
+      [
+        'deleted and created again',
+        () => remove().then(() => rig.setUser('app', 'on nopass +@all ~*')),
+        'AUTH_REQUIRED',
+      ],
+    ];
+    for (const [title, change, expected] of changes) {
+      await rig.setUser('app', 'reset on >one +@all ~*');
+      await cluster.run(2000);
+      const session = await rig.logIn('app', 'one', 'c');
+      t.equal(await rig.outcome(read(session, 'k')), 'ok');
+      await change();
+      await cluster.run(2000);
+      t.equal(await rig.outcome(read(session, 'k')), expected, title);
+    }
+  },
+);
 
 t.test('concurrent changes through different nodes are all kept', async (t) => {
   const rig = await AccessRig.formed();
