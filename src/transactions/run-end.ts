@@ -86,13 +86,14 @@ export interface Blocker {
 /**
  * Why a transaction has left an attempt without effect.
  * - `conflict`: the blockers hold its keys. If there are none, a plain write, a claim or an abort was in the way.
- * - `deferred`: it does not fit behind the earlier participants, and goes first next time.
+ * - `deferred`: it does not fit behind the earlier participants, and goes first next time. With `until`, it was in line behind a
+ *   long run on one of its keys, and waits for that as for any holder.
  * - `alone`: it would hold up the other participants.
  * - `failed`: a step has failed, the old values exceed a limit, or the time is up.
  */
 export type Setback =
   | { readonly kind: 'conflict'; readonly blockers: readonly Blocker[] }
-  | { readonly kind: 'deferred' }
+  | { readonly kind: 'deferred'; readonly until?: Promise<unknown> }
   | { readonly kind: 'alone' }
   | { readonly kind: 'failed'; readonly error: KvError }
   | OverLimit

@@ -112,6 +112,10 @@ export class Writer {
       const step = nextRun(job, 'between attempts', result.kind === 'done' ? result.run : result);
       if (step.kind !== 'new attempt' && step.kind !== 'wait for holders') return step;
       job.deadline.onRetry();
+      if (result.kind === 'deferred' && result.until !== undefined) {
+        claimant.end();
+        await contention.waits.behind(result.until, job.deadline, job.terms);
+      }
       blockers = step.kind === 'wait for holders' ? step.blockers : undefined;
       if (blockers !== undefined) this.#onConflict(participant, blockers);
     }

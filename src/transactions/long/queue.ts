@@ -39,6 +39,8 @@ interface Entry {
   readonly resolve: (report: unknown) => void;
   readonly reject: (error: unknown) => void;
   endWait?: (() => void) | undefined;
+  /** The last run that ended during its wait has exhausted its steps, or failed otherwise. */
+  isBehindFailure?: boolean;
 }
 
 const PROGRESS_MS = 100;
@@ -84,7 +86,10 @@ export class LongQueue {
 
   /** A run has ended within its steps. Behind endless scripts there is no progress, so a flood of them times out. */
   onProgress(): void {
-    for (const { job } of this.#entries) job.owner.deadline.onProgress();
+    for (const entry of this.#entries) {
+      entry.isBehindFailure = false;
+      entry.job.owner.deadline.onProgress();
+    }
   }
 
   forget(job: LongJob): void {
@@ -140,19 +145,26 @@ export class LongQueue {
     for (; this.#entries.length > 0; this.#entries.shift()) {
       const { turn, resolve, reject, endWait } = this.#entries[0]!;
       endWait?.();
-      await this.#worker.run(turn.task, turn.answer).then(resolve, reject);
+      const onReport = (report: unknown): void => {
+        // Its owner calls `onProgress` if that is wrong.
+        for (const entry of this.#entries) entry.isBehindFailure = true;
+        resolve(report);
+      };
+      await this.#worker.run(turn.task, turn.answer).then(onReport, reject);
     }
     this.#memory.addKept(-cacheBytes);
     this.#clock.clearTimer(timer);
   }
 
-  /** The steps of a run are bounded, so it counts as progress while it lasts. So does a wait of, or behind, the large transaction. */
+  /**
+   * The steps of a run are bounded, so it counts as progress while it lasts, also for those that wait. After a run that has failed, only a
+   * wait of, or behind, the large transaction does.
+   */
   #onTick(): void {
     const running = this.#entries[0]!.job.owner;
-    for (const {
-      job: { owner },
-    } of this.#entries)
-      if (owner === running || owner.attemptKind === 'large' || running.attemptKind === 'large')
-        owner.deadline.onProgress();
+    for (const { job, isBehindFailure } of this.#entries) {
+      const isLarge = job.owner.attemptKind === 'large' || running.attemptKind === 'large';
+      if (job.owner === running || !isBehindFailure || isLarge) job.owner.deadline.onProgress();
+    }
   }
 }

@@ -35,6 +35,7 @@ export class BatchRunner {
     const precedence = new Precedence(contention, batch.deadline);
     try {
       await precedence.takeTurn([...batch.keys.values()], 'node');
+      batch.hasTurn = true;
       this.#dropAbandoned(batch);
       await Promise.all(
         batch

@@ -19,6 +19,7 @@ export class Batch {
   readonly attemptKind: AttemptKind;
   followers: Participant[] = [];
   hasStarted = false;
+  hasTurn = false;
   /** Called for each job that joins once the attempt is running. */
   onJoined: ((job: Job<unknown>) => void) | undefined;
   /** The latest of its participants' deadlines. */

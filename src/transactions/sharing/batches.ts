@@ -1,6 +1,9 @@
 /**
  * Groups the transactions that wait on this node. Those that arrive in one event-loop turn and meet no obstacle form one
  * batch. One that needs a key of a running batch follows it, and is grouped again when that batch ends.
+ *
+ * That wait counts against a transaction's deadline, so none follows a batch that needs the worker. It leaves instead, and waits for that
+ * batch as for any holder of its key (`contention/holder-waits.ts`).
  */
 
 import { assert } from '../../base/errors.js';
@@ -26,6 +29,10 @@ export class Batches {
   readonly #options: BatchesOptions;
   /** The latest batch of each key, by key in Latin-1. */
   readonly #byKey = new Map<string, Batch>();
+  /** The batches that have not ended. */
+  readonly #all = new Set<Batch>();
+  /** Those of them that need the worker, each with its end. */
+  readonly #long = new Map<Batch, PromiseWithResolvers<void>>();
   /** This turn's batch for transactions that meet no obstacle. */
   #common: Batch | undefined;
 
@@ -41,6 +48,7 @@ export class Batches {
     assert(!participant.hasLeft, 'a participant that has its result enters no batch');
     const { job } = participant;
     if (job.attemptKind === 'large') return void this.#options.run(new Batch(participant));
+    if (this.#long.size > 0 && this.#deferBehindLong(participant)) return;
     let running: Batch | undefined;
     let forming: Batch | undefined;
     for (const name of job.keys.keys()) {
@@ -62,8 +70,33 @@ export class Batches {
   #open(first: Participant): Batch {
     const batch = new Batch(first);
     this.#index(batch, first);
+    this.#all.add(batch);
+    first.onLongRun = () => this.#onLong(batch);
+    if (first.job.runsOnWorker) this.#long.set(batch, Promise.withResolvers());
     this.#options.clock.defer(() => void this.#run(batch));
     return batch;
+  }
+
+  /** The batch has its turn, so whatever waits on its keys is behind it. */
+  #onLong(batch: Batch): void {
+    if (!this.#long.has(batch)) this.#long.set(batch, Promise.withResolvers());
+    const waiting = [...this.#all].flatMap((each) => [
+      ...(each.hasTurn ? [] : each.participants()),
+      ...each.followers,
+    ]);
+    for (const participant of waiting.sort(byAge)) this.#deferBehindLong(participant, [batch]);
+  }
+
+  /** @returns whether it needs a key of one of these batches, and has left. */
+  #deferBehindLong(participant: Participant, batches: Iterable<Batch> = this.#long.keys()): boolean {
+    for (const batch of batches) {
+      for (const name of participant.job.keys.keys()) {
+        if (!batch.keys.has(name)) continue;
+        participant.leave({ kind: 'deferred', until: this.#long.get(batch)!.promise });
+        return true;
+      }
+    }
+    return false;
   }
 
   #join(batch: Batch, participant: Participant): void {
@@ -83,12 +116,19 @@ export class Batches {
     await this.#options.run(batch);
     assert(batch.participants().length === 0, 'every participant has its result when its batch ends');
     for (const name of batch.keys.keys()) if (this.#byKey.get(name) === batch) this.#byKey.delete(name);
+    this.#all.delete(batch);
+    this.#long.get(batch)?.resolve();
+    this.#long.delete(batch);
     // The oldest goes first, so one that was deferred cannot starve.
-    for (const follower of batch.followers.filter(isPresent).sort((a, b) => a.job.number - b.job.number)) {
+    for (const follower of batch.followers.filter(isPresent).sort(byAge)) {
       if (this.#options.isMisplaced(follower)) follower.leave(DEFERRED);
       else this.add(follower);
     }
   }
+}
+
+function byAge(a: Participant, b: Participant): number {
+  return a.job.number - b.job.number;
 }
 
 function follow(batch: Batch, participant: Participant): void {

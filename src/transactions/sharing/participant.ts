@@ -20,6 +20,8 @@ export class Participant {
   waits = 0;
   /** The locked values for which its reservation pays. */
   lockedBytes = 0;
+  /** Called before it runs on the worker, which it does only if it is alone in its attempt. */
+  onLongRun: (() => void) | undefined;
   readonly #stopTimer: () => void;
   #resolve!: (result: AttemptResult<unknown>) => void;
   #isBound = false;

@@ -139,8 +139,9 @@ export class Series {
 
   #wait(participant: Participant, { kind }: WaitingStep): Promise<RunEnd> {
     const { runner } = participant.job;
-    if (kind === 'run on worker') return runner.runOnWorker(this.#inputOf(participant));
-    return kind === 'load pages' ? runner.loadPages() : runner.waitForBudget();
+    if (kind !== 'run on worker') return kind === 'load pages' ? runner.loadPages() : runner.waitForBudget();
+    participant.onLongRun?.();
+    return runner.runOnWorker(this.#inputOf(participant));
   }
 
   #prefetch(participants: readonly Participant[]): Promise<unknown> {

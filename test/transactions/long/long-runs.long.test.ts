@@ -5,6 +5,7 @@ import { PageLoader } from '../../../src/replication/pages/page-loader.js';
 import { RunPages } from '../../../src/transactions/pages/run-pages.js';
 import { EVAL } from '../../../src/wire/message-type.js';
 import { show } from '../../clients/resp-reply.js';
+import { answerOf, HttpRig } from '../../gateway/http/rig.js';
 import { SecuredRig } from '../../gateway/redis/secured-rig.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { VirtualWorker } from '../../support/virtual-worker.js';
@@ -227,6 +228,56 @@ t.test('a script that waits for the worker is dropped when its client leaves', a
 t.test('a run that outlasts the deadline of a small transaction completes', async (t) => {
   slowWorker(t, 15_000);
   t.equal(await client.run('EVAL', "return redis.call('incr', KEYS[1])", '1', 'slow'), ':1');
+});
+
+t.test('scripts wait behind long scripts for as long as those take, on every protocol', async (t) => {
+  const { cluster, connect, service } = await longRig(['a'], {
+    workLimits: { loopSteps: 20_000, longSteps: 100_000 },
+  });
+  const gateway = new HttpRig(cluster).gateway('a');
+  const [SHORT, LONG] = ['', 'for _ = 1, 50000 do end'].map(
+    (loop) => `${loop} redis.call('incr', KEYS[1]) return 1`,
+  ) as [string, string];
+  /** Sends them at once, by turns over Redis and HTTP. */
+  async function outcomes(commands: readonly string[][]): Promise<string[]> {
+    const clients = [];
+    for (const _ of commands) clients.push(await connect());
+    const replies: string[] = [];
+    for (const [i, words] of commands.entries()) {
+      const reply =
+        i % 2 === 0
+          ? clients[i]!.pipeline([words]).then(([reply]) => show(reply!))
+          : answerOf(gateway, 'POST /redis', { body: JSON.stringify(words) }).then(({ json }) =>
+              json().error === undefined ? `:${json().result}` : `-${json().error}`,
+            );
+      void reply.then((text) => replies.push(text.split(' ')[0]!));
+      await cluster.run(5);
+    }
+    while (replies.length < commands.length) await cluster.run(1000);
+    return replies;
+  }
+  const sources = [LONG, LONG, LONG, SHORT, LONG, SHORT];
+  slowWorker(t, 0);
+  for (const [what, runMs, keysOf] of [
+    ['one key', 6000, () => ['k']],
+    ['one key, and one of its own', 6000, (i: string) => ['k', `k${i}`]],
+    ['runs that outlast a small transaction', 12_000, (i: string) => [`k${i}`]],
+  ] as const) {
+    VirtualWorker.delayMs = runMs;
+    const commands = sources.map((source, i) => {
+      const keys = keysOf(String(i));
+      return ['EVAL', source, String(keys.length), ...keys];
+    });
+    t.strictSame(
+      await outcomes(commands),
+      sources.map(() => ':1'),
+      what,
+    );
+  }
+  VirtualWorker.delayMs = 4000;
+  const flood = await outcomes(numbers(6).map((i) => ['EVAL', 'while true do end', '1', `k${i}`]));
+  t.ok(flood.includes('-QUORUM_TIMEOUT'), 'but a flood of endless ones times out');
+  t.equal(service.memory.ledger.blocked, 0);
 });
 
 t.test('a failure of the worker fails only its request', async (t) => {
