@@ -175,7 +175,7 @@ export const CLIENT_MEMORY_COUNTERS = {
   ),
   abandoned: counter(
     'requests_abandoned_total',
-    'Requests that waited for another transaction, and were dropped because their client had disconnected.',
+    'Requests that waited for another transaction or read a large value, and were dropped because their client had disconnected.',
   ),
   disconnects: counter('client_memory_disconnects_total', 'Clients that were disconnected to free memory.'),
   streams: counter(

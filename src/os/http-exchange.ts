@@ -15,6 +15,7 @@ export class HttpExchange implements HttpRequest, HttpClient {
   readonly #response: ServerResponse;
   /** The client waits for `100 Continue` before it sends the body. */
   #expectsContinue: boolean;
+  #leftListeners: (() => void)[] | undefined;
   /** The next pipelined request on the same connection. */
   next: HttpExchange | undefined;
 
@@ -57,6 +58,23 @@ export class HttpExchange implements HttpRequest, HttpClient {
   onEnded(listener: () => void): void {
     if (this.#response.destroyed) listener();
     else this.#response.once('close', listener);
+  }
+
+  onLeft(listener: () => void): void {
+    if (this.#request.socket.readableEnded) return listener();
+    this.#leftListeners ??= [];
+    this.#leftListeners.push(listener);
+  }
+
+  /** The client has closed its side of the connection. */
+  leave(): void {
+    for (const listener of this.#leftListeners?.splice(0) ?? []) listener();
+  }
+
+  /** Whether a silent connection is the client's fault: it reads nothing, or owes a body that the node is reading. */
+  get waitsForClient(): boolean {
+    const request = this.#request;
+    return request.socket.writableLength > 0 || (!request.complete && request.readableFlowing === true);
   }
 
   get isTls(): boolean {

@@ -28,7 +28,7 @@ export interface HttpLimits {
   readonly requestTimeoutMs: number;
   /** Timeout for an idle keep-alive connection. */
   readonly keepAliveTimeoutMs: number;
-  /** Timeout for a connection that makes no progress during a request or response, as when the client stops reading. */
+  /** Timeout for a client that stops sending its request or reading its response. The node's own waits do not count. */
   readonly inactivityTimeoutMs: number;
   /** How often the header and request timeouts are checked. */
   readonly checkIntervalMs: number;
@@ -97,6 +97,8 @@ export function listenHttp(
     else socket.once('close', onEnded);
   });
   const requests = new Requests(handler);
+  // With this listener, Node leaves it to us to close a silent connection.
+  server.on('timeout', (socket) => requests.onSilent(socket, limits.inactivityTimeoutMs));
   server.on('request', (request, response) => requests.onRequest(request, response, false));
   server.on('checkContinue', (request, response) => requests.onRequest(request, response, true));
   server.on('checkExpectation', (request, response) => requests.onExpectation(request, response));
@@ -132,14 +134,23 @@ function endWith(socket: Socket, response: HttpResponse): void {
   setTimeout(() => socket.destroy(), LINGER_MS).unref();
 }
 
+/** The running request of a connection, its newest, and their number. */
+interface Pipeline {
+  first: HttpExchange;
+  readonly last: HttpExchange;
+  count: number;
+}
+
 /**
  * Requests in flight. Pipelined requests on one connection run one at a time, so a client cannot make the node buffer
  * more than one response, and a write completes before the read that follows it.
  */
 class Requests {
   readonly #handler: HttpHandler;
-  /** The newest request and the number of requests, for each connection that has one in flight. */
-  readonly #pipelines = new Map<Socket, { readonly last: HttpExchange; count: number }>();
+  /** For each connection that has a request in flight. */
+  readonly #pipelines = new Map<Socket, Pipeline>();
+  /** The connections whose end is being listened for. */
+  readonly #known = new WeakSet<Socket>();
 
   constructor(handler: HttpHandler) {
     this.#handler = handler;
@@ -151,7 +162,11 @@ class Requests {
     response.once('close', () => this.#onEnded(exchange, socket));
     const earlier = this.#pipelines.get(socket);
     const count = (earlier?.count ?? 0) + 1;
-    this.#pipelines.set(socket, { last: exchange, count });
+    this.#pipelines.set(socket, { first: earlier?.first ?? exchange, last: exchange, count });
+    if (!this.#known.has(socket)) {
+      this.#known.add(socket);
+      socket.once('end', () => this.#pipelines.get(socket)?.first.leave());
+    }
     if (count === PIPELINED_MAX) socket.on('resume', pauseAgain).pause();
     if (earlier === undefined) this.#run(exchange);
     else earlier.last.next = exchange;
@@ -162,10 +177,19 @@ class Requests {
     new HttpExchange(request, response, true).send(reply);
   }
 
+  /** A request may wait for the node as long as `src/docs/waits.md` allows, and an event stream may be quiet. */
+  onSilent(socket: Socket, timeoutMs: number): void {
+    if (this.#pipelines.get(socket)?.first.waitsForClient === false) socket.setTimeout(timeoutMs);
+    else socket.destroy();
+  }
+
   /** Handles input that is not HTTP, or that ends in the middle of a request. */
   onMalformed(error: Error & { code?: string; reason?: string }, socket: Socket): void {
+    const pipeline = this.#pipelines.get(socket);
+    // The node itself has left the input unread. The timeout for a silent client still applies afterwards.
+    if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && pipeline?.first.waitsForClient === false) return;
     // A client that is waiting for an earlier response would mistake the error for that response.
-    const isNext = this.#pipelines.get(socket)?.last.isUnfinished ?? true;
+    const isNext = pipeline?.last.isUnfinished ?? true;
     if (!socket.writable || !isNext) {
       socket.destroy();
       return;
@@ -191,6 +215,7 @@ class Requests {
     if (pipeline === undefined || exchange.next === undefined || socket.destroyed)
       return void this.#pipelines.delete(socket);
     if (pipeline.count-- === PIPELINED_MAX) socket.off('resume', pauseAgain).resume();
+    pipeline.first = exchange.next;
     this.#run(exchange.next);
   }
 }

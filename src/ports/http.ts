@@ -9,6 +9,8 @@ export interface HttpClient {
   readonly isCaughtUp: boolean;
   /** Calls `listener` once the response has been sent or the connection has closed, or now if that has happened. */
   onEnded(listener: () => void): void;
+  /** Calls `listener` if the client closes its side before the response has ended, or now if it has. It may still be reading. */
+  onLeft(listener: () => void): void;
   disconnect(): void;
 }
 

@@ -8,16 +8,26 @@ import type { Clock, Timer } from '../ports/clock.js';
 /** A client that has only closed its side still gets the reply to a request that waits less than this. */
 const GRACE_MS = 1000;
 
+export interface PresenceOptions {
+  readonly onDropped: () => void;
+  /** Monotonic. */
+  readonly nowMs: () => number;
+  /** The client's connection, if it has one. */
+  readonly output?: { readonly isCaughtUp: boolean; measureSent(): number } | undefined;
+}
+
 export class Presence {
   /** Tells the gateway when the first long wait begins, and when the last one ends. */
   onWaiting: ((isWaiting: boolean) => void) | undefined;
-  readonly #onDropped: () => void;
+  readonly #options: PresenceOptions;
   #waits: Set<{ readonly onLeft: () => void }> | undefined;
   #hasLeft = false;
   #hasDropped = false;
+  /** While the client has closed only its side: when it did so or last took a reply, and what it had read by then. */
+  #heard: { readonly atMs: number; readonly sentBytes: number | undefined } | undefined;
 
-  constructor(onDropped: () => void) {
-    this.#onDropped = onDropped;
+  constructor(options: PresenceOptions) {
+    this.#options = options;
   }
 
   get hasLeft(): boolean {
@@ -29,8 +39,24 @@ export class Presence {
     return this.#hasDropped;
   }
 
-  /** The client has closed the connection, or its side of it. */
+  /** The client has closed its side of the connection, and may or may not read on. */
   leave(): void {
+    if (!this.#hasLeft) this.#hear();
+    this.#endWaits();
+  }
+
+  /** The connection has closed. */
+  close(): void {
+    this.#heard = undefined;
+    this.#endWaits();
+  }
+
+  #hear(): void {
+    const { nowMs, output } = this.#options;
+    this.#heard = { atMs: nowMs(), sentBytes: output?.measureSent() };
+  }
+
+  #endWaits(): void {
     if (this.#hasLeft) return;
     this.#hasLeft = true;
     for (const { onLeft } of [...(this.#waits ?? [])]) onLeft();
@@ -38,7 +64,7 @@ export class Presence {
 
   /** Counts a request as dropped. @returns its error. */
   drop(): KvError {
-    this.#onDropped();
+    this.#options.onDropped();
     return definite(
       'CONNECTION_LOST',
       'the request had to wait, and was dropped because its client has closed the connection',
@@ -85,6 +111,21 @@ export class Presence {
   /** For a request that has reached the head of a queue. @returns the error with which to drop it, if any. */
   problemAfter(waitedMs: number): KvError | undefined {
     return this.#hasLeft && waitedMs >= GRACE_MS ? this.drop() : undefined;
+  }
+
+  /**
+   * For a read that works long before it sends anything. A reply would reset a closed connection, so a client that takes replies has only
+   * half-closed, and each one renews its grace.
+   * @returns the error with which to drop the read, if any.
+   */
+  problemOfRead(): KvError | undefined {
+    if (!this.#hasLeft) return undefined;
+    const { nowMs, output } = this.#options;
+    const heard = this.#heard;
+    if (heard === undefined || this.#hasDropped) return this.drop();
+    if (output?.measureSent() !== heard.sentBytes || output?.isCaughtUp === false) return void this.#hear();
+    this.#hasDropped = nowMs() - heard.atMs >= GRACE_MS;
+    return this.#hasDropped ? this.drop() : undefined;
   }
 
   /** Settles like the promise. @throws KvError, definite, if the client leaves first. */

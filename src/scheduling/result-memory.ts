@@ -78,6 +78,12 @@ export class ResultMemory {
     if (earlier?.kind === 'results' && this.#reservedBytes === 0) this.cover(earlier.bytes);
   }
 
+  /** Call it during the work of a long read. @throws KvError, definite, if its client has gone. */
+  requireClient(): void {
+    const problem = this.#isWrite ? undefined : this.presence.problemOfRead();
+    if (problem !== undefined) throw problem;
+  }
+
   /** Runs `attempt`, again after each shortage of memory, and then ends the reservation. The first attempt starts synchronously. */
   async run<T>(attempt: (memory: ResultMemory) => T | Promise<T>): Promise<T> {
     try {

@@ -20,6 +20,8 @@ class Echo implements HttpHandler {
   connections = 0;
   readonly seen: string[] = [];
   readonly refused: string[] = [];
+  /** The requests whose client has closed its side before the response. */
+  readonly left: string[] = [];
   /** Called before the answer to a request whose path is `/held`. */
   held: Promise<void> = Promise.resolve();
   chunks = 0;
@@ -36,6 +38,7 @@ class Echo implements HttpHandler {
 
   async onRequest(request: HttpRequest): Promise<HttpResponse> {
     this.seen.push(`${request.method} ${request.target}`);
+    request.client.onLeft(() => this.left.push(request.target));
     if (request.target === '/held') await this.held;
     if (request.target === '/unread') return answer(404, 'none');
     if (request.target === '/endless') return { ...answer(200, ''), body: this.#endless() };
@@ -309,6 +312,32 @@ t.test('slow clients time out', async (t) => {
   await until('nothing is left of them', () => echo.connections === 0);
 });
 
+t.test('a request that waits for the node outlasts the limits on its client', async (t) => {
+  const { echo, port } = await serve(t, {
+    headersTimeoutMs: 200,
+    requestTimeoutMs: 300,
+    inactivityTimeoutMs: 400,
+    checkIntervalMs: 50,
+  });
+  const held = Promise.withResolvers<void>();
+  echo.held = held.promise;
+  const put = (path: string) =>
+    `PUT ${path} HTTP/1.1\r\nHost: x\r\nContent-Length: ${BODY_BYTES_MAX}\r\n\r\n${'x'.repeat(BODY_BYTES_MAX)}`;
+  const get = 'GET /held HTTP/1.1\r\nHost: x\r\n\r\n';
+  const [plain, unread, pipelined] = [get, put('/held'), get + put('/next')].map((bytes) => {
+    const client = new RawClient(t, port);
+    client.send(bytes);
+    return client;
+  });
+  await until('they wait', () => echo.seen.length === 3);
+  // Two silent connections in a row show that the limits have passed.
+  for (let i = 0; i < 2; i++) await new RawClient(t, port).closed();
+  held.resolve();
+  await plain!.gets(/^HTTP\/1.1 200 /);
+  await unread!.gets(/^HTTP\/1.1 200 .*1000000 bytes$/s);
+  await pipelined!.gets(/^HTTP\/1.1 200 .*HTTP\/1.1 200 .*1000000 bytes$/s);
+});
+
 t.test('connections over the limit are refused, and the others continue', async (t) => {
   const { echo, port } = await serve(t);
   echo.connectionsMax = 2;
@@ -367,10 +396,11 @@ t.test('a half-closed client gets its responses, and then the close', async (t) 
   client.send('PUT /next HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\nnext');
   client.end();
   await until('the first request is there', () => echo.seen.length > 0);
-  await new Promise((resolve) => setTimeout(resolve, 50));
+  await until('it learns of the half-close', () => echo.left.length > 0);
   goOn();
   await client.closed();
   t.matchStrict(client.received, /^HTTP\/1.1 200 .*HTTP\/1.1 200 .*next$/s);
+  t.strictSame(echo.left, ['/held', '/next']);
 });
 
 t.test('the server survives accept errors', async (t) => {

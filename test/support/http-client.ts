@@ -6,10 +6,20 @@ export class TestHttpClient implements HttpClient {
   isCaughtUp = true;
   isEnded = false;
   readonly #listeners: (() => void)[] = [];
+  readonly #leftListeners: (() => void)[] = [];
 
   onEnded(listener: () => void): void {
     if (this.isEnded) listener();
     else this.#listeners.push(listener);
+  }
+
+  onLeft(listener: () => void): void {
+    this.#leftListeners.push(listener);
+  }
+
+  /** Closes the client's side. */
+  end(): void {
+    for (const listener of this.#leftListeners.splice(0)) listener();
   }
 
   disconnect(): void {

@@ -94,6 +94,7 @@ export class RedisRun implements Connection {
       session.endInput();
     } finally {
       this.#client.onEnded(() => session.faults.run(() => this.#abandon()));
+      this.#client.onLeft(() => session.faults.run(() => session.onEnd()));
     }
   }
 

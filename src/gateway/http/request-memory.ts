@@ -15,6 +15,7 @@ export class RequestMemory implements Consumer {
     this.#request = request;
     this.account = budget.open({ consumer: this });
     request.client.onEnded(() => this.account.close());
+    request.client.onLeft(() => this.account.presence.leave());
   }
 
   get remote(): string {

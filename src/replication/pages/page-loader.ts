@@ -14,7 +14,7 @@ import type { PageStore } from '../../storage/pages/page-store.js';
 import { hasSelf, isReplicaOf, type Placement } from '../peer.js';
 import { BATCH_PAGES_MAX } from './batches.js';
 import type { PageFetcher } from './fetcher.js';
-import { PageScope, type PageSupply } from './page-scope.js';
+import { type PageReader, PageScope, type PageSupply } from './page-scope.js';
 import { RemoteTrees } from './remote-trees.js';
 import { ScopeMemory } from './scope-memory.js';
 
@@ -63,12 +63,12 @@ export class PageLoader implements PageSupply {
   }
 
   /** Other requests may wait for the scope's memory, so close it before waiting for a client or for a reservation. */
-  open(): PageScope {
-    return new PageScope(this);
+  open(reader?: PageReader): PageScope {
+    return new PageScope(this, reader);
   }
 
-  async using<T>(use: (scope: PageScope) => Promise<T>): Promise<T> {
-    const scope = this.open();
+  async using<T>(use: (scope: PageScope) => Promise<T>, reader?: PageReader): Promise<T> {
+    const scope = this.open(reader);
     try {
       return await use(scope);
     } finally {

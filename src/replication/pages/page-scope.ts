@@ -12,6 +12,8 @@ import type { Holding, ScopeMemory } from './scope-memory.js';
 
 /** Batches of one load that are in flight together. */
 const LANES = 4;
+/** A read asks whether its client is still there after each such amount of pages, so a small one is always answered. */
+const UNCHECKED_BYTES_MAX = 64 * 1024;
 
 /** No reachable node has a page, usually because its root was replaced long ago. Read the record again, and start over. */
 export class PagesGone extends KvError {
@@ -33,13 +35,40 @@ export interface PageSupply extends Pick<PageSource, 'pageBytes' | 'mayPage'> {
   nameOf(key: KeyRef, bytes: Uint8Array): PageName;
 }
 
+/** The request for which pages are read, if that work should end with its client. */
+export interface PageReader {
+  /** @throws KvError, definite, if nobody waits for the result any more. */
+  requireClient(): void;
+}
+
+/** Asks a reader about its client as the work advances. */
+class ClientCheck {
+  readonly #reader: PageReader;
+  #bytes = 0;
+
+  constructor(reader: PageReader) {
+    this.#reader = reader;
+  }
+
+  /** Call it before the work on these bytes. @throws KvError, definite. */
+  onPages(bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#bytes <= UNCHECKED_BYTES_MAX) return;
+    this.#reader.requireClient();
+    this.#bytes = 0;
+  }
+}
+
 export class PageScope {
   readonly #supply: PageSupply;
+  readonly #check: ClientCheck | undefined;
   readonly #holding: Holding = { bytes: 0, smallBytes: 0, isReleased: false };
   readonly #sources = new Map<string, ScopedSource>();
 
-  constructor(supply: PageSupply) {
+  /** @param reader its error ends the loads, and also any evaluation, from within {@link PageSource.get}. */
+  constructor(supply: PageSupply, reader?: PageReader) {
     this.#supply = supply;
+    this.#check = reader && new ClientCheck(reader);
   }
 
   /** @param given the stored key; it is copied. */
@@ -48,16 +77,20 @@ export class PageScope {
     const id = key.id();
     let source = this.#sources.get(id);
     if (source === undefined) {
-      source = new ScopedSource(this.#supply, this.#holding, key.copy(), id);
+      source = new ScopedSource(this.#supply, this.#holding, this.#check, key.copy(), id);
       this.#sources.set(id, source);
     }
     return source;
   }
 
-  /** Loads from the local disk, and then from peers. @throws KvError, definite: {@link PagesGone}, `BUSY` or `TOO_LARGE`. */
-  load({ source, refs }: PagesMissing): Promise<void> {
+  /**
+   * Loads from the local disk, and then from peers.
+   * @param reader for a scope without one, whose evaluations must not meet its error.
+   * @throws KvError, definite: {@link PagesGone}, `BUSY`, `TOO_LARGE`, or that of the reader.
+   */
+  load({ source, refs }: PagesMissing, reader?: PageReader): Promise<void> {
     assert(source instanceof ScopedSource, 'a request reads pages through a scope');
-    return source.load(refs);
+    return source.load(refs, reader === undefined ? this.#check : new ClientCheck(reader));
   }
 
   /** Repeats an evaluation until it has its pages. The first is synchronous. @throws what it or {@link load} throws. */
@@ -84,9 +117,17 @@ class ScopedSource implements PageSource {
   readonly pages = new Map<PageName, Uint8Array>();
   readonly #supply: PageSupply;
   readonly #holding: Holding;
+  readonly #check: ClientCheck | undefined;
   readonly #key: KeyRef;
 
-  constructor(supply: PageSupply, holding: Holding, key: KeyRef, keyId: string) {
+  constructor(
+    supply: PageSupply,
+    holding: Holding,
+    check: ClientCheck | undefined,
+    key: KeyRef,
+    keyId: string,
+  ) {
+    this.#check = check;
     this.keyId = keyId;
     this.#supply = supply;
     this.#holding = holding;
@@ -102,6 +143,7 @@ class ScopedSource implements PageSource {
   }
 
   get(ref: PageRef): Uint8Array | undefined {
+    this.#check?.onPages(ref.length);
     const kept = this.pages.get(ref.name);
     if (kept !== undefined) return kept;
     const bytes = this.#supply.get(this.#key, ref);
@@ -114,16 +156,17 @@ class ScopedSource implements PageSource {
     return this.#supply.nameOf(this.#key, bytes);
   }
 
-  async load(refs: readonly PageRef[]): Promise<void> {
+  async load(refs: readonly PageRef[], check: ClientCheck | undefined): Promise<void> {
     const wanted = [...new Map(refs.map((ref) => [ref.name, ref])).values()].filter(
       ({ name }) => !this.pages.has(name),
     );
     if (wanted.length === 0) return;
     await this.#supply.memory.reserve(this.#holding, bytesOfPages(wanted));
-    await inLanes(LANES, batchesOf(wanted), (batch) => this.#loadBatch(batch));
+    await inLanes(LANES, batchesOf(wanted), (batch) => this.#loadBatch(batch, check));
   }
 
-  async #loadBatch(refs: readonly PageRef[]): Promise<void> {
+  async #loadBatch(refs: readonly PageRef[], check: ClientCheck | undefined): Promise<void> {
+    check?.onPages(bytesOfPages(refs));
     const loaded = this.#holding.isReleased ? undefined : await this.#supply.load(this.#key, refs);
     for (const { name } of refs) {
       const bytes = loaded?.get(name);

@@ -106,7 +106,13 @@ export class MemoryAccount {
     this.arbiter = arbiter;
     this.#ledger = arbiter.ledger;
     this.consumer = options.consumer;
-    this.presence = options.presence ?? new Presence(() => arbiter.onAbandoned());
+    this.presence =
+      options.presence ??
+      new Presence({
+        onDropped: () => arbiter.onAbandoned(),
+        nowMs: () => arbiter.nowMs(),
+        output: options.consumer,
+      });
     this.#unsentBytesMax = options.unsentBytesMax ?? UNSENT_BYTES_MAX_DEFAULT;
   }
 
@@ -279,7 +285,7 @@ export class MemoryAccount {
     this.#receiving = this.#running = this.#shared = this.#reordered = this.#unsent = 0;
     this.arbiter.onReceived(this);
     this.arbiter.onChange(this);
-    if (this.consumer !== undefined) this.presence.leave();
+    if (this.consumer !== undefined) this.presence.close();
   }
 
   // The rest is for the budget.

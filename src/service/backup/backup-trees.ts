@@ -108,14 +108,16 @@ export class BackupTrees {
     return new ResultMemory(payer).run(async (memory) => {
       memory.cover(trees.reduce((sum, { value }) => sum + value.length, 0));
       const flat = new Map<BackupRecord, BackupRecord>();
-      await inLanes(CONCURRENT_TREES, trees, async (tree) => flat.set(tree, await this.#flatRecord(tree)));
+      await inLanes(CONCURRENT_TREES, trees, async (tree) =>
+        flat.set(tree, await this.#flatRecord(tree, memory)),
+      );
       return records.map((record) => flat.get(record) ?? record);
     });
   }
 
-  async #flatRecord(record: BackupRecord): Promise<BackupRecord> {
+  async #flatRecord(record: BackupRecord, memory: ResultMemory): Promise<BackupRecord> {
     try {
-      return { ...record, value: await this.#pinned(record).flatten() };
+      return { ...record, value: await this.#pinned(record).flatten(memory) };
     } catch (error) {
       const needsParts = !this.#options.takesParts && error instanceof KvError && error.code === 'TOO_LARGE';
       throw needsParts ? tooOld(record) : error;

@@ -115,7 +115,10 @@ export class LongReads {
     try {
       return (await this.#queue.run(job, {
         task,
-        answer: (refs) => tree!.pages(refs as PageRef[]),
+        answer: (refs) => {
+          memory.requireClient();
+          return tree!.pages(refs as PageRef[]);
+        },
       })) as ReadReport;
     } finally {
       endWait();

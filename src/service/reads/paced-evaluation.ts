@@ -4,7 +4,8 @@
  */
 
 import { latin1Bytes } from '../../base/bytes.js';
-import { bindValue, type Collection, copyValue } from '../../collections/collection.js';
+import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import { bindValue, type Collection, copyValue, isPaged } from '../../collections/collection.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
 import type { CommandArgs, CommandResult } from '../../ops/collections/operations.js';
 import { evaluate } from '../../ops/evaluate.js';
@@ -24,6 +25,9 @@ import type { LongReads } from './long-reads.js';
 import { PagePrefetch } from './prefetch.js';
 import { probe } from './probe.js';
 import type { ReplyStreams } from './reply-streams.js';
+
+/** More than the result of a `get` adds to its value. */
+const ENTRY_BYTES = 1024;
 
 export interface ReadCall {
   /** The stored key in Latin-1. */
@@ -96,10 +100,10 @@ export class PacedEvaluation {
     });
     const loadAndRun = () =>
       this.#finish(read, found, () =>
-        pages.using((scope) => scope.run(() => this.#runOnLoop(read, () => boundTo(scope)))),
+        pages.using((scope) => scope.run(() => this.#runOnLoop(read, () => boundTo(scope))), read.memory),
       );
     if (prefetched !== undefined) return prefetched.then(loadAndRun);
-    const first = pages.open();
+    const first = pages.open(read.memory);
     const outcome = this.#attempt(read, boundTo(first));
     first.close();
     return outcome === POSTPONED ? loadAndRun() : outcome;
@@ -198,7 +202,18 @@ export class PacedEvaluation {
   }
 }
 
+/** Such a read waits for its memory before it loads and copies anything, or it would do that twice. */
+function returnsWholeTree(operation: Operation, { value }: FoundKey): boolean {
+  if (operation.op !== 'get' || !isPaged(value)) return false;
+  const { anyType, limit, contentsMax = VALUE_BYTES_MAX } = operation;
+  return (
+    value.isString ||
+    (anyType === true && limit === undefined && value.length <= Math.min(contentsMax, VALUE_BYTES_MAX))
+  );
+}
+
 function answerOf({ operation, nowMs, memory }: PacedRead, found: FoundKey): Answer {
+  if (returnsWholeTree(operation, found)) memory.cover(found.value!.length + ENTRY_BYTES);
   if ((found.value?.length ?? 0) > UNRESERVED_BYTES_MAX) memory.coverLikeEarlier();
   return { result: evaluate(operation, found, nowMs, memory).result, version: found.version };
 }

@@ -12,7 +12,7 @@ import type { Peers } from '../../links/peers.js';
 import { formatKey } from '../../replication/coordinator/request.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import type { PageFetcher } from '../../replication/pages/fetcher.js';
-import { PageScope, type PageSupply } from '../../replication/pages/page-scope.js';
+import { type PageReader, PageScope, type PageSupply } from '../../replication/pages/page-scope.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Payer } from '../../scheduling/request-terms.js';
@@ -88,8 +88,8 @@ export class PinnedCollection {
   }
 
   /** The flat form, or the bytes of a string. The caller reserves their memory. @throws KvError */
-  flatten(): Promise<Value> {
-    return this.evaluate((bound) => flatValueOf(bound, this.#withTtls));
+  flatten(reader: PageReader): Promise<Value> {
+    return this.evaluate((bound) => flatValueOf(bound, this.#withTtls), reader);
   }
 
   /** Whether the members store the root's children. A write replaces one of them, so a sweep before the pin is likely to show here. */
@@ -99,8 +99,8 @@ export class PinnedCollection {
   }
 
   /** The pages are kept, and paid for, only until it ends. */
-  evaluate<T>(read: (bound: Collection) => T): Promise<T> {
-    const scope = new PageScope(this.#supply());
+  evaluate<T>(read: (bound: Collection) => T, reader?: PageReader): Promise<T> {
+    const scope = new PageScope(this.#supply(), reader);
     const bound = this.collection.bind(scope.source(this.#key));
     return scope
       .run(() => this.#context.coordinator.work.run(() => read(bound)))

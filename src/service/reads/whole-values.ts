@@ -3,6 +3,7 @@ import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { Collection, isCollection, type Value, withoutContents } from '../../collections/collection.js';
 import { unpaged } from '../../collections/paged-string.js';
 import type { Coordinator } from '../../replication/coordinator.js';
+import type { PageReader } from '../../replication/pages/page-scope.js';
 
 export type WholeValueParts = Pick<Coordinator, 'pages' | 'work'>;
 
@@ -32,10 +33,11 @@ export async function flatten(
   { pages, work }: WholeValueParts,
   key: Uint8Array,
   stored: Collection,
+  reader: PageReader,
 ): Promise<Value> {
   if (sentBytesOf(stored) === 0) return withoutContents(stored);
   return pages.using((scope) => {
     const bound = stored.bind(scope.source(key));
     return scope.run(() => work.run(() => flatValueOf(bound, true)));
-  });
+  }, reader);
 }

@@ -33,7 +33,10 @@ export class PageValues {
         memory.cover(bytes);
         if (!page.entries.some(({ value }) => needsFlattening(value))) return page;
         try {
-          return { ...page, entries: await allOf(page.entries, (entry) => this.#whole(entry, database)) };
+          return {
+            ...page,
+            entries: await allOf(page.entries, (entry) => this.#whole(entry, database, memory)),
+          };
         } catch (error) {
           if (!shouldReadAgain(error, rereads)) throw error;
         }
@@ -41,10 +44,10 @@ export class PageValues {
     });
   }
 
-  async #whole(entry: ScanPageEntry, database: number): Promise<ScanPageEntry> {
+  async #whole(entry: ScanPageEntry, database: number, memory: ResultMemory): Promise<ScanPageEntry> {
     const { key, value } = entry;
     return needsFlattening(value)
-      ? { ...entry, value: await flatten(this.#parts, storedKey(database, key), value) }
+      ? { ...entry, value: await flatten(this.#parts, storedKey(database, key), value, memory) }
       : entry;
   }
 }

@@ -17,8 +17,10 @@ import {
 } from '../../collections/collection.js';
 import { wakeMsOf } from '../../ops/field-expiry.js';
 import type { FoundKey } from '../../ops/key-view.js';
+import type { PageReader } from '../../replication/pages/page-scope.js';
 import type { Subscriptions, TargetListener } from '../../replication/watch/subscriptions.js';
 import type { Target } from '../../replication/watch/target-index.js';
+import { clientGoneError } from '../../scheduling/memory/account.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import { isAbove, NO_VERSION, type Version } from '../../version/version.js';
 import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../reads/whole-values.js';
@@ -46,7 +48,7 @@ export interface FeedContext extends WholeValueParts {
 
 const OUTLINES = new Map<ValueType, Value>();
 
-export class Feed implements TargetListener, KeyReader, WatchSource {
+export class Feed implements TargetListener, KeyReader, PageReader, WatchSource {
   readonly target: Target;
   readonly log = new StateLog();
   readonly #context: FeedContext;
@@ -136,8 +138,13 @@ export class Feed implements TargetListener, KeyReader, WatchSource {
     const stored = latin1Bytes(key);
     const state = await this.#context.transactions.read(stored, (found) => this.#copyOf(found));
     return needsFlattening(state.value)
-      ? { ...state, value: await flatten(this.#context, stored, state.value) }
+      ? { ...state, value: await flatten(this.#context, stored, state.value, this) }
       : state;
+  }
+
+  /** Ends the read of a large value with the last watcher. */
+  requireClient(): void {
+    if (this.#isClosed) throw clientGoneError();
   }
 
   #copyOf(found: FoundKey): ReadState {

@@ -8,7 +8,7 @@ import { assert } from '../../base/errors.js';
 import { allOf } from '../../base/key-window.js';
 import type { PageSource, PagesMissing } from '../../collections/tree/page-source.js';
 import type { PageLoader } from '../../replication/pages/page-loader.js';
-import type { PageScope } from '../../replication/pages/page-scope.js';
+import type { PageReader, PageScope } from '../../replication/pages/page-scope.js';
 import { KeyPages } from './key-pages.js';
 
 /**
@@ -68,7 +68,7 @@ export class RunPages {
   }
 
   /** Loads what the last run lacked. @throws KvError, definite. */
-  async load(): Promise<void> {
+  async load(reader?: PageReader): Promise<void> {
     const open = this.#open!;
     const lacking = [...open.keys.values()].filter(({ missing }) => missing.size > 0);
     if (++this.loads > READ_AHEAD_AFTER && this.missingCount <= FEW_PAGES)
@@ -76,7 +76,7 @@ export class RunPages {
         open.readAheadBytes += key.readAhead(READ_AHEAD_BYTES_MAX - open.readAheadBytes);
     await allOf(
       lacking.map((key) => key.takeMissing()),
-      (missing) => open.scope.load(missing),
+      (missing) => open.scope.load(missing, reader),
     );
   }
 

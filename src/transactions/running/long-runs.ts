@@ -176,6 +176,7 @@ export class LongRuns<R> implements LongJob {
 
   #pagesOf(key: Uint8Array, refs: readonly PageRef[]): Uint8Array[] | Promise<Uint8Array[]> {
     const { pages } = this.#parts;
+    this.owner.memory?.requireClient();
     const keyRef = pages.keyRef(key);
     const cached = refs.map((ref) => pages.get(keyRef, ref));
     if (!cached.includes(undefined)) return cached as Uint8Array[];

@@ -152,7 +152,7 @@ export class Runner<R> {
       // Such a job waits for a new event-loop turn. In this one its next run would be postponed, and would lose these pages each time.
       if (this.#tookWholeTurn)
         await new Promise<void>((resolve) => this.#work.wait(new Ticket('transaction'), resolve));
-      await this.#job.deadline.wait(this.pages.load());
+      await this.#job.deadline.wait(this.pages.load(this.#job.memory));
       this.#job.deadline.onProgress();
       return READY;
     } catch (error) {
@@ -167,7 +167,7 @@ export class Runner<R> {
     try {
       for (let loads = 0; loads < PREFETCH_LOADS_MAX; loads++) {
         if (!this.#evaluate(new Ticket('transaction'), input).view.lacksPages) return;
-        await this.#job.deadline.wait(this.pages.load());
+        await this.#job.deadline.wait(this.pages.load(this.#job.memory));
       }
     } catch (error) {
       requireKvError(error);

@@ -162,6 +162,7 @@ export class ManyValues implements CallResponder {
             host.service.reads.coordinator,
             storedKey(call.database, keys[i]!),
             values[i] as Collection,
+            memory,
           );
         return values;
       } catch (error) {
