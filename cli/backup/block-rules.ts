@@ -1,8 +1,19 @@
 /** Checks the records blocks of one file, in order, against its format version and the rules for parts (`FORMAT.md`). */
 import { equalBytes } from '../../src/base/bytes.js';
 import { isSystemKey } from '../../src/base/system-keys.js';
-import { type BackupRecord, isPlainRecord, isTimedHash } from '../../src/wire/backup-records.js';
-import { FIELD_TTLS_VERSION, PARTS_VERSION, type RecordBlock, STRINGS_VERSION } from './layout.js';
+import {
+  type BackupRecord,
+  isOrderedHash,
+  isPlainRecord,
+  isTimedHash,
+} from '../../src/wire/backup-records.js';
+import {
+  FIELD_ORDER_VERSION,
+  FIELD_TTLS_VERSION,
+  PARTS_VERSION,
+  type RecordBlock,
+  STRINGS_VERSION,
+} from './layout.js';
 
 export class BlockRules {
   readonly #formatVersion: number;
@@ -23,6 +34,8 @@ export class BlockRules {
       return 'a backup of strings cannot hold a collection or a key of another database';
     if (this.#formatVersion < FIELD_TTLS_VERSION && records.some(isTimedHash))
       return `a backup of format version ${this.#formatVersion} cannot hold TTLs of hash fields`;
+    if (this.#formatVersion < FIELD_ORDER_VERSION && records.some(isOrderedHash))
+      return `a backup of format version ${this.#formatVersion} cannot hold the order of hash fields`;
     const record = records.find(({ part }) => part !== undefined);
     if (record?.part === undefined) return this.mayEnd ? undefined : 'a collection lacks its last part';
     if (this.#formatVersion < PARTS_VERSION || records.length > 1 || isSystemKey(record.key))

@@ -12,6 +12,8 @@ export const ANY_TYPE_VERSION = 2;
 export const PARTS_VERSION = 3;
 /** May also hold hashes with field TTLs. */
 export const FIELD_TTLS_VERSION = 4;
+/** May also hold hashes with the order of their fields. */
+export const FIELD_ORDER_VERSION = 5;
 
 export const CIPHER_NONE = 0;
 export const CIPHER_AES_256_GCM = 1;

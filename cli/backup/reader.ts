@@ -22,7 +22,7 @@ import {
   CHECKSUM_BYTES,
   CIPHER_AES_256_GCM,
   CIPHER_NONE,
-  FIELD_TTLS_VERSION,
+  FIELD_ORDER_VERSION,
   HEADER_BLOCK,
   ID_BYTES,
   MAGIC,
@@ -155,9 +155,9 @@ class BackupReader implements OpenBackup {
       throw this.#refused(describeOtherFile(Buffer.concat([start, await this.#read(EXAMINED_BYTES)])));
     await this.#readChecksumOf(start);
     const version = start.readUInt16BE(VERSION_AT);
-    if (version >= STRINGS_VERSION && version <= FIELD_TTLS_VERSION) return version;
+    if (version >= STRINGS_VERSION && version <= FIELD_ORDER_VERSION) return version;
     throw this.#refused(
-      `has format version ${version}, but this kvcli reads up to version ${FIELD_TTLS_VERSION}; use a newer kvcli`,
+      `has format version ${version}, but this kvcli reads up to version ${FIELD_ORDER_VERSION}; use a newer kvcli`,
     );
   }
 

@@ -17,6 +17,7 @@ import {
   CIPHER_AES_256_GCM,
   CIPHER_NONE,
   CONTENT_BYTES_MAX,
+  FIELD_ORDER_VERSION,
   FIELD_TTLS_VERSION,
   HEADER_BLOCK,
   ID_BYTES,
@@ -117,9 +118,10 @@ export class BackupWriter {
 }
 
 /** What the cluster's pages may hold. */
-type Features = Readonly<Partial<Record<'anyType' | 'parts' | 'fieldTtls', boolean>>>;
+type Features = Readonly<Partial<Record<'anyType' | 'parts' | 'fieldTtls' | 'fieldOrder', boolean>>>;
 
-function versionFor({ anyType, parts, fieldTtls }: Features): number {
+function versionFor({ anyType, parts, fieldTtls, fieldOrder }: Features): number {
+  if (fieldOrder) return FIELD_ORDER_VERSION;
   if (fieldTtls) return FIELD_TTLS_VERSION;
   return parts ? PARTS_VERSION : anyType ? ANY_TYPE_VERSION : STRINGS_VERSION;
 }

@@ -6,8 +6,12 @@ import { storedKey } from '../../src/base/databases.js';
 import { formatDuration } from '../../src/base/duration.js';
 import { KvError } from '../../src/base/errors.js';
 import { formatCount, plural } from '../../src/base/quantity.js';
-import { FIELD_TTLS_LEVEL, PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
-import { isPlainRecord, isStreamOrPart, isTimedHash } from '../../src/wire/backup-records.js';
+import {
+  FIELD_ORDER_LEVEL,
+  FIELD_TTLS_LEVEL,
+  PAGES_LEVEL,
+} from '../../src/membership/config/feature-level.js';
+import { isOrderedHash, isPlainRecord, isStreamOrPart, isTimedHash } from '../../src/wire/backup-records.js';
 import { readKeyFile } from '../backup/encryption.js';
 import type { BackupHeader, RecordBlock } from '../backup/layout.js';
 import { openBackup, verifyBackup } from '../backup/reader.js';
@@ -46,7 +50,7 @@ export async function restoreBackup(
   const key = await readKeyFile(options.keyFile);
   const source = await BackupSource.open(session, path);
   try {
-    const { header, isPlain, needsPages, needsFieldTtls } = await verify(
+    const { header, isPlain, needsPages, needsFieldTtls, needsFieldOrder } = await verify(
       session,
       source,
       { key, prefix },
@@ -58,6 +62,8 @@ export async function restoreBackup(
       throw upgradeError('streams or large collections', PAGES_LEVEL);
     if (needsFieldTtls && (await client.storeLimits()).fieldTtls !== true)
       throw upgradeError('TTLs of hash fields', FIELD_TTLS_LEVEL);
+    if (needsFieldOrder && (await client.storeLimits()).fieldOrder !== true)
+      throw upgradeError('hashes in the order of insertion', FIELD_ORDER_LEVEL);
     const blocks = new VerifiedBlocks(source, key, header.id);
     const { clock, signal } = session;
     let progress: Progress | undefined;
@@ -145,8 +151,14 @@ async function verify(
   source: BackupSource,
   { key, prefix }: { key: string | undefined; prefix: Uint8Array },
   options: RestoreOptions,
-): Promise<{ header: BackupHeader; isPlain: boolean; needsPages: boolean; needsFieldTtls: boolean }> {
-  let [isPlain, needsPages, needsFieldTtls] = [true, false, false];
+): Promise<{
+  header: BackupHeader;
+  isPlain: boolean;
+  needsPages: boolean;
+  needsFieldTtls: boolean;
+  needsFieldOrder: boolean;
+}> {
+  let [isPlain, needsPages, needsFieldTtls, needsFieldOrder] = [true, false, false, false];
   const progress = progressOf(session, 'verify', source, options);
   try {
     const { header } = await verifyBackup(source, key, ({ doneBytes, totals }, { records }) => {
@@ -154,9 +166,10 @@ async function verify(
       isPlain &&= records.every((record) => isPlainRecord(record) || !hasPrefix(record.key, prefix));
       needsPages ||= records.some((record) => isStreamOrPart(record) && hasPrefix(record.key, prefix));
       needsFieldTtls ||= records.some((record) => isTimedHash(record) && hasPrefix(record.key, prefix));
+      needsFieldOrder ||= records.some((record) => isOrderedHash(record) && hasPrefix(record.key, prefix));
       progress.update(doneBytes, totals.keys);
     });
-    return { header, isPlain, needsPages, needsFieldTtls };
+    return { header, isPlain, needsPages, needsFieldTtls, needsFieldOrder };
   } finally {
     progress.stop();
   }

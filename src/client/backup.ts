@@ -26,6 +26,8 @@ export interface BackupCut {
   readonly parts?: true;
   /** Set if the pages may hold hashes with field TTLs. */
   readonly fieldTtls?: true;
+  /** Set if the pages may hold hashes with the order of their fields. */
+  readonly fieldOrder?: true;
 }
 
 export interface BackupPage {
@@ -52,7 +54,7 @@ export function beginBackup(dispatcher: Dispatcher): Promise<RunningBackup> {
   const request: Request = callRequest(
     {
       rpc: stepOf(BACKUP_RPC, 'begin'),
-      body: { op: 'begin', anyType: true, parts: true, fieldTtls: true },
+      body: { op: 'begin', anyType: true, parts: true, fieldTtls: true, fieldOrder: true },
       result: (reply) => runningBackup(dispatcher, request.connection!.node, reply),
     },
     BEGIN_MS_MAX,
@@ -65,7 +67,7 @@ export function beginBackup(dispatcher: Dispatcher): Promise<RunningBackup> {
 function runningBackup(
   dispatcher: Dispatcher,
   node: ClientNode,
-  { backup, anyType, parts, fieldTtls, ...cut }: StepReply<typeof BACKUP_RPC, 'begin'>,
+  { backup, anyType, parts, fieldTtls, fieldOrder, ...cut }: StepReply<typeof BACKUP_RPC, 'begin'>,
 ): RunningBackup {
   const send = (body: RequestOf<typeof BACKUP_RPC>, timeoutMs: number, signal?: AbortSignal) => {
     const request = callRequest({ rpc: stepOf(BACKUP_RPC, body.op), body }, timeoutMs, signal);
@@ -74,7 +76,13 @@ function runningBackup(
     return dispatcher.run(request);
   };
   return {
-    cut: { ...cut, ...(anyType && { anyType }), ...(parts && { parts }), ...(fieldTtls && { fieldTtls }) },
+    cut: {
+      ...cut,
+      ...(anyType && { anyType }),
+      ...(parts && { parts }),
+      ...(fieldTtls && { fieldTtls }),
+      ...(fieldOrder && { fieldOrder }),
+    },
     async page(cursor, signal) {
       const reply = await send({ op: 'page', cursor, backup }, PAGE_MS_MAX, signal);
       const { records, cursor: next, progress } = reply as StepReply<typeof BACKUP_RPC, 'page'>;

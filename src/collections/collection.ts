@@ -13,6 +13,14 @@ import { spend } from '../base/work-meter.js';
 import { CONSUMERS_SECTION, withoutActiveTimes } from './active-times.js';
 import { EMPTY_SECTION, Entries, type Section } from './entries.js';
 import {
+  FieldOrder,
+  ORDERED_HASH_CODE,
+  type OrderPrefix,
+  prefixBytes,
+  prefixOf,
+  writePrefix,
+} from './field-order.js';
+import {
   directoryBytes,
   flatLength,
   flatLengthMax,
@@ -25,7 +33,7 @@ import { Deadlines, PURGE_ALL } from './hash/deadlines.js';
 import { decodeFieldState, FIELD_STATE_BYTES, type FieldState, HASH_SECTION } from './hash/layout.js';
 import type { SectionEditor } from './section-editor.js';
 import { decodeStringState, STRING_SECTION, STRING_STATE_BYTES } from './string/layout.js';
-import { plain } from './strings.js';
+import { plain, type Target } from './strings.js';
 import type { Leaf } from './tree/leaf.js';
 import type { NamedPage, PageName, PageSource } from './tree/page-source.js';
 import { isTreeEncoding, lengthOfTree, tailOf } from './tree/root.js';
@@ -33,6 +41,7 @@ import { Tree } from './tree/tree.js';
 import type { TreeEntries } from './tree/tree-entries.js';
 import {
   type CollectionType,
+  codeIn,
   collectionTypeOf,
   HASH_CODE,
   STREAM_CODE,
@@ -64,6 +73,7 @@ export class Collection {
   #encoded: Uint8Array | undefined;
   #sections: readonly Section[] | undefined;
   #decodedTree: Tree | undefined;
+  #order: OrderPrefix | undefined;
 
   private constructor(code: number, storedBytes: number, isPaged: boolean, length = storedBytes) {
     this.#code = code;
@@ -77,8 +87,11 @@ export class Collection {
    * @param bytes the result of {@link encode}, {@link recordValue} or {@link pack}. A tree must be bound before it is read.
    */
   static decode(bytes: Uint8Array): Collection {
+    // The header of a record keeps only the first byte.
+    if (bytes.length === 1 && bytes[0] === ORDERED_HASH_CODE)
+      return Collection.decode(Uint8Array.of(HASH_CODE));
     const isPaged = isTreeEncoding(bytes);
-    const code = bytes[0] ?? 0;
+    const code = codeIn(bytes);
     const storedBytes = isPaged ? lengthOfTree(bytes) : bytes.length;
     const length =
       isPaged && code === STRING_CODE
@@ -86,6 +99,7 @@ export class Collection {
         : storedBytes;
     const collection = new Collection(code, storedBytes, isPaged, length);
     collection.#encoded = bytes;
+    collection.#order = prefixOf(bytes);
     return collection;
   }
 
@@ -105,8 +119,9 @@ export class Collection {
     return Collection.decode(tree.root).#withTree(tree);
   }
 
-  private static flat(code: number, sections: readonly Section[]): Collection {
-    const collection = new Collection(code, flatLength(sections), false);
+  private static flat(code: number, sections: readonly Section[], order?: OrderPrefix): Collection {
+    const collection = new Collection(code, prefixBytes(order) + flatLength(sections), false);
+    collection.#order = order;
     collection.#sections = sections;
     return collection;
   }
@@ -141,11 +156,16 @@ export class Collection {
     return (this.isPaged ? this.#tree().tops : this.sections)[CONSUMERS_SECTION]!.count > 0;
   }
 
+  /** Whether it is a hash that remembers the order in which its fields were added. A tree never does. */
+  get hasOrder(): boolean {
+    return this.#order !== undefined;
+  }
+
   /** Those of a flat collection. */
   get sections(): readonly Section[] {
     if (this.#sections === undefined) {
       assert(!this.isPaged, 'only a flat collection has flat sections');
-      this.#sections = readSections(this.#encoded!, widthsOf(this.#code));
+      this.#sections = this.#readSections();
       for (const { pages } of this.#sections) spend(directoryBytes(pages.length));
     }
     return this.#sections;
@@ -166,14 +186,19 @@ export class Collection {
     return this.isPaged ? this.#tree().freshBytes : this.length;
   }
 
-  open(section: number): SectionEditor {
+  /** @param keepsOrder a flat hash starts to remember the order of its fields. One that already does needs no telling. */
+  open(section: number, keepsOrder = false): SectionEditor {
     if (this.isPaged) return this.#tree().open(section);
-    return new Entries(this.sections[section]!, widthsOf(this.#code)[section]!);
+    const order = section === 0 && (keepsOrder || this.hasOrder) ? new FieldOrder(this.#order) : undefined;
+    return new Entries(this.sections[section]!, widthsOf(this.#code)[section]!, order);
   }
 
   /** The current contents of the editors that {@link open} has returned, by section. Other sections stay. @throws PagesMissing */
   withEdits(editors: readonly (SectionEditor | undefined)[]): Collection {
-    if (!this.isPaged) return Collection.flat(this.#code, sealed(this.sections, editors as Entries[]));
+    if (!this.isPaged) {
+      const order = editors[0] === undefined ? this.#order : editors[0].order?.seal();
+      return Collection.flat(this.#code, sealed(this.sections, editors as Entries[]), order);
+    }
     const tree = this.#tree().withTops(sealed(this.#tree().tops, editors as TreeEntries[]));
     if (this.isString) {
       const state = (tree.tops[STRING_SECTION.state] as Leaf).keyAt(0, STRING_STATE_BYTES);
@@ -189,6 +214,7 @@ export class Collection {
       return Collection.flat(
         code,
         widthsOf(code).map((_, i) => this.sections[i] ?? EMPTY_SECTION),
+        this.#order,
       );
     const tree = this.#tree().reshape(code, shapesOf(code));
     return this.#withTree(tree, flatLengthMax(tree.tops), code);
@@ -207,6 +233,11 @@ export class Collection {
     const flat = this.isPaged ? this.#flattenWithin(VALUE_BYTES_MAX) : this;
     const visible = state.hiddenCount === 0 ? flat : flat.#purged(state);
     return withTtls && state.nextMs > 0 ? visible : visible.recoded(HASH_CODE);
+  }
+
+  /** The same contents without the order of the fields, for a reader or a cluster that does not know it. */
+  sorted(): Collection {
+    return this.hasOrder ? Collection.decode(this.encode().subarray(prefixBytes(this.#order))) : this;
   }
 
   #withoutActiveTimes(): Collection {
@@ -234,7 +265,7 @@ export class Collection {
     return this.belongsTo(source) ? this : this.#withTree(this.#tree().copyFor(source));
   }
 
-  /** The form to write: a large collection is a tree, and all its pages have names. It reads no page, and never throws. */
+  /** The form to write: a large collection is a sorted tree, and all its pages have names. It reads no page, and never throws. */
   store(source: PageSource): Collection {
     if (!this.isPaged && (this.length <= FLAT_PAGES_MAX * source.pageBytes || !source.mayPage)) return this;
     try {
@@ -262,7 +293,7 @@ export class Collection {
     if (this.isPaged) return this.#flattenWithin(VALUE_BYTES_MAX).encode();
     if (this.#encoded === undefined) {
       const target = Buffer.allocUnsafe(this.length);
-      writeSections(target, this.#code, this.sections);
+      this.#write(target);
       this.#encoded = plain(target);
     }
     return this.#encoded;
@@ -272,17 +303,21 @@ export class Collection {
   encodeTo(target: Uint8Array, at: number): void {
     assert(!this.isPaged, 'only a flat collection is encoded in place');
     if (this.#encoded !== undefined) target.set(this.#encoded, at);
-    else
-      writeSections(
-        Buffer.from(target.buffer, target.byteOffset + at, this.length),
-        this.#code,
-        this.sections,
-      );
+    else this.#write(Buffer.from(target.buffer, target.byteOffset + at, this.length));
   }
 
   /** It does not refer to the bytes that were decoded. A tree keeps its source and shares its pages. */
   copy(): Collection {
     return this.isPaged ? this.#withTree(this.#tree()) : Collection.decode(new Uint8Array(this.encode()));
+  }
+
+  #readSections(): Section[] {
+    return readSections(this.#encoded!, widthsOf(this.#code), prefixBytes(this.#order));
+  }
+
+  #write(target: Target): void {
+    writePrefix(target, this.#order);
+    writeSections(target, this.#code, this.sections, prefixBytes(this.#order));
   }
 
   #tree(): Tree {
@@ -303,7 +338,7 @@ export class Collection {
 
   /** Bypasses {@link sections}, which could exhaust the work meter. */
   #buildTree(source: PageSource): Tree {
-    const sections = this.#sections ?? readSections(this.#encoded!, widthsOf(this.#code));
+    const sections = this.#sections ?? this.#readSections();
     return Tree.build(
       { code: this.#code, shapes: shapesOf(this.#code), source },
       sections.map(runsOfSection),

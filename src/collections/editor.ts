@@ -28,9 +28,9 @@ export abstract class Editor {
   declare protected readonly sections: (SectionEditor | undefined)[];
   declare private from: Collection;
 
-  /** @param from must have this type. */
-  constructor(type: CollectionType, from = EMPTY.get(type)!) {
-    const entries = from.open(0);
+  /** @param from must have this type. @param keepsOrder see {@link Collection.open}. */
+  constructor(type: CollectionType, from = EMPTY.get(type)!, keepsOrder = false) {
+    const entries = from.open(0, keepsOrder);
     this.type = type;
     this.entries = entries;
     this.sections = [entries];

@@ -6,6 +6,7 @@
  */
 
 import { COPIED_BYTES_PER_STEP, spend, spendOnScan } from '../base/work-meter.js';
+import { type FieldOrder, ORDERED_FIELDS_MAX } from './field-order.js';
 import { DraftPage, isOversized, PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page } from './page.js';
 import { requireEntrySize, type SectionEditor, type Width } from './section-editor.js';
 
@@ -42,6 +43,7 @@ const NOTHING: readonly string[] = [];
 export class Entries implements SectionEditor {
   count: number;
   bytes: number;
+  readonly order: FieldOrder | undefined;
   readonly #width: Width;
   #pages: readonly Page[];
   /** The same array as `#pages`, once this editor has its own. */
@@ -49,7 +51,8 @@ export class Entries implements SectionEditor {
   /** Marks the pages that this editor has copied since it was sealed. */
   #owner: object | undefined;
 
-  constructor({ pages, count, bytes }: Section, width: Width) {
+  constructor({ pages, count, bytes }: Section, width: Width, order?: FieldOrder) {
+    this.order = order;
     this.#pages = pages;
     this.count = count;
     this.bytes = bytes;
@@ -149,19 +152,29 @@ export class Entries implements SectionEditor {
   put(entry: readonly string[]): boolean {
     const position = this.#search(entry[0]!);
     const isNew = !this.#holds(position, entry[0]!);
+    if (isNew) this.#orderIfSmall()?.onAdded(this.#rankOf(position), this.count);
     if (isNew || this.#width > 1) this.#splice(position, isNew ? 0 : 1, entry);
     return isNew;
   }
 
   delete(key: string): boolean {
     const position = this.#search(key);
-    const isFound = this.#holds(position, key);
-    if (isFound) this.#splice(position, 1, NOTHING);
-    return isFound;
+    if (!this.#holds(position, key)) return false;
+    this.#orderIfSmall()?.onRemoved(this.#rankOf(position), this.count);
+    this.#splice(position, 1, NOTHING);
+    return true;
   }
 
   countBelow(key: string): number {
-    const { at, index } = this.#search(key);
+    return this.#rankOf(this.#search(key));
+  }
+
+  /** A larger hash has no order to update, and each rank would cost a pass over its pages. */
+  #orderIfSmall(): FieldOrder | undefined {
+    return this.count <= ORDERED_FIELDS_MAX ? this.order : undefined;
+  }
+
+  #rankOf({ at, index }: Position): number {
     let rank = index;
     for (let i = 0; i < at; i++) rank += this.#pages[i]!.count;
     spendOnScan(at);

@@ -63,8 +63,9 @@ export function* runsOfSection({ pages }: Section): Generator<Uint8Array> {
   }
 }
 
-export function readSections(bytes: Uint8Array, widths: readonly Width[]): Section[] {
-  let at = TYPE_BYTES;
+/** @param start the offset of the type, as in {@link writeSections}. */
+export function readSections(bytes: Uint8Array, widths: readonly Width[], start = 0): Section[] {
+  let at = start + TYPE_BYTES;
   const sections = widths.map((width): Section => {
     let entryAt = at + PAGE_COUNT_BYTES;
     const first = entryAt + u32At(bytes, at) * DIRECTORY_ENTRY_BYTES;
@@ -86,9 +87,9 @@ export function readSections(bytes: Uint8Array, widths: readonly Width[]): Secti
   return sections;
 }
 
-export function writeSections(target: Target, code: number, sections: readonly Section[]): void {
-  target[0] = code;
-  let at = TYPE_BYTES;
+export function writeSections(target: Target, code: number, sections: readonly Section[], start = 0): void {
+  target[start] = code;
+  let at = start + TYPE_BYTES;
   for (const { pages } of sections) {
     setU32At(target, at, pages.length);
     let entryAt = at + PAGE_COUNT_BYTES;

@@ -15,8 +15,9 @@ export class HashEditor extends NamedEditor {
   /** Only a timed hash has them. */
   #deadlines: Deadlines | undefined;
 
-  constructor(from?: Collection) {
-    super('hash', from);
+  /** @param keepsOrder the hash may start to remember the order in which its fields are added (`field-order.ts`). */
+  constructor(from?: Collection, keepsOrder = false) {
+    super('hash', from, keepsOrder);
     const state = from?.fieldState;
     if (state !== undefined) this.#openDeadlines(state);
   }
@@ -45,6 +46,8 @@ export class HashEditor extends NamedEditor {
   set(field: string, value: string, keepsTtl = false): boolean {
     const wasHidden = this.#deadlines?.hides(field) === true;
     if (wasHidden || !keepsTtl) this.#deadlines?.set(field, 0);
+    // A field that has expired comes back as the newest.
+    if (wasHidden && this.entries.order !== undefined) this.entries.delete(field);
     return this.entries.put([field, value]) || wasHidden;
   }
 
@@ -88,6 +91,15 @@ export class HashEditor extends NamedEditor {
     const pairs: [string, string][] = [];
     for (let i = 0; i < strings.length; i += 2) pairs.push([strings[i]!, strings[i + 1]!]);
     return pairs;
+  }
+
+  /** All {@link pairs}, oldest first. Undefined if the hash remembers no other order than that of the names. */
+  pairsAsAdded(): [field: string, value: string][] | undefined {
+    const ranks = this.entries.order?.ranks(this.rankCount);
+    if (ranks === undefined) return undefined;
+    const strings = this.entries.slice();
+    const pairs = ranks.map((rank): [string, string] => [strings[2 * rank]!, strings[2 * rank + 1]!]);
+    return this.hiddenCount === 0 ? pairs : pairs.filter(([field]) => !this.#deadlines!.hides(field));
   }
 
   /** {@link pairs} with their deadlines. */

@@ -2,12 +2,13 @@
 
 import { Collection } from './collection.js';
 import { Entries, isFragmented } from './entries.js';
+import { requireOrder } from './field-order.js';
 import { encodeFieldState, parseDeadline, requireTimedName, withNothingHidden } from './hash/layout.js';
 import { isOversized } from './page.js';
 import { isScoreKey } from './score-key.js';
 import { StreamCheck } from './stream/check.js';
 import { malformed } from './strings.js';
-import { TIMED_HASH_CODE, widthsOf } from './types.js';
+import { codeIn, TIMED_HASH_CODE, widthsOf } from './types.js';
 
 /** The result refers to `bytes`. @throws KvError `BAD_REQUEST` or `TOO_LARGE` */
 export function parseCollection(bytes: Uint8Array): Collection {
@@ -17,7 +18,9 @@ export function parseCollection(bytes: Uint8Array): Collection {
   if (sections[0]!.count === 0 && type !== 'stream') throw malformed('it is empty');
   if (sections.some(isFragmented)) throw malformed('it has too many pages');
   if (sections.some(({ pages }) => pages.some(isOversized))) throw malformed('a page is too large');
-  const decoded = widthsOf(bytes[0]!).map((width, i) => {
+  if (collection.hasOrder) requireOrder(bytes, sections[0]!.count);
+  const code = codeIn(bytes);
+  const decoded = widthsOf(code).map((width, i) => {
     const entries = new Entries(sections[i]!, width);
     const strings = entries.slice();
     for (let at = width; type !== 'list' && at < strings.length; at += width)
@@ -25,7 +28,7 @@ export function parseCollection(bytes: Uint8Array): Collection {
     return { entries, strings };
   });
   if (type === 'zset') requireSameMembers(decoded[0]!.strings, decoded[1]!.entries);
-  if (bytes[0] === TIMED_HASH_CODE) requireDeadlines(decoded.map(({ entries }) => entries));
+  if (code === TIMED_HASH_CODE) requireDeadlines(decoded.map(({ entries }) => entries));
   if (type === 'stream') {
     const check = new StreamCheck();
     for (const [section, { strings }] of decoded.entries()) check.add(section, strings);

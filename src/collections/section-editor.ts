@@ -1,6 +1,7 @@
 /** What the editors need from one section of a collection, whether it is flat or a tree. */
 import { definite } from '../base/errors.js';
 import { VALUE_BYTES_MAX } from '../base/limits.js';
+import type { FieldOrder } from './field-order.js';
 import { bytesOf } from './strings.js';
 
 /** The number of strings in an entry. */
@@ -26,6 +27,8 @@ export interface SectionEditor {
   readonly bytes: number;
   /** Whether it has been edited since it was created or sealed. */
   readonly isChanged: boolean;
+  /** Only the fields of a flat hash can have one. {@link put} and {@link delete} keep it up to date. */
+  readonly order?: FieldOrder | undefined;
 
   /** The strings of the entries with ranks in [from, to), in one array. */
   slice(from?: number, to?: number): string[];

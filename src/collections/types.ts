@@ -1,4 +1,5 @@
 /** The types of values, and the sections of each type of collection. */
+import { ORDERED_HASH_CODE, prefixBytes, prefixOf } from './field-order.js';
 import { HASH_SECTION } from './hash/layout.js';
 import type { SectionShape, Width } from './section-editor.js';
 import { malformed } from './strings.js';
@@ -28,6 +29,13 @@ const STRING_SHAPES: readonly SectionShape[] = [
   { width: 2, isSorted: true, staysInRoot: false },
   { width: 1, isSorted: false, staysInRoot: true },
 ];
+
+/** The type code of an encoding, after any prefix. It is no valid code if a prefix precedes anything but a hash. */
+export function codeIn(encoded: Uint8Array): number {
+  const prefix = prefixOf(encoded);
+  const code = encoded[prefixBytes(prefix)] ?? 0;
+  return prefix === undefined || code === HASH_CODE || code === TIMED_HASH_CODE ? code : ORDERED_HASH_CODE;
+}
 
 /** @throws KvError */
 export function collectionTypeOf(code: number): CollectionType {

@@ -38,6 +38,8 @@ export type AnyType = {
   readonly anyType?: boolean | undefined;
   /** Without it, the entry of a timed hash is an ordinary hash. */
   readonly fieldTtls?: boolean;
+  /** Without it, the entry of an ordered hash is a sorted one. */
+  readonly fieldOrder?: boolean;
   /** Of a collection with more bytes, the entry has only the type. */
   readonly contentsMax?: number;
 };
@@ -130,7 +132,7 @@ export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done
 /** A copy of the key's value; null if it is absent. @throws KvError `WRONG_TYPE` */
 export function entryOf(
   { value, expiryMs }: FoundKey,
-  { anyType, fieldTtls = false, contentsMax = Number.POSITIVE_INFINITY }: AnyType,
+  { anyType, fieldTtls = false, fieldOrder = false, contentsMax = Number.POSITIVE_INFINITY }: AnyType,
 ): Entry | null {
   if (value === undefined) return null;
   if (isCollection(value) && value.isString) return { value: unpaged(value) as Uint8Array, expiry: expiryMs };
@@ -142,7 +144,7 @@ export function entryOf(
   spendOnCopy(value.length);
   if (!isCollection(value)) return { value: copyBytes(value), expiry: expiryMs };
   return {
-    value: copyBytes(flattened ?? value.exported(fieldTtls).encode()),
+    value: copyBytes(flattened ?? (fieldOrder ? value : value.sorted()).exported(fieldTtls).encode()),
     expiry: expiryMs,
     isCollection: true,
   };

@@ -89,6 +89,7 @@ export function parseOperation(body: Body, nowMs: number): Operation {
     get: body.get === true || undefined,
     anyType: body.anyType === true || undefined,
     ...(body.fieldTtls === true && { fieldTtls: true }),
+    ...(body.fieldOrder === true && { fieldOrder: true }),
     ...(typeof body.contentsMax === 'number' && { contentsMax: body.contentsMax }),
     ...type.parse(body, nowMs),
   } as Operation;

@@ -21,7 +21,7 @@ import {
   type Value,
 } from '../collections/collection.js';
 import { PART_HEADER_BYTES } from '../collections/parts.js';
-import { TIMED_HASH_CODE } from '../collections/types.js';
+import { codeIn, TIMED_HASH_CODE } from '../collections/types.js';
 
 export interface BackupRecord {
   readonly key: Uint8Array;
@@ -51,7 +51,12 @@ export function isStreamOrPart({ value, part }: Omit<BackupRecord, 'expiryMs'>):
 
 /** Whether the record is a hash with field TTLs or a part of one, which releases before feature level 9 cannot store. */
 export function isTimedHash({ value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
-  return (part !== undefined || isCollection(value)) && encodeValue(value)[0] === TIMED_HASH_CODE;
+  return (part !== undefined || isCollection(value)) && codeIn(encodeValue(value)) === TIMED_HASH_CODE;
+}
+
+/** Whether the record is a hash with the order of its fields, which releases before feature level 12 cannot store. */
+export function isOrderedHash({ value }: Pick<BackupRecord, 'value'>): boolean {
+  return isCollection(value) && value.hasOrder;
 }
 
 export function packRecords(records: readonly BackupRecord[]): Uint8Array {

@@ -9,13 +9,14 @@ const text = s.lenient(s.string);
 const epoch = s.integer(0, 0xffffffff);
 const features = s.fallback(s.validItems(s.string), []);
 
-/** The client knows the code `WRONG_TYPE`, the type `stream`, replies in pieces, the reply `tooLong`, and timed hashes. */
+/** The client knows the code `WRONG_TYPE`, the type `stream`, replies in pieces, the reply `tooLong`, and timed and ordered hashes. */
 export const CLIENT_HELLO = s.map({
   collections: s.flag,
   streams: s.flag,
   pieces: s.flag,
   longWrites: s.flag,
   fieldTtls: s.flag,
+  fieldOrder: s.flag,
 });
 
 /** Read only from a HELLO that has a password. */

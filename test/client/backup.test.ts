@@ -35,7 +35,7 @@ t.test('all requests of a backup go to one node, also after a lost connection', 
   t.strictSame(
     node.received.map(({ frame }) => decodeBody(frame.body)),
     [
-      { op: 'begin', anyType: true, parts: true, fieldTtls: true },
+      { op: 'begin', anyType: true, parts: true, fieldTtls: true, fieldOrder: true },
       { op: 'page', backup: 'b1' },
       { op: 'page', cursor: PAGE.cursor, backup: 'b1' },
       { op: 'keep', backup: 'b1' },

@@ -10,6 +10,7 @@ import {
   ARITY_CASES,
   EXAMPLE_CASES,
   FIXTURES,
+  INTEGER_SETS,
   OPTION_CASES,
   TYPE_CASES,
 } from './differential/collections/cases.js';
@@ -19,6 +20,7 @@ import {
   fillingCommands,
   geoCommands,
   randomCommand,
+  randomSmallCommand,
 } from './differential/collections/random-commands.js';
 import {
   compareCases,
@@ -41,8 +43,8 @@ const NAMES = REDIS_7_EXAMPLES.map(({ command }) => command.name);
 await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) => {
   // One node gives the same replies as three, for a third of the CPU time.
   const [redis, node] = await Promise.all([startRedis(t), RealCluster.start(t, 1, NODE_OPTIONS)]);
-  const open = (t: Test, protocol: Protocol, address = node.addresses[0]!) =>
-    Pair.open(t, redis.addresses[0]!, address, protocol);
+  const open = async (t: Test, protocol: Protocol, address = node.addresses[0]!, areSmall = true) =>
+    Object.assign(await Pair.open(t, redis.addresses[0]!, address, protocol), { areSmall });
 
   await t.test('each command on three nodes', async (t) => {
     t.strictSame(
@@ -119,11 +121,25 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
     await checkRandomChoices(t, pair.quoral);
   });
 
+  await t.test('small collections have the same order', async (t) => {
+    for (const mode of ['multi', 'script'] as const)
+      await compareCases(t, await open(t, 2), INTEGER_SETS, mode);
+    for (const seed of SEEDS) {
+      const [random, pair] = [new SeededRandom(seed), await open(t, 2)];
+      const steps = Array.from({ length: GROUPS_PER_SEED }, () => {
+        const commands = Array.from({ length: 1 + random.below(5) }, () => randomSmallCommand(random));
+        return pair.stepsOf(commands, pick(random, ['plain', 'multi', 'script']));
+      });
+      const differences = await pair.differences([...steps.flat(), dumpOf(ALL_KEYS, true)]);
+      t.strictSame(differences.slice(0, 3), [], `QUORAL_DIFFERENTIAL_SEED=${seed}`);
+    }
+  });
+
   const tiny = await startWithTinyPages(t);
   const paged = tiny.addresses[0]!;
 
   await t.test('options, errors and random choices with tiny pages', async (t) => {
-    await compareCases(t, await open(t, 3, paged), [...EXAMPLE_CASES, ...OPTION_CASES], 'plain');
+    await compareCases(t, await open(t, 3, paged, false), [...EXAMPLE_CASES, ...OPTION_CASES], 'plain');
     await checkRandomChoices(t, (await open(t, 2, paged)).quoral);
     t.matchStrict(JSON.stringify(await tiny.status('n1')), /"pages":\{"written":\d{4}/, 'they were trees');
   });
@@ -133,7 +149,7 @@ await testWith(t, ['redis-server'], 'collections behave as in Redis', async (t) 
       const random = new SeededRandom(seed);
       const used = new Set<string>();
       for (const [protocol, address] of [[2], [3], [3, paged]] as const) {
-        const pair = await open(t, protocol, address);
+        const pair = await open(t, protocol, address, false);
         const steps = pair.stepsOf(fillingCommands(random), 'plain');
         for (let i = 1; i <= GROUPS_PER_SEED / PROTOCOLS.length; i++) {
           const commands = Array.from({ length: 1 + random.below(5) }, () => randomCommand(random));

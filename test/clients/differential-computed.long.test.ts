@@ -57,7 +57,7 @@ const SEARCHES = cases(`
   geosearch places fromlonlat lon lat bybox far far km, geodist places id id mi|ft, geohash places *id`);
 const SORTS = cases(`
   sort list|set|zset ?by_w:*|h:*->field ?desc ?limit_i_i ?get_# ?get_w:*|h:*->field ?store_found, lrange found 0 -1, sort_ro list|set|zset alpha ?desc ?limit_n_i
-  sort list|zset by nosort ?desc ?limit_i_i ?get_h:*->field, sort list by w:* alpha ?desc get w:*`);
+  sort list|set|zset by nosort ?desc ?limit_i_i ?get_h:*->field, sort list by w:* alpha ?desc get w:*`);
 
 const times = <T>(count: number, make: (i: number) => T): T[] =>
   Array.from({ length: count }, (_, i) => make(i));

@@ -10,6 +10,7 @@ import { loading, PageShelf } from './page-shelf.js';
 export class CommandRunner {
   nowMs = 1000;
   bytesMax = 2 ** 30;
+  keepsOrder = false;
   readonly values = new Map<string, Collection | undefined>();
   readonly #shelves = new Map<string, PageShelf>();
   readonly #pageBytes: number;
@@ -27,10 +28,11 @@ export class CommandRunner {
   run([name, ...args]: readonly string[]): string {
     const command = COLLECTION_COMMANDS.get(name!)!;
     const load = (key: string) => ({ value: this.values.get(key), expiryMs: 0 });
+    const settings = { bytesMax: this.bytesMax, seed: 1, keepsOrder: this.keepsOrder };
     try {
       requireArity(command, args.length);
       const { reply, changes } = loading(() =>
-        runCommand(command, args, new Workspace(load, { bytesMax: this.bytesMax, seed: 1 }, this.nowMs), {
+        runCommand(command, args, new Workspace(load, settings, this.nowMs), {
           protocol: 2,
         }),
       );

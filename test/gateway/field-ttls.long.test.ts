@@ -1,16 +1,15 @@
 /** Whole hashes with field TTLs, as the library, an older library and HTTP read and store them. */
 import t from 'tap';
-import type { KvClient } from '../../src/client/index.js';
 import { encodeValue } from '../../src/collections/collection.js';
 import { collectionFromJson, collectionToJson } from '../../src/collections/json.js';
 import { parseCollection } from '../../src/collections/parse.js';
 import { decodePart } from '../../src/collections/parts.js';
-import type { Connection, Network } from '../../src/ports/network.js';
 import { pause } from '../../src/ports/pause.js';
-import { type BackupRecord, packRecords, unpackRecords } from '../../src/wire/backup-records.js';
+import { packRecords } from '../../src/wire/backup-records.js';
 import { connected, outcome } from '../client/on-cluster.js';
 import { Cluster } from '../support/cluster.js';
 import { HttpRig } from './http/rig.js';
+import { all, backUp, VALUES, WHOLE_READS, withoutDeclaration } from './whole-reads.js';
 
 const LATER_MS = 4e12;
 const rig = await HttpRig.formed({ nodes: ['a'], options: { pageBytes: 64 } });
@@ -18,26 +17,8 @@ const { cluster } = rig;
 const run = <T>(promise: Promise<T>): Promise<T> => cluster.until(promise);
 const kv = await connected(cluster);
 const older = await connected(cluster, 'older', {
-  network: withoutDeclarations(cluster.network.host('older')),
+  network: withoutDeclaration('fieldTtls', cluster.network.host('older')),
 });
-
-/** Renames `fieldTtls` in all requests, so that a node ignores it. */
-function withoutDeclarations(network: Network): Network {
-  const renamed = (bytes: Uint8Array) =>
-    Buffer.from(Buffer.from(bytes).toString('latin1').replaceAll('fieldTtls', 'otherFlag'), 'latin1');
-  const renaming = (connection: Connection): Connection => {
-    const write = connection.write.bind(connection);
-    return Object.assign(connection, {
-      write: (bytes: Uint8Array) => write(renamed(bytes)),
-      tryWrite: undefined,
-    });
-  };
-  return {
-    listen: (...args) => network.listen(...args),
-    connect: (address, handler, onConnect) =>
-      network.connect(address, handler, (connection) => onConnect(renaming(connection))),
-  };
-}
 
 /** Stores the key `h`, and lets `count` fields expire. Returns the rest, with and without its TTLs. */
 async function store(count: number, valueBytes: number) {
@@ -50,42 +31,13 @@ async function store(count: number, valueBytes: number) {
   return { plain, timed };
 }
 
-async function all<T>(items: AsyncIterable<T>, limit = Infinity): Promise<T[]> {
-  const found: T[] = [];
-  for await (const item of items) if (found.push(item) === limit) break;
-  return found;
-}
-
-async function backUp(client: KvClient): Promise<BackupRecord[]> {
-  const [backup, records] = [await client.beginBackup(), [] as BackupRecord[]];
-  try {
-    for (let cursor: Uint8Array | undefined; ;) {
-      const page = await backup.page(cursor, new AbortController().signal);
-      records.push(...unpackRecords(page.records).filter(({ key }) => key.length === 1));
-      cursor = page.cursor;
-      if (cursor === undefined) return records;
-    }
-  } finally {
-    await backup.end(false);
-  }
-}
-
-const VALUES = { prefix: 'h', values: true, anyType: true };
-const READS = [
-  (c: KvClient) => c.getAny('h'),
-  (c: KvClient) => c.transaction((tx) => tx.getAny('h')),
-  async (c: KvClient) => (await all(c.scan(VALUES)))[0],
-  async (c: KvClient) => (await all(c.list(VALUES)))[0],
-  async (c: KvClient) => (await all(c.watch('h'), 1))[0],
-];
-
 for (const [shape, count, valueBytes] of [
   ['a flat hash', 1, 1],
   ['a tree', 60, 1],
   ['a large tree', 200, 70_000],
 ] as const) {
   t.test(`${shape} is read without its expired fields, and by an older client without TTLs`, async (t) => {
-    for (const read of READS) {
+    for (const read of WHOLE_READS) {
       const { plain, timed } = await store(count, valueBytes);
       const entries = await run(Promise.all([read(kv), read(older)]));
       // The parser refuses an encoding that only hides a field.
@@ -111,7 +63,7 @@ for (const [shape, count, valueBytes] of [
   t.test(`${shape} is backed up with its TTLs`, async (t) => {
     const { timed } = await store(count, valueBytes);
     await run(kv.hashLength('h'));
-    const records = await run(backUp(kv));
+    const records = await run(backUp(kv, 'h'));
     const values = records.map(({ value }) => encodeValue(value));
     if (records[0]!.part === undefined) await run(kv.setCollection('copy', parseCollection(values[0]!)));
     else await run(kv.writeParts('copy', 'hash', values, { fieldTtls: true }));
@@ -141,7 +93,7 @@ for (const [shape, count, valueBytes] of [
 
 t.test('the backup or export of an older client fails, rather than lose TTLs', async (t) => {
   await store(0, 1);
-  await t.rejects(run(backUp(older)), { message: /too old to back up TTLs on hash fields/ });
+  await t.rejects(run(backUp(older, 'h')), { message: /too old to back up TTLs on hash fields/ });
   await t.rejects(run(all(older.scan({ ...VALUES, allDatabases: true }))), {
     message: /upgrade this client to export/,
   });

@@ -43,7 +43,7 @@ export class BackupTaker {
       op: 'begin',
       ...((options.pages ?? options.queues) && { anyType: true }),
       // The hashes are too small to come in parts.
-      ...(options.fields && { anyType: true, parts: true, fieldTtls: true }),
+      ...(options.fields && { anyType: true, parts: true, fieldTtls: true, fieldOrder: true }),
     });
     const begunAt = cluster.clock.monotonicMs();
     let outcome = begun;

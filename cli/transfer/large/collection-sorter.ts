@@ -15,6 +15,9 @@ const MEMORY_BYTES = 16 * 1024 * 1024;
 export class CollectionSorter {
   /** Whether a piece had field TTLs. */
   isTimed = false;
+  /** The only piece so far, if it is a hash with an order, which sorting would lose. Redis sends a small hash in one piece. */
+  orderedHash: Collection | undefined;
+  #isEmpty = true;
   readonly #memoryBytes: number;
   readonly #type: CollectionType;
   readonly #sections: readonly SectionSorter[];
@@ -28,6 +31,8 @@ export class CollectionSorter {
 
   add(piece: Collection): void {
     this.isTimed ||= isTimed(piece);
+    this.orderedHash = this.#isEmpty && piece.hasOrder ? piece : undefined;
+    this.#isEmpty = false;
     // A later piece may have the first TTL, so every hash is sorted in the timed form.
     const lacksDeadlines = this.#type === 'hash' && !isTimed(piece);
     for (const section of this.#type === 'stream' ? ROW_SECTIONS : [0])

@@ -7,6 +7,7 @@ import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.
 import { Semaphore } from '../../../src/base/semaphore.js';
 import { isSystemKey } from '../../../src/base/system-keys.js';
 import type { StoreLimits } from '../../../src/client/requests/store-limits.js';
+import { Collection } from '../../../src/collections/collection.js';
 import {
   COLLECTIONS_LEVEL,
   FIELD_TTLS_LEVEL,
@@ -52,6 +53,7 @@ export const DEFAULT_LIMITS: StoreLimits = {
   anyType: true,
   parts: true,
   fieldTtls: true,
+  fieldOrder: true,
   collectionBytesMax: undefined,
   nowMs: undefined,
 };
@@ -157,7 +159,9 @@ export class ClusterStore implements Target {
     _guard: Guard,
     onBytes?: OnBytes,
   ): Promise<'written'> {
-    const write = { key: this.#require(key), value };
+    // Below the feature level that keeps their order, all hashes are sorted.
+    const isSorted = value instanceof Collection && !this.#options.limits.fieldOrder;
+    const write = { key: this.#require(key), value: isSorted ? value.sorted() : value };
     const expiry = () => {
       if (!Number.isFinite(endsAtMs)) return {};
       if (endsAtMs + this.clock.offsetMs > CAPPED_FROM_MS) return { expiresAtMs: EXPIRY_MS_MAX };

@@ -27,7 +27,7 @@ export async function hashWithTtls(
   pairs: readonly Reply[],
 ): Promise<Collection | undefined> {
   if (!source.readsFieldTtls) return collectionOf('hash', pairs);
-  const hash = new HashEditor();
+  const hash = new HashEditor(undefined, true);
   let at = 0;
   for (const fields of fieldPieces(source, pairs)) {
     const command = ['HPEXPIRETIME', key.name, 'FIELDS', String(fields.length), ...fields];

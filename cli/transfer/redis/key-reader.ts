@@ -278,7 +278,7 @@ export class KeyReader {
       if (ttlMs === TTL_ABSENT) return undefined;
       const found = {
         endsAtMs: this.#endOf(ttlMs),
-        value: await sorter.finish(() => nextTurn(this.#session)),
+        value: sorter.orderedHash ?? (await sorter.finish(() => nextTurn(this.#session))),
       };
       // Redis keeps a hash whose fields have all expired until it reclaims them.
       return shape.type === 'hash' && found.value.size === 0 ? undefined : found;

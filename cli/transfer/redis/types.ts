@@ -41,7 +41,7 @@ export function collectionOf(type: CollectionType, items: readonly Reply[]): Col
     case 'stream':
       return builderOf(rowsIn(items)).complete();
     case 'hash': {
-      const hash = new HashEditor();
+      const hash = new HashEditor(undefined, true);
       for (let i = 0; i < items.length; i += 2) hash.set(stringIn(items[i]), stringIn(items[i + 1]));
       return hash.seal();
     }

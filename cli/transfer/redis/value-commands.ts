@@ -1,6 +1,8 @@
 /** The plain commands that build a value in Redis. Unlike a payload for RESTORE, they suit every version of the server. */
 
 import { latin1 } from '../../../src/base/bytes.js';
+import { Collection } from '../../../src/collections/collection.js';
+import { HashEditor } from '../../../src/collections/editors.js';
 import { SCORE_BYTES, scoreIn } from '../../../src/collections/score-key.js';
 import { shownSections } from '../../../src/collections/slice.js';
 import { type AnyCollection, type AnyValue, isTimed, stringsOf } from '../large/spooled-collection.js';
@@ -48,6 +50,8 @@ function* deadlineGroups(value: AnyValue): Generator<readonly [number, string[][
 
 /** The arguments that add each element. */
 function* elementsOf(collection: AnyCollection): Generator<readonly string[]> {
+  if (collection instanceof Collection && collection.hasOrder)
+    return yield* new HashEditor(collection).pairsAsAdded()!;
   const { type } = collection;
   const width = type === 'hash' ? 2 : 1;
   for (const part of stringsOf(collection, shownSections(type)[0]!)) {

@@ -27,7 +27,7 @@ export type CommandArguments<Options = ReadOptions> =
 export abstract class CommandMethods<Read extends object> {
   /**
    * Runs any of Redis's commands on hashes, sets, sorted sets, lists and streams. The last argument may be options. A blocking
-   * command waits as with `waitMs`, except in a transaction.
+   * command waits as with `waitMs`, except in a transaction. Unlike the typed methods, a read lists a small hash or set in Redis's order.
    *
    * `await kv.command('ZUNIONSTORE', 'total', 2, 'monday', 'tuesday')`
    *
@@ -40,7 +40,7 @@ export abstract class CommandMethods<Read extends object> {
    */
   command<T extends CommandReply = CommandReply>(name: string, ...given: CommandArguments<Read>): Promise<T> {
     const [args, options] = withoutOptions(given);
-    return this.call(() => ({ name, args }), textReply as Converter<T>, options);
+    return this.call(() => ({ name, args, redisOrder: true }), textReply as Converter<T>, options);
   }
 
   /** Like {@link command}, but returns elements as bytes. */
@@ -49,7 +49,7 @@ export abstract class CommandMethods<Read extends object> {
     ...given: CommandArguments<Read>
   ): Promise<T> {
     const [args, options] = withoutOptions(given);
-    return this.call(() => ({ name, args }), bufferReply as Converter<T>, options);
+    return this.call(() => ({ name, args, redisOrder: true }), bufferReply as Converter<T>, options);
   }
 
   /** @param ownOptions the names of the options that this method adds to `Read` or `Write`. */

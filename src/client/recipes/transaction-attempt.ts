@@ -111,7 +111,7 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
 
   async getAny(key: BytesLike): Promise<AnyEntry<Version | null> | null> {
     const get = this.#log.add(
-      { key: this.#beforeStep(key, 'read'), op: 'get', anyType: true, fieldTtls: true },
+      { key: this.#beforeStep(key, 'read'), op: 'get', anyType: true, fieldTtls: true, fieldOrder: true },
       'read',
     );
     const { entry, version } = await this.#resultOf(get, (result) => s.parse(GET_RESULT, result));

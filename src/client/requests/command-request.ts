@@ -36,6 +36,8 @@ export interface GivenCommand {
   readonly isOnFields?: boolean;
   /** For `ifAbsent`: the error that counts as {@link EMPTY_REPLY}. */
   readonly existsError?: Reason | undefined;
+  /** A read lists fields and members as Redis does, and not sorted by their bytes. */
+  readonly redisOrder?: true;
 }
 
 export interface Command {
@@ -46,6 +48,7 @@ export interface Command {
   readonly isRead: boolean;
   readonly isEmpty: boolean;
   readonly existsError?: Reason | undefined;
+  readonly redisOrder?: true | undefined;
   readonly options: ReadOptions;
   /** The field `ttl` or `expiry`. */
   readonly expiry: Body | undefined;
@@ -93,7 +96,8 @@ export function checkCommand(given: GivenCommand, options: object, ownOptions?: 
       'a write with an expiry needs at least one element; use expire to set only the expiry',
     );
   const keys = commandKeyIndexes(name, args).map((i) => keyBytes(args[i]!));
-  return { name, args, keys, isRead, isEmpty, existsError: given.existsError, options, expiry };
+  const redisOrder = isRead ? given.redisOrder : undefined;
+  return { name, args, keys, isRead, isEmpty, existsError: given.existsError, redisOrder, options, expiry };
 }
 
 export function isExistsError({ existsError }: Command, error: unknown): boolean {
@@ -113,12 +117,12 @@ export function onlyKeyOf({ name, keys }: Command): Uint8Array | undefined {
 
 /** Resolves with a {@link Reply}, or for a read of one key possibly a {@link FirstPiece}. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
 export function commandRequest(checked: Command, timeoutMs: number): Request {
-  const { name: command, args, keys, isRead, options, expiry } = checked;
+  const { name: command, args, keys, isRead, redisOrder, options, expiry } = checked;
   const [key] = keys;
   const bodyBytes = requestSizeOf(args);
   let request: Request;
   if (isRead || SEVERAL_KEYS.has(command) || key === undefined) {
-    const body = { command, args, r: isRead ? quorumOr(options.r, 'r') : undefined };
+    const body = { command, args, redisOrder, r: isRead ? quorumOr(options.r, 'r') : undefined };
     const result = ({ reply, transfer }: ReplyOf<typeof COMMAND_RPC>): Reply | FirstPiece | undefined =>
       transfer === undefined
         ? decodeReply(reply, command)

@@ -13,6 +13,8 @@ export interface StoreLimits {
   readonly parts?: true;
   /** Set if it allows TTLs on hash fields. */
   readonly fieldTtls?: true;
+  /** Set if a hash can keep the order of its fields. */
+  readonly fieldOrder?: true;
   readonly collectionBytesMax: number | undefined;
   /** The node's clock, in ms since 1970. */
   readonly nowMs: number | undefined;
@@ -27,6 +29,13 @@ export function limitsRequest(): Request {
 }
 
 function limitsOf({ limits = {} }: ReplyOf<typeof LIMITS_RPC>): StoreLimits {
-  const { anyType = false, parts, fieldTtls, collectionBytesMax, nowMs } = limits;
-  return { anyType, ...(parts && { parts }), ...(fieldTtls && { fieldTtls }), collectionBytesMax, nowMs };
+  const { anyType = false, parts, fieldTtls, fieldOrder, collectionBytesMax, nowMs } = limits;
+  return {
+    anyType,
+    ...(parts && { parts }),
+    ...(fieldTtls && { fieldTtls }),
+    ...(fieldOrder && { fieldOrder }),
+    collectionBytesMax,
+    nowMs,
+  };
 }

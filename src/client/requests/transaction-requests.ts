@@ -72,7 +72,12 @@ const COMMANDS = { name: COMMAND_STEPS_FEATURE, lack: 'without collections in tr
 /** Copies the command's bytes. @param seed makes it choose the same random elements in every preview and in the commit. */
 export function commandStep(command: Command, seed: number): Step {
   const args = command.args.map((arg) => copyBytes(arg));
-  const step = { op: 'command', command: command.name, args };
+  const step = {
+    op: 'command',
+    command: command.name,
+    args,
+    ...(command.redisOrder && { redisOrder: true }),
+  };
   return onlyKeyOf(command) === undefined
     ? step
     : { ...step, key: args[0]!, args: args.slice(1), seed, ...command.expiry };

@@ -47,6 +47,7 @@ const HELLO_BODY = {
   pieces: true,
   longWrites: true,
   fieldTtls: true,
+  fieldOrder: true,
 } satisfies Infer<typeof CLIENT_HELLO> & Body;
 
 /** The contents of a node's WELCOME. */

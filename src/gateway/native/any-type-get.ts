@@ -1,10 +1,12 @@
 /**
  * A GET of a value of any type. Most records go to the client as they are, but that of a paged collection has only its root,
- * that of a timed hash may still have expired fields, and that of a stream the active times of its consumers.
+ * that of a timed hash may still have expired fields, and that of a stream the active times of its consumers. An older client cannot
+ * read an ordered hash.
  */
 import { copyBytes, wholeOf } from '../../base/bytes.js';
 import { requireKvError } from '../../base/errors.js';
-import { STREAM_CODE, TIMED_HASH_CODE } from '../../collections/types.js';
+import { prefixOf } from '../../collections/field-order.js';
+import { codeIn, STREAM_CODE, TIMED_HASH_CODE } from '../../collections/types.js';
 import type { Entry } from '../../ops/keys.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import type { Responder } from '../../service/session.js';
@@ -25,20 +27,20 @@ const NO_RECORD = new Uint8Array(0);
 export function getAnyType(
   { store, context }: NativeCall,
   { key, r, timeoutMs, token }: { key: KeyRef; r: number; timeoutMs: number; token: number },
-  { fieldTtls = false }: ClientFeatures,
+  { fieldTtls = false, fieldOrder = false }: ClientFeatures,
   responder: Responder,
 ): void {
   const copy = copyBytes(key.key());
   const readWhole = () =>
     respond(
-      store.execute(copy, { op: 'get', anyType: true, fieldTtls }, { context, r, timeoutMs }),
+      store.execute(copy, { op: 'get', anyType: true, fieldTtls, fieldOrder }, { context, r, timeoutMs }),
       responder,
       token,
     );
   const first: Responder = {
     terms: responder.terms,
     onRead(_token, bytes, start, length) {
-      if (length > 0 && (holdsRoot(bytes, start) || needsExport(bytes, start)))
+      if (length > 0 && (holdsRoot(bytes, start) || needsExport(bytes, start, length, fieldOrder)))
         Promise.resolve().then(readWhole).catch(store.faults.onFault);
       else responder.onRead(token, bytes, start, length);
     },
@@ -67,9 +69,11 @@ export function respond(
   );
 }
 
-function needsExport(bytes: Uint8Array, start: number): boolean {
-  const code = holdsCollection(bytes, start) && bytes[valueStart(bytes, start)];
-  return code === TIMED_HASH_CODE || code === STREAM_CODE;
+function needsExport(bytes: Uint8Array, start: number, length: number, knowsOrder: boolean): boolean {
+  if (!holdsCollection(bytes, start)) return false;
+  const value = bytes.subarray(valueStart(bytes, start), start + length);
+  const code = codeIn(value);
+  return code === TIMED_HASH_CODE || code === STREAM_CODE || (!knowsOrder && prefixOf(value) !== undefined);
 }
 
 /** Clients receive no CRC, so the record needs no valid one. */

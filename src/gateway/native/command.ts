@@ -28,6 +28,12 @@ import type { NativeCall } from './call.js';
 
 /** Leaves room in the frame for the other fields of the reply. */
 const REPLY_LIMIT = { replyBytesMax: FRAME_BYTES_MAX - 1024 };
+const SORTED = { isSorted: true };
+/** The commands whose replies can list a whole hash or set in an order of Redis's own. */
+const LISTING_COMMANDS: ReadonlySet<string> = new Set([
+  ...['hgetall', 'hkeys', 'hvals', 'hrandfield', 'hscan'],
+  ...['smembers', 'srandmember', 'spop', 'sscan', 'sinter', 'sunion', 'sdiff', 'zrandmember'],
+]);
 const RESP3 = 3;
 const NAME_SHOWN_MAX = 64;
 
@@ -46,7 +52,7 @@ export async function command(
   if (definition.keys === undefined) {
     if (r === null) throw definite('BAD_REQUEST', INVALID_QUORUM);
     const streams = knowsPieces ? host.service.reads.streams : undefined;
-    const operation = operationOf(host, definition, args.slice(1), streams?.pieceBytes);
+    const operation = operationOf(host, definition, { ...request, args: args.slice(1) }, streams?.pieceBytes);
     if (definition.access === 'read' && !host.service.admission.admitCommand(context.terms))
       throw overloadedError();
     const options = { context, r, timeoutMs };
@@ -92,7 +98,7 @@ export function commandOperation(host: GatewayHost, body: Body, nowMs: number): 
       'BAD_REQUEST',
       `${definition.name.toUpperCase()} can have several keys, so send it as a COMMAND`,
     );
-  const operation = operationOf(host, definition, call.args);
+  const operation = operationOf(host, definition, call);
   const expiry = definition.access === 'read' ? undefined : expiryField(body, nowMs);
   return { ...operation, seed: call.seed ?? operation.seed, expiry };
 }
@@ -106,16 +112,23 @@ export function commandTransaction({ service }: GatewayHost, call: Call): Collec
     ...service.collections.settingsFor(definition),
     protocol: RESP3,
     ...REPLY_LIMIT,
+    ...orderOf(definition, call),
   });
 }
 
 function operationOf(
   { service }: GatewayHost,
   definition: CollectionCommand,
-  args: readonly Uint8Array[],
+  call: Call,
   pieceBytes?: number,
 ): CommandOperation {
-  return { ...service.collections.commandOperation(definition, args, RESP3, pieceBytes), ...REPLY_LIMIT };
+  const operation = service.collections.commandOperation(definition, call.args, RESP3, pieceBytes);
+  return { ...operation, ...REPLY_LIMIT, ...orderOf(definition, call) };
+}
+
+/** The library's typed methods return fields and members sorted by their bytes. */
+function orderOf({ name }: CollectionCommand, { redisOrder }: Call): typeof SORTED | undefined {
+  return redisOrder || !LISTING_COMMANDS.has(name) ? undefined : SORTED;
 }
 
 function definitionOf({ command }: Call): CollectionCommand {

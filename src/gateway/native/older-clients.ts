@@ -12,7 +12,9 @@ export function streamRefusal(): KvError {
   return definite('WRONG_TYPE', 'a key holds a stream; upgrade this client to read streams');
 }
 
-/** A client that predates field TTLs gets a timed hash as an ordinary one. @param value is flat, and has no expired fields. */
+/** A hash loses the TTLs and the order of its fields if the client predates them. @param value is flat, and has no expired fields. */
 export function valueFor(knows: ClientFeatures, value: Value): Value {
-  return knows.fieldTtls || !isCollection(value) ? value : value.exported(false);
+  if (!isCollection(value)) return value;
+  const known = knows.fieldOrder ? value : value.sorted();
+  return knows.fieldTtls ? known : known.exported(false);
 }

@@ -178,11 +178,19 @@ async function ring(
     isEnabled: anyType,
     mayPage: parts,
     hasFieldTtls: fieldTtls,
+    hasFieldOrder: fieldOrder,
     bytesMax: collectionBytesMax,
   } = host.service.collections;
   return {
     ...reply,
-    limits: { anyType, parts, fieldTtls, collectionBytesMax, nowMs: Math.floor(host.clock.wallMs()) },
+    limits: {
+      anyType,
+      parts,
+      fieldTtls,
+      fieldOrder,
+      collectionBytesMax,
+      nowMs: Math.floor(host.clock.wallMs()),
+    },
   };
 }
 
@@ -237,6 +245,7 @@ async function backup({ store, context, frame }: NativeRequest): Promise<Body> {
         anyType: request.anyType === true,
         parts: request.parts === true,
         fieldTtls: request.fieldTtls === true,
+        fieldOrder: request.fieldOrder === true,
       });
     case 'page': {
       const { cursor } = request;

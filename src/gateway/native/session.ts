@@ -9,6 +9,7 @@ import { toBytes } from '../../base/bytes.js';
 import { definite, type ErrorCode, OVERLOADED, requireKvError, stoppingError } from '../../base/errors.js';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { FROM_FRAME } from '../../base/origin.js';
+import { ORDERED_HASH_CODE } from '../../collections/field-order.js';
 import { STRING_CODE, TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
 import type { Clock } from '../../ports/clock.js';
 import { ttlStartMs } from '../../ports/clock.js';
@@ -576,8 +577,9 @@ export class NativeSession implements FrameConsumer, Results {
   }
 }
 
-/** Only its encoding distinguishes a timed hash from an ordinary one, and a paged string from a plain one. */
+/** Only its encoding distinguishes a timed or ordered hash from an ordinary one, and a paged string from a plain one. */
 function typeCodeOf(encodingCode: number): number {
   if (encodingCode === STRING_CODE) return VALUE_TYPES.indexOf('string');
-  return encodingCode === TIMED_HASH_CODE ? VALUE_TYPES.indexOf('hash') : encodingCode;
+  const isHash = encodingCode === TIMED_HASH_CODE || encodingCode === ORDERED_HASH_CODE;
+  return isHash ? VALUE_TYPES.indexOf('hash') : encodingCode;
 }

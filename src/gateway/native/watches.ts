@@ -11,7 +11,7 @@
 
 import { definite, type KvError, requireKvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX, requireKey } from '../../base/limits.js';
-import { isTimedHash, typeOf, type Value } from '../../collections/collection.js';
+import { isCollection, isTimedHash, typeOf, type Value } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import type { ServiceSession } from '../../service/session.js';
@@ -203,7 +203,12 @@ export class NativeWatches {
         : { kind: event.kind };
     const { outbox } = this.#channel;
     const start = outbox.writtenBytes;
-    if (value === undefined || value.length <= COPIED_EVENT_BYTES_MAX)
+    // An ordered hash is small, and its body depends on the client.
+    if (
+      value === undefined ||
+      value.length <= COPIED_EVENT_BYTES_MAX ||
+      (isCollection(value) && value.hasOrder)
+    )
       writeBody(outbox, EVENT, stream.id, body());
     else {
       const bodies = isTimedHash(value) && !this.#knows.fieldTtls ? largeBodiesWithoutTtls : largeBodies;

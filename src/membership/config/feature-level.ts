@@ -95,6 +95,8 @@ export const NAMED_RECORDS_LEVEL = 11;
 export const FULL_VOTE_LEVEL = 12;
 /** A log may end with zeros. After a crash, an older release would take them for lost writes. */
 export const ZERO_FILLED_LOGS_LEVEL = 12;
+/** A small hash may store the order of its fields. An older release could not read it. */
+export const FIELD_ORDER_LEVEL = 12;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = FULL_VOTE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

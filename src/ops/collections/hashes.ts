@@ -14,16 +14,19 @@ const PAIRS: RankedRows<'hash'> = {
   type: 'hash',
   shape: 'map',
   read: (hash, from, to) => hash.pairs(from, to),
+  readSmall: (hash) => hash.pairsAsAdded(),
 };
 const FIELDS: RankedRows<'hash'> = {
   type: 'hash',
   shape: 'array',
   read: (hash, from, to) => hash.pairs(from, to).map(([field]) => field),
+  readSmall: (hash) => hash.pairsAsAdded()?.map(([field]) => field),
 };
 const VALUES: RankedRows<'hash'> = {
   type: 'hash',
   shape: 'array',
   read: (hash, from, to) => hash.pairs(from, to).map(([, value]) => value),
+  readSmall: (hash) => hash.pairsAsAdded()?.map(([, value]) => value),
 };
 
 export const HASH_COMMANDS = inGroup('hash', [
@@ -98,7 +101,7 @@ export const HASH_COMMANDS = inGroup('hash', [
     featureLevel: 6,
     access: 'read',
     since: '2.0.0',
-    summary: 'Returns all fields and values, sorted by field.',
+    summary: 'Returns all fields and their values.',
     run: ([key], keys) => rangeReply(keys, key!, PAIRS),
   },
   {
@@ -107,7 +110,7 @@ export const HASH_COMMANDS = inGroup('hash', [
     featureLevel: 6,
     access: 'read',
     since: '2.0.0',
-    summary: 'Returns all fields, sorted.',
+    summary: 'Returns all fields.',
     run: ([key], keys) => rangeReply(keys, key!, FIELDS),
   },
   {
@@ -207,7 +210,7 @@ export const HASH_COMMANDS = inGroup('hash', [
         args,
         keys,
         () => keys.open(key!, 'hash'),
-        (hash, ranks) => hash.pairs(ranks?.[0], ranks?.[1]),
+        (hash, ranks) => (ranks ? hash.pairs(...ranks) : (hash.pairsAsAdded() ?? hash.pairs())),
       ),
   },
 ]);

@@ -23,6 +23,8 @@ export interface RankedRows<Type extends CollectionType> {
   readonly shape: Shape;
   /** The rows of the ranks in [from, to), in ascending order. */
   read(editor: EditorOf<Type>, from: number, to: number): Reply[];
+  /** All rows of a small collection, for which Redis has an order of its own. Undefined leaves them in the order of their ranks. */
+  readSmall?(editor: EditorOf<Type>): Reply[] | undefined;
 }
 
 export interface Selection {
@@ -40,9 +42,11 @@ export function rangeReply<Type extends CollectionType>(
   selection?: Selection,
 ): Reply {
   const editor = keys.open(key, rows.type);
+  const shape = SHAPES[rows.shape];
+  const small = selection === undefined && !keys.isSorted ? rows.readSmall?.(editor) : undefined;
+  if (small !== undefined) return shape.whole(small);
   const all = selection ?? { ranks: [0, editor.rankCount] };
   const [from, to] = all.ranks;
-  const shape = SHAPES[rows.shape];
   const pieceBytes = keys.pieceBytes ?? PIECE_BYTES_DEFAULT;
   if (!editor.isPaged || editor.countAtEnd(all.ranks, pieceBytes, all.isReversed) === to - from)
     return shape.whole(readRows(editor, rows, all));

@@ -161,6 +161,8 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         ...(body.ttlLeadMs !== undefined && { ttlLeadMs: requireInteger(body, 'ttlLeadMs', 0) }),
         ...(body.obeysCount === true && { obeysCount: true }),
         ...(body.hasConsumerTimes === true && { hasConsumerTimes: true }),
+        ...(body.keepsOrder === true && { keepsOrder: true }),
+        ...(body.isSorted === true && { isSorted: true }),
         ...packedField(body),
       };
     },

@@ -28,7 +28,7 @@ const ELEMENT_STEPS = 20;
 
 /** The strings of its reply. The first is its name, to which the pattern applies. */
 type Element = readonly string[];
-/** Returns the elements with these ranks by name, or all of them in any order. */
+/** Returns the elements with these ranks by name, or all of them in Redis's order. */
 type Read<T> = (editor: T, ranks?: Ranks) => Element[];
 
 /**
@@ -37,7 +37,7 @@ type Read<T> = (editor: T, ranks?: Ranks) => Element[];
  */
 export function scan<T extends NamedEditor>(
   args: readonly string[],
-  { obeysCount }: Workspace,
+  { obeysCount, isSorted }: Workspace,
   open: () => T,
   read: Read<T>,
 ): Reply {
@@ -57,7 +57,7 @@ export function scan<T extends NamedEditor>(
   const fits = bound === undefined && (!editor.isPaged || editor.bytes <= FLAT_COLLECTION_BYTES_MAX_DEFAULT);
   const wholeMax = obeysCount && count !== undefined ? WHOLE_SCAN_ELEMENTS_MAX : Number.POSITIVE_INFINITY;
   if (fits && (glob !== undefined || editor.size <= wholeMax)) {
-    const matches = matchesIn(read(editor));
+    const matches = matchesIn(read(editor, isSorted ? [0, editor.rankCount] : undefined));
     if (matches.length <= wholeMax) return replyOf(LAST_CURSOR, matches);
   }
   const [cursor, elements] = readPage(editor, read, { bound: bound ?? '', count: count ?? COUNT_DEFAULT });

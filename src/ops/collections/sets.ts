@@ -2,7 +2,7 @@
 
 import { EntryRun } from '../../collections/bulk.js';
 import { Collection } from '../../collections/collection.js';
-import type { SetEditor } from '../../collections/editors.js';
+import { SetEditor } from '../../collections/editors.js';
 import {
   atLeast,
   badArgument,
@@ -13,6 +13,7 @@ import {
   syntaxError,
 } from './arguments.js';
 import { inGroup } from './command.js';
+import { INTEGER_SET_MAX, inRedisOrder, membersOfSmallSet } from './integer-sets.js';
 import { type RankedRows, rangeReply } from './long-replies.js';
 import { inSequence, type Reply, SHAPES, setReply } from './reply.js';
 import { sample } from './sampling.js';
@@ -24,6 +25,7 @@ const MEMBERS: RankedRows<'set'> = {
   type: 'set',
   shape: 'set',
   read: (set, from, to) => set.members(from, to),
+  readSmall: membersOfSmallSet,
 };
 
 export const SET_COMMANDS = inGroup('set', [
@@ -96,7 +98,7 @@ export const SET_COMMANDS = inGroup('set', [
     featureLevel: 6,
     access: 'read',
     since: '1.0.0',
-    summary: 'Returns all members, sorted.',
+    summary: 'Returns all members.',
     run: ([key], keys) => rangeReply(keys, key!, MEMBERS),
   },
   {
@@ -130,7 +132,8 @@ export const SET_COMMANDS = inGroup('set', [
         args,
         keys,
         () => keys.open(key!, 'set'),
-        (set, ranks) => set.members(ranks?.[0], ranks?.[1]).map((member) => [member]),
+        (set, ranks) =>
+          (ranks ? set.members(...ranks) : inRedisOrder(set.members())).map((member) => [member]),
       ),
   },
   {
@@ -152,7 +155,7 @@ export const SET_COMMANDS = inGroup('set', [
     keyUse: 'read',
     since: '1.0.0',
     summary: 'Returns the members that all sets have.',
-    run: (names, keys) => replyOf(combined(intersection, names, keys)),
+    run: (names, keys) => replyOf(combined(intersection, names, keys), keys),
   },
   {
     name: 'sinterstore',
@@ -173,7 +176,7 @@ export const SET_COMMANDS = inGroup('set', [
     keyUse: 'read',
     since: '1.0.0',
     summary: 'Returns the members that any set has.',
-    run: (names, keys) => replyOf(combined(union, names, keys)),
+    run: (names, keys) => replyOf(combined(union, names, keys), keys),
   },
   {
     name: 'sunionstore',
@@ -194,7 +197,7 @@ export const SET_COMMANDS = inGroup('set', [
     keyUse: 'read',
     since: '1.0.0',
     summary: 'Returns the members that only the first set has.',
-    run: (names, keys) => replyOf(combined(difference, names, keys)),
+    run: (names, keys) => replyOf(combined(difference, names, keys), keys),
   },
   {
     name: 'sdiffstore',
@@ -224,7 +227,8 @@ function pop([key, count, extra]: readonly string[], keys: Workspace): Reply {
   const members = choose(key!, count === undefined ? 1 : popCount(count), keys);
   const set = keys.open(key!, 'set');
   for (const member of members) set.delete(member);
-  return count === undefined ? members[0] : setReply(members);
+  if (count === undefined) return members[0];
+  return setReply(set.size === 0 && !keys.isSorted ? inRedisOrder(members) : members);
 }
 
 function randomMembers([key, count, extra]: readonly string[], keys: Workspace): Reply {
@@ -276,10 +280,18 @@ function combined(combine: typeof difference, names: readonly string[], keys: Wo
   return members;
 }
 
-function replyOf(members: EntryRun): Reply {
-  return inSequence([SHAPES.set.header(members.count), inSequence(members.strings())]);
+function replyOf(members: EntryRun, { isSorted }: Workspace): Reply {
+  const small =
+    isSorted || members.count > INTEGER_SET_MAX
+      ? undefined
+      : membersOfSmallSet(new SetEditor(setOf(members)));
+  return inSequence([SHAPES.set.header(members.count), inSequence(small ?? members.strings())]);
 }
 
 function store(destination: string, members: EntryRun, keys: Workspace): number {
-  return keys.replace(destination, Collection.of('set', [members.toSection()]));
+  return keys.replace(destination, setOf(members));
+}
+
+function setOf(members: EntryRun): Collection {
+  return Collection.of('set', [members.toSection()]);
 }

@@ -294,8 +294,12 @@ function popFromFirst(args: readonly string[], keys: Workspace): Reply {
 function randomMembers([key, ...args]: readonly string[], keys: Workspace): Reply {
   const options = args.length === 0 ? undefined : parseSample(args, 'WITHSCORES');
   const set = keys.open(key!, 'zset');
+  // Redis lists the whole set from the highest score down.
   if (options !== undefined && options.count >= set.size)
-    return rangeReply(keys, key!, memberRows(options.hasOption));
+    return rangeReply(keys, key!, memberRows(options.hasOption), {
+      ranks: [0, set.size],
+      isReversed: !keys.isSorted,
+    });
   const members = sample(
     { editor: set, slice: (from, to) => set.range(from, to) },
     options?.count ?? 1,

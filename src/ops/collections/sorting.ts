@@ -4,6 +4,7 @@ import { COPIED_BYTES_PER_STEP, spend, spendOnScan } from '../../base/work-meter
 import { EntryRun } from '../../collections/bulk.js';
 import { Collection } from '../../collections/collection.js';
 import { integer, keyword, syntaxError } from './arguments.js';
+import { membersOfSmallSet } from './integer-sets.js';
 import type { Reply } from './reply.js';
 import { score } from './scores.js';
 import type { Workspace } from './workspace.js';
@@ -19,6 +20,7 @@ export interface SortOptions {
   /** Negative for all. */
   count: number;
   destination: string | undefined;
+  readonly isInScript: boolean;
 }
 
 export type Values = readonly (string | undefined)[];
@@ -31,7 +33,7 @@ const COMPARISON_STEPS = 5;
 const PARSE_STEPS = 20;
 
 /** @param args those after the key. @throws KvError */
-export function parseSort(args: readonly string[], mayStore: boolean): SortOptions {
+export function parseSort(args: readonly string[], mayStore: boolean, isInScript: boolean): SortOptions {
   const options: SortOptions = {
     keepsOrder: false,
     by: undefined,
@@ -41,6 +43,7 @@ export function parseSort(args: readonly string[], mayStore: boolean): SortOptio
     offset: 0,
     count: -1,
     destination: undefined,
+    isInScript,
   };
   for (let i = 0; i < args.length; i++) {
     const [option, left] = [keyword(args[i]), args.length - i - 1];
@@ -60,8 +63,11 @@ export function parseSort(args: readonly string[], mayStore: boolean): SortOptio
 }
 
 export function sort(key: string, options: SortOptions, keys: Workspace, lookUp: LookUp): Reply {
-  const { gets, destination } = options;
-  const elements = select(sourceOf(key, keys), options, lookUp);
+  const { gets, destination, keepsOrder } = options;
+  // Redis sorts a set alphabetically after all if the result may be stored. Otherwise it ignores DESC for a set that it does not sort.
+  const byBytes = keepsOrder && (destination !== undefined || options.isInScript);
+  const isDescending = options.isDescending && (!keepsOrder || byBytes || keys.typeOf(key) !== 'set');
+  const elements = select(sourceOf(key, keys, byBytes), { ...options, isDescending }, lookUp);
   const values = gets.length === 0 ? elements : (lookUp(elements, gets) ?? []);
   if (destination === undefined) return values;
   const list = new EntryRun(1);
@@ -75,7 +81,8 @@ interface Source {
   read(from: number, to: number): string[];
 }
 
-function sourceOf(key: string, keys: Workspace): Source {
+/** @param byBytes a set of integers is not in numeric order. */
+function sourceOf(key: string, keys: Workspace, byBytes: boolean): Source {
   const type = keys.typeOf(key);
   if (type === 'zset') {
     const set = keys.open(key, type);
@@ -83,7 +90,8 @@ function sourceOf(key: string, keys: Workspace): Source {
   }
   if (type === 'set') {
     const set = keys.open(key, type);
-    return { size: set.size, read: (from, to) => set.members(from, to) };
+    const small = byBytes ? undefined : membersOfSmallSet(set);
+    return { size: set.size, read: (from, to) => small?.slice(from, to) ?? set.members(from, to) };
   }
   const list = keys.open(key, 'list');
   return { size: list.size, read: (from, to) => list.elements(from, to) };

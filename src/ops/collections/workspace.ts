@@ -11,7 +11,7 @@ import {
   type ValueType,
 } from '../../collections/collection.js';
 import type { Editor } from '../../collections/editor.js';
-import { EDITORS, type EditorOf } from '../../collections/editors.js';
+import { EDITORS, type EditorOf, HashEditor } from '../../collections/editors.js';
 import { type EventOnKey, isKeyEvent, type KeyEvent } from '../key-events.js';
 import { ABSENT, type KeyState } from '../key-view.js';
 import { NOTHING, type Reply } from './reply.js';
@@ -28,6 +28,10 @@ export type RunSettings = {
   readonly obeysCount?: boolean;
   /** Every member can read a stream's consumer with an active time. */
   readonly hasConsumerTimes?: boolean | undefined;
+  /** Every member can read a hash that remembers the order of its fields. */
+  readonly keepsOrder?: boolean | undefined;
+  /** The reply lists fields and members by their bytes, and not in Redis's order. */
+  readonly isSorted?: boolean | undefined;
 };
 
 /** Makes the next piece of a reply (`long-replies.ts`) from the state that the command has read. It is pure, like the command. */
@@ -75,6 +79,10 @@ export class Workspace {
     return this.#settings.hasConsumerTimes === true;
   }
 
+  get isSorted(): boolean {
+    return this.#settings.isSorted === true;
+  }
+
   get random(): SeededRandom {
     this.#random ??= new SeededRandom(this.#settings.seed);
     return this.#random;
@@ -99,7 +107,9 @@ export class Workspace {
       const before = this.#load(key);
       const { value } = before;
       if (value !== undefined && !(isTypedCollection(value) && value.type === type)) throw wrongType();
-      open = { key, before, editor: new EDITORS[type](value), isReplaced: false };
+      const editor =
+        type === 'hash' ? new HashEditor(value, this.#settings.keepsOrder) : new EDITORS[type](value);
+      open = { key, before, editor, isReplaced: false };
       this.#keep(open);
     } else if (open.editor.type !== type) throw wrongType();
     return open.editor as EditorOf<Type>;

@@ -5,8 +5,13 @@
 
 import { compareBytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
-import { Collection } from '../../collections/collection.js';
-import { COLLECTIONS_LEVEL, FIELD_TTLS_LEVEL, PAGES_LEVEL } from '../../membership/config/feature-level.js';
+import { Collection, isCollection } from '../../collections/collection.js';
+import {
+  COLLECTIONS_LEVEL,
+  FIELD_ORDER_LEVEL,
+  FIELD_TTLS_LEVEL,
+  PAGES_LEVEL,
+} from '../../membership/config/feature-level.js';
 import { randomId } from '../../ports/random-id.js';
 import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
 import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.js';
@@ -19,7 +24,7 @@ import { SLOT_COUNT } from '../../ring/slot.js';
 import type { Payer } from '../../scheduling/request-terms.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { TreeReader } from '../../transactions/protocol/tree-reader.js';
-import { isPlainRecord, packRecords } from '../../wire/backup-records.js';
+import { type BackupRecord, isPlainRecord, packRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
 import { callLocally, type PeerRpc } from '../../wire/peer-rpc.js';
 import type { BACKUP_RPC } from '../../wire/requests/backup.js';
@@ -49,6 +54,8 @@ interface Backup {
   readonly trees: BackupTrees;
   /** Whether the client's file can hold collections and keys of databases other than 0. */
   readonly anyType: boolean;
+  /** Whether it can hold ordered hashes. Otherwise it gets them sorted. */
+  readonly fieldOrder: boolean;
   /** The members that still have a view. */
   readonly members: Map<string, RangeMember>;
   /** The position in the views of the latest page requested. */
@@ -73,11 +80,12 @@ export class Backups implements BackupMembers {
     this.#reads = reads;
   }
 
-  /** @param takes whether the client can store collections and keys of databases other than 0, parts, and field TTLs. */
+  /** @param takes whether the client can store collections and keys of databases other than 0, parts, and the TTLs and order of fields. */
   async begin(takes: {
     readonly anyType: boolean;
     readonly parts: boolean;
     readonly fieldTtls: boolean;
+    readonly fieldOrder: boolean;
   }): Promise<StepReply<typeof BACKUP_RPC, 'begin'>> {
     const { state, coordinator, clock } = this.#parts;
     const { placement } = coordinator;
@@ -88,6 +96,8 @@ export class Backups implements BackupMembers {
     const anyType = takes.anyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
     const parts = anyType && takes.parts && coordinator.placement.featureLevel >= PAGES_LEVEL;
     const fieldTtls = parts && takes.fieldTtls && coordinator.placement.featureLevel >= FIELD_TTLS_LEVEL;
+    const fieldOrder =
+      fieldTtls && takes.fieldOrder && coordinator.placement.featureLevel >= FIELD_ORDER_LEVEL;
     const members: Map<string, RangeMember> = new Map(
       cut.names.map((name) => [name, this.#scanMember(name, () => members.has(name))] as const),
     );
@@ -112,6 +122,7 @@ export class Backups implements BackupMembers {
       id,
       cut,
       anyType,
+      fieldOrder,
       members,
       views,
       intents,
@@ -141,6 +152,7 @@ export class Backups implements BackupMembers {
       ...(anyType && { anyType }),
       ...(parts && { parts }),
       ...(fieldTtls && { fieldTtls }),
+      ...(fieldOrder && { fieldOrder }),
       ...(redisBehavior && { redisBehavior }),
     };
   }
@@ -159,7 +171,7 @@ export class Backups implements BackupMembers {
     const page = await (isPart ? this.#part(backup, cursor, payer) : this.#scan(backup, cursor, payer));
     backup.hasServedAll ||= page.cursor === undefined;
     return {
-      records: packRecords(page.records),
+      records: packRecords(backup.fieldOrder ? page.records : page.records.map(withoutOrder)),
       count: page.records.length,
       cursor: page.cursor ?? null,
       progress: page.cursor === undefined ? 1 : slotOfEngineKey(scanPositionOf(page.cursor)) / SLOT_COUNT,
@@ -295,6 +307,10 @@ export class Backups implements BackupMembers {
       },
     };
   }
+}
+
+function withoutOrder(record: BackupRecord): BackupRecord {
+  return isCollection(record.value) ? { ...record, value: record.value.sorted() } : record;
 }
 
 /** The owners at the cut. R is a majority, whatever the cluster's default is. */

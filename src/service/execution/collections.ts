@@ -1,12 +1,14 @@
 /** Builds the operations on collections for all gateways, with this node's size limit and only at their feature level. */
 
 import { FLAT_COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../../base/limits.js';
+import { prefixOf } from '../../collections/field-order.js';
 import { parseCollection } from '../../collections/parse.js';
-import { TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
+import { codeIn, TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
 import { type Availability, requireFeature } from '../../membership/availability.js';
 import {
   COLLECTIONS_LEVEL,
   CONSUMER_TIMES_LEVEL,
+  FIELD_ORDER_LEVEL,
   FIELD_TTLS_LEVEL,
   PAGES_LEVEL,
   STREAMS_LEVEL,
@@ -59,6 +61,10 @@ export class Collections {
     return this.#options.placement().featureLevel >= FIELD_TTLS_LEVEL;
   }
 
+  get hasFieldOrder(): boolean {
+    return this.#options.placement().featureLevel >= FIELD_ORDER_LEVEL;
+  }
+
   /** @throws KvError if older nodes may still be members. */
   requireFieldTtls(): void {
     requireFeature('TTLs on hash fields', FIELD_TTLS_LEVEL, this.#options.placement());
@@ -69,17 +75,24 @@ export class Collections {
     access,
     group,
     featureLevel,
+    grows,
   }: Pick<CollectionCommand, 'access'> & {
     readonly group: string;
     readonly featureLevel?: number;
+    readonly grows?: boolean;
   }): RunSettings {
     if (access !== 'read') this.#requireLevel(group);
     const settings = { bytesMax: this.bytesMax, seed: this.#options.random.u32() };
     if (group === 'stream' && this.#options.placement().featureLevel >= CONSUMER_TIMES_LEVEL)
       return { bytesMax: settings.bytesMax, seed: settings.seed, hasConsumerTimes: true };
-    if (featureLevel !== FIELD_TTLS_LEVEL || group !== 'hash' || access === 'read') return settings;
+    if (group !== 'hash' || access === 'read') return settings;
+    const ordered =
+      grows && this.hasFieldOrder
+        ? { bytesMax: settings.bytesMax, seed: settings.seed, keepsOrder: true }
+        : settings;
+    if (featureLevel !== FIELD_TTLS_LEVEL) return ordered;
     this.requireFieldTtls();
-    return { bytesMax: settings.bytesMax, seed: settings.seed, ttlLeadMs: this.#options.clock.doubtMs };
+    return { ...ordered, ttlLeadMs: this.#options.clock.doubtMs };
   }
 
   /**
@@ -110,7 +123,9 @@ export class Collections {
 
   /** @throws KvError if the encoding is malformed, or older nodes may still be members. */
   requireStorable(encoded: Uint8Array): void {
-    if (encoded[0] === TIMED_HASH_CODE) this.requireFieldTtls();
+    if (prefixOf(encoded) !== undefined)
+      requireFeature('hashes in the order of insertion', FIELD_ORDER_LEVEL, this.#options.placement());
+    if (codeIn(encoded) === TIMED_HASH_CODE) this.requireFieldTtls();
     this.#requireLevel(VALUE_TYPES[encoded[0] ?? 0]);
     parseCollection(encoded);
   }

@@ -37,6 +37,7 @@ export const COLLECTION_PROGRAM = {
       protocol: RESP_VERSION,
       replyBytesMax: s.optional(s.count),
       hasConsumerTimes: s.flag,
+      isSorted: s.flag,
     }),
   }),
   result: s.bytes,

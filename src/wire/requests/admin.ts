@@ -77,6 +77,7 @@ export const LIMITS_RPC = {
         anyType: s.flag,
         parts: s.flag,
         fieldTtls: s.flag,
+        fieldOrder: s.flag,
         collectionBytesMax: s.lenient(s.integer(1)),
         nowMs: s.lenient(s.count),
       }),

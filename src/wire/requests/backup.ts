@@ -13,7 +13,7 @@ export const BACKUP_RPC = {
   type: BACKUP,
   request: s.steps(
     {
-      begin: { anyType: s.flag, parts: s.flag, fieldTtls: s.flag },
+      begin: { anyType: s.flag, parts: s.flag, fieldTtls: s.flag, fieldOrder: s.flag },
       page: { backup, cursor: s.lenient(s.bytes) },
       keep: { backup },
       end: { backup, isComplete: s.flag },
@@ -30,6 +30,7 @@ export const BACKUP_RPC = {
       anyType: s.flag,
       parts: s.flag,
       fieldTtls: s.flag,
+      fieldOrder: s.flag,
       redisBehavior: s.lenient(behavior),
     }),
     /** Only an explicit null ends the backup: a missing cursor must not make a part of it look complete. */

@@ -5,7 +5,7 @@ import * as s from '../schema.js';
 import { budget, readQuorum, timeout, u32 } from './fields.js';
 
 const byteStrings = (name: string) => s.described(`${name} must be an array of bytes`, s.array(s.bytes));
-const call = { command: s.fallback(s.string, ''), args: byteStrings('args') };
+const call = { command: s.fallback(s.string, ''), args: byteStrings('args'), redisOrder: s.flag };
 
 export const COMMAND_CALL = s.map(call);
 /** The operation `command` of a CHANGE or a TRANSACT, if it has a key. */

@@ -1,6 +1,7 @@
 /** Backups across feature levels and kvcli releases. */
 import t from 'tap';
 import { storedKey } from '../../../src/base/databases.js';
+import { HashEditor } from '../../../src/collections/editors.js';
 import { collectionFromJson } from '../../../src/collections/json.js';
 import { BackupClient } from '../../support/backup-client.js';
 import { Cluster } from '../../support/cluster.js';
@@ -47,5 +48,15 @@ t.test('a file that an older kvcli accepts is never written with field TTLs', as
   await t.rejects(
     backupBytes([[{ ...record('k', ''), value }]], undefined, origin),
     /version 3 cannot hold TTLs/,
+  );
+});
+
+t.test('nor with the order of fields', async (t) => {
+  const hash = new HashEditor(undefined, true);
+  for (const field of ['b', 'a']) hash.set(field, 'v');
+  const origin = { ...ORIGIN, fieldTtls: true };
+  await t.rejects(
+    backupBytes([[{ ...record('k', ''), value: hash.seal()! }]], undefined, origin),
+    /version 4 cannot hold the order/,
   );
 });

@@ -40,7 +40,8 @@ const expire = (key: string, atMs: number, field: string | Buffer): Command => [
 ];
 
 await send(from, [
-  ['HSET', 'small', 'a', '1', '__proto__', '2', '', '3'],
+  // Sorted, as a hash is after JSON or parts.
+  ['HSET', 'small', '', '3', '__proto__', '2', 'a', '1'],
   expire('small', LATER, '__proto__'),
   expire('small', 2 ** 46 - 1, ''),
   ['HSET', 'binary', BINARY, BINARY],
@@ -110,6 +111,13 @@ for (const [command, cluster, redis] of [
     t.ok((await hashOf(to, 'large')) === `${originals[2]!.split(' ')[0]} ${Array(60).fill(-1)}`);
   });
 }
+
+test('an import from Redis keeps the order of fields with TTLs', async (t) => {
+  await send(from, [['HSET', 'h', 'c', '1', 'b', '2', 'a', '3'], expire('h', LATER, 'b')]);
+  await kvcli(to, ['import', `redis://${from}/0`]);
+  await send(from, [['DEL', 'h']]);
+  t.equal(await hashOf(to, 'h'), `c,1,b,2,a,3 -1,${LATER},-1`);
+});
 
 test('an export survives fields that expire on their way to a temporary key', async (t) => {
   const long = 'v'.repeat(300_000);

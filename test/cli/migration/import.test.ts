@@ -16,7 +16,9 @@ import {
   dump,
   kvcli,
   SAMPLE,
+  SAMPLE_FIELDS,
   SAMPLE_KEYS,
+  sampleFields,
   scratchDirectory,
   send,
   sourceWith,
@@ -64,6 +66,17 @@ await test('every type and database is copied, whatever the clock of kvcli shows
   );
   t.matchStrict(verified.text, /^matched 13 keys .*; no differences\n$/);
   t.strictSame([verified.exitCode, await writes()], [0, before]);
+});
+
+await test('a small hash keeps its order in both directions, if the feature level allows it', async (t) => {
+  const commands = SAMPLE.filter(([, key]) => key === 'hash');
+  const [source, back] = await Promise.all([sourceWith(t, commands), sourceWith(t, [])]);
+  await kvcli(target, ['import', `redis://${source}`], withLimits({ fieldOrder: undefined }));
+  t.strictSame(await sampleFields(target), SAMPLE_FIELDS.toSorted());
+  await kvcli(target, ['import', `redis://${source}`]);
+  t.strictSame(await sampleFields(target), SAMPLE_FIELDS);
+  await kvcli(target, ['export', `redis://${back}`]);
+  t.strictSame(await sampleFields(back), SAMPLE_FIELDS);
 });
 
 await test('--verify lists each kind of difference, and repairs none', async (t) => {

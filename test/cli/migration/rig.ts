@@ -83,6 +83,7 @@ export function withLimits(limits: {
   anyType?: boolean;
   parts?: undefined;
   fieldTtls?: undefined;
+  fieldOrder?: undefined;
   nowMs?: number;
   collectionBytesMax?: number;
 }): Partial<World> {
@@ -120,6 +121,12 @@ export function wordsOf(reply: Reply | undefined): string[] {
   if ('items' in reply) return reply.items.flatMap(wordsOf);
   return ['bytes' in reply ? reply.bytes.toString('latin1') : reply.text];
 }
+
+/** The fields of the sample's small hash, in their order. */
+export async function sampleFields(address: string): Promise<string[]> {
+  return wordsOf((await send(address, [['HKEYS', 'hash']]))[0]);
+}
+export const SAMPLE_FIELDS = ['name', '__proto__', ''];
 
 const READS: Readonly<Record<string, (key: Buffer) => Command>> = {
   string: (key) => ['GET', key],

@@ -9,7 +9,9 @@ import {
   dump,
   kvcli,
   SAMPLE,
+  SAMPLE_FIELDS,
   SAMPLE_KEYS,
+  sampleFields,
   scratchDirectory,
   send,
   withLimits,
@@ -101,15 +103,20 @@ test('a foreign "type" or "db" is ignored with a note, and a malformed collectio
 test('a backup holds every type and database, and needs a cluster that can store what is restored', async (t) => {
   const file = join(await scratchDirectory(t), 'backup');
   t.matchStrict((await kvcli(from, ['backup', file])).text, /^backed up 13 keys/);
-  t.equal((await readFile(file)).readUInt16BE(14), 4, 'the format version');
+  t.equal((await readFile(file)).readUInt16BE(14), 5, 'the format version');
   const older = withLimits({ anyType: false });
   t.matchStrict(
     (await kvcli(to, ['restore', file], older)).notes,
     /need cluster feature level 6; nothing was written/,
   );
   t.matchStrict((await kvcli(to, ['restore', file, '--db', '1'])).notes, /covers all databases/);
+  t.matchStrict(
+    (await kvcli(to, ['restore', file], withLimits({ fieldOrder: undefined }))).notes,
+    /in the order of insertion, which need cluster feature level 12/,
+  );
   t.strictSame(await keysOfCopy(), []);
   t.equal((await kvcli(to, ['restore', file])).exitCode, 0);
+  t.strictSame(await sampleFields(to), SAMPLE_FIELDS);
   t.strictSame(differingKeys(original, await dump(to), 0), []);
 
   await send(to, [['FLUSHALL']]);

@@ -1,9 +1,10 @@
-/** Dry runs without a cluster, against sources that behave as the installed Redis cannot be made to. */
+/** Imports, mostly dry runs without a cluster, from sources that behave as the installed Redis cannot be made to. */
 import t from 'tap';
+import { startNode } from '../../../cli/embed.js';
 import { definite } from '../../../src/base/errors.js';
 import { FakeRedis } from '../fake-redis.js';
 import { kvcli as onVirtualClock } from '../kvcli-run.js';
-import { kvcli } from './rig.js';
+import { kvcli, send, wordsOf } from './rig.js';
 
 type Replies = Readonly<Record<string, string | null | string[]>>;
 
@@ -20,12 +21,16 @@ const HASH = {
 };
 
 /** A reply is chosen by the command's first two words, or else its name. A list of replies is used up in order. */
-async function dryRun(replies: Replies, url = 'redis://source/0', ...args: string[]) {
-  const source = new FakeRedis(([name = '', ...args]) => {
+function scripted(replies: Replies): FakeRedis {
+  return new FakeRedis(([name = '', ...args]) => {
     const reply = [replies[`${name} ${args[0]}`], replies[name]].find((each) => each !== undefined);
     if (reply === undefined) return `-ERR unknown command '${name}', with args beginning with: ${args}\r\n`;
     return Array.isArray(reply) ? reply.shift()! : reply;
   });
+}
+
+async function dryRun(replies: Replies, url = 'redis://source/0', ...args: string[]) {
+  const source = scripted(replies);
   const connect = () => Promise.reject(definite('CONNECT_FAILED', 'refused'));
   const run = await kvcli('node:1', ['import', url, '--dry-run', '--json', ...args], {
     network: () => source,
@@ -106,6 +111,23 @@ t.test('a scan of expiring fields needs no intact WATCH if the run follows', asy
     );
     t.strictSame([json().storable, source.commands.filter(([name]) => name === 'HSCAN').length], [1, scans]);
   }
+});
+
+t.test('a small hash keeps its order if the source has no room for a whole reply', async (t) => {
+  const node = await startNode();
+  t.teardown(() => node.close());
+  const source = scripted({
+    ...HASH,
+    ...Object.fromEntries(['WATCH', 'MULTI', 'HELLO', 'CLIENT'].map((name) => [name, '+OK\r\n'])),
+    INFO: bulk('# Commandstats\nmaxmemory:1\nmaxmemory_policy:allkeys-lru\nevicted_keys:0'),
+    MEMORY: ':100000\r\n',
+    HSCAN: scanOf('0', 'b', '1', 'a', '2'),
+    HPEXPIRETIME: array(':-1\r\n', ':-1\r\n'),
+    EXEC: [array(), array(':-1\r\n')],
+  });
+  await kvcli(node.address, ['import', 'redis://source/0'], { network: () => source });
+  t.strictSame(wordsOf((await send(node.address, [['HKEYS', 'k']]))[0]), ['b', 'a']);
+  t.ok(source.commands.some(([name]) => name === 'HSCAN'));
 });
 
 t.test('without MULTI, a key is read again if its TTL changes meanwhile', async (t) => {

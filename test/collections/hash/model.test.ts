@@ -1,4 +1,4 @@
-/** Random commands, expiries and purges on a hash, against a map from which an expired field is simply deleted. */
+/** Random commands, expiries and purges on a hash, against a map from which an expired field is simply deleted. A flat hash has the map's order. */
 import assert from 'node:assert/strict';
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
@@ -95,9 +95,14 @@ function step(map: Map<string, Row>, random: SeededRandom, nowMs: number): [stri
   ])();
 }
 
-function checkReads(runner: HashRunner, rows: readonly Row[]): void {
+function checkReads(runner: HashRunner, rows: readonly Row[], asAdded: readonly Row[]): void {
   const names = rows.map(([name]) => name);
-  assert.equal(runner.run(['hgetall', 'k']), resp(rows.flatMap((row) => row.slice(0, 2))));
+  assert.equal(runner.run(['hgetall', 'k']), resp(asAdded.flatMap((row) => row.slice(0, 2))));
+  const exported = new HashEditor(parseCollection(loading(() => runner.hash!.exported(true).encode())));
+  assert.deepEqual(
+    exported.pairsAsAdded() ?? exported.pairs(),
+    asAdded.map((row) => row.slice(0, 2)),
+  );
   const scanned: string[] = [];
   for (let cursor = '@'; cursor !== '0';) {
     const [next, ...page] = runner.strings(['hscan', 'k', cursor, 'COUNT', '3', 'NOVALUES']);
@@ -135,11 +140,21 @@ function checkCopies(hash: Collection, rows: readonly Row[], offset: number): vo
 function compare(seed: number, pageBytes: number, steps: number): string[] {
   const [random, runner, map] = [new SeededRandom(seed), new HashRunner(pageBytes), new Map<string, Row>()];
   const forms = new Set<string>();
+  runner.keepsOrder = true;
+  const sortIf = (isPaged: boolean | undefined) => {
+    for (const field of isPaged ? [...map.keys()].sort() : []) {
+      const row = map.get(field)!;
+      map.delete(field);
+      map.set(field, row);
+    }
+  };
   for (let i = 0; i < steps; i++) {
     const [[name, ...args], reply] = step(map, random, runner.nowMs);
     const where = `seed ${seed}, pages of ${pageBytes}, step ${i}: ${name} ${args.join(' ')}`;
+    sortIf(runner.hash?.isPaged);
     assert.equal(runner.run([name!, 'k', ...args]), resp(reply), where);
     if (random.below(3) === 0) runner.flush();
+    sortIf(runner.hash?.isPaged);
     runner.nowMs += random.below(random.below(12) === 0 ? 80 : 3);
     const due = [...map.values()].filter(
       ([field, , ms]) => ms > 0 && ms <= runner.nowMs && map.delete(field),
@@ -171,7 +186,7 @@ function compare(seed: number, pageBytes: number, steps: number): string[] {
     forms.add(
       `${hash.isPaged ? 'paged' : 'flat'} ${hash.fieldState?.hiddenCount ? 'hiding' : hash.fieldState ? 'timed' : 'plain'}`,
     );
-    checkReads(runner, rows);
+    checkReads(runner, rows, [...map.values()]);
     checkCopies(hash, rows, random.below(rows.length + 1));
   }
   return [...forms];

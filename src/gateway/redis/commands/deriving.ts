@@ -10,14 +10,14 @@ import { destinationIndex, keyIndexes } from '../catalog/command.js';
 import type { Command } from '../execution/command-context.js';
 
 /** @param args those after the name, in Latin-1. @param keys for the first key and the destination. Read any others from the view. */
-type Derive = (args: readonly string[], keys: Workspace, view: TransactionView) => Reply;
+type Derive = (args: readonly string[], keys: Workspace, view: TransactionView, isInScript: boolean) => Reply;
 
 export function derivingCommand(derive: Derive): Pick<Command, 'keyAccess' | 'needsView' | 'begin'> {
   return {
     keyAccess: READ,
     needsView: true,
     begin(context, args) {
-      const { command, host, protocol } = context;
+      const { command, host, protocol, isInScript } = context;
       const { size } = args;
       const words = Array.from({ length: args.count - 1 }, (_, i) => args.text(i + 1));
       const isReadOnly = destinationIndex(command.keys!, args) === undefined;
@@ -35,7 +35,7 @@ export function derivingCommand(derive: Derive): Pick<Command, 'keyAccess' | 'ne
             name === words[0] ? view.read(latin1Bytes(name)) : view.readForWrite(latin1Bytes(name));
           const reply = runInWorkspace(view, load, settings, {
             name: command.name,
-            run: (keys) => derive(words, keys, view),
+            run: (keys) => derive(words, keys, view, isInScript),
           });
           return (writer) => writer.raw(reply);
         },

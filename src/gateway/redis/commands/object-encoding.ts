@@ -3,13 +3,13 @@
 import { isCollection, type Value } from '../../../collections/collection.js';
 import { HashEditor, SetEditor, SortedSetEditor } from '../../../collections/editors.js';
 import { lacksContents } from '../../../collections/omitted.js';
-import { parseInt64 } from '../../../ops/fields.js';
+import { INTEGER_SET_MAX, isIntegerSet } from '../../../ops/collections/integer-sets.js';
 import { parseInteger } from '../arguments.js';
 
 const EMBEDDED_BYTES_MAX = 44;
 const LISTPACK_ELEMENT_BYTES_MAX = 64;
 /** The most elements that a compact encoding holds. */
-const COMPACT_MAX = { hash: 512, set: 512, zset: 128 };
+const COMPACT_MAX = { hash: 512, set: INTEGER_SET_MAX, zset: 128 };
 /** No larger collection has a compact encoding, so its type is enough. */
 export const COMPACT_BYTES_MAX = 128 * 1024;
 
@@ -26,7 +26,7 @@ export function encodingOf(value: Value): string {
       if (!isSmall || !areShort(new HashEditor(value).pairs().flat())) return 'hashtable';
       return value.fieldState === undefined ? 'listpack' : 'listpackex';
     case 'set':
-      return isSmall && new SetEditor(value).members().every(isInteger) ? 'intset' : 'hashtable';
+      return isSmall && isIntegerSet(new SetEditor(value).members()) ? 'intset' : 'hashtable';
     case 'zset':
       return isSmall && areShort(new SortedSetEditor(value).members()) ? 'listpack' : 'skiplist';
   }
@@ -34,8 +34,4 @@ export function encodingOf(value: Value): string {
 
 function areShort(strings: readonly string[]): boolean {
   return strings.every(({ length }) => length <= LISTPACK_ELEMENT_BYTES_MAX);
-}
-
-function isInteger(member: string): boolean {
-  return parseInt64(member) !== undefined;
 }

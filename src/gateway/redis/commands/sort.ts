@@ -43,8 +43,10 @@ export const SORT_COMMANDS: readonly Command[] = [
 ];
 
 function sortCommand(mayStore: boolean) {
-  return derivingCommand(([key, ...options], keys, view) =>
-    sort(key!, parseSort(options, mayStore), keys, (elements, patterns) => lookUp(view, elements, patterns)),
+  return derivingCommand(([key, ...options], keys, view, isInScript) =>
+    sort(key!, parseSort(options, mayStore, isInScript), keys, (elements, patterns) =>
+      lookUp(view, elements, patterns),
+    ),
   );
 }
 

@@ -115,6 +115,8 @@ export interface CommandContext extends KeyActions {
   readonly database: number;
   /** Of the enclosing transaction, if any. Only a command on the whole keyspace needs it, and must then reply at once. */
   readonly view: TransactionView | undefined;
+  /** A script has called the command. */
+  readonly isInScript: boolean;
   /** Set if the reply may be streamed. */
   readonly pieceBytes: number | undefined;
   /** The context of the command's calls to the service. Take it before the reply. */

@@ -97,6 +97,10 @@ export class Invocation implements CommandContext {
     return this.#runner.view;
   }
 
+  get isInScript(): boolean {
+    return this.#runner.isInScript === true;
+  }
+
   callContext(): CallContext {
     return { database: this.database, terms: this.#exchange.terms ?? this.session.store.terms };
   }

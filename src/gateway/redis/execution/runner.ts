@@ -22,6 +22,7 @@ export interface Runner {
   /** Holds the selected database. */
   readonly scope: { database: number };
   readonly view?: CommandContext['view'];
+  readonly isInScript?: boolean;
   get(context: CommandContext, r: number): void;
   /** The parameters are positional, so that SET allocates nothing. */
   put(

@@ -59,7 +59,7 @@ export class ScriptCalls {
     let value = runOnCollection(this.#session, view, command, args, protocol);
     let hasFailed = false;
     if (value === undefined || value instanceof KvError) {
-      const options = { refusal: value && errorTextOf(value), beforeValues };
+      const options = { refusal: value && errorTextOf(value), beforeValues, isInScript: true };
       const reply = runOnView(this.#session, view, command, args, protocol, options);
       value = valueOfReply(reply.bytes);
       hasFailed = reply.hasFailed;

@@ -23,6 +23,7 @@ export interface ViewRunOptions {
   readonly refusal?: string | undefined;
   /** The command is a request of a pipeline, which counts it. */
   readonly isPipelined?: boolean;
+  readonly isInScript?: boolean;
   /** A buffer that never changes, and that the view may keep. */
   readonly lent?: Uint8Array | undefined;
   /** Receives the size of the values of a reply such as MGET's before they are encoded, and may throw to prevent that. */
@@ -76,6 +77,10 @@ class ViewRunner implements Runner {
 
   get view(): TransactionView {
     return this.#view;
+  }
+
+  get isInScript(): boolean {
+    return this.#options.isInScript === true;
   }
 
   get nowMs(): number {

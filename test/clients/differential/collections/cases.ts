@@ -13,6 +13,8 @@ export const FIXTURES: Readonly<Record<string, string>> = {
   '@h': `hset @h a 1 b 2.5 c text max ${MAX} min ${MIN} \xff\0 \r\n`,
   '@s': 'sadd @s a b c d',
   '@s2': 'sadd @s2 c d e \xff',
+  '@n': `sadd @n 10 9 -1 -20 100 0 ${MAX} ${MIN}`,
+  '@n2': 'sadd @n2 100 -20 9 -3 11',
   '@z': 'zadd @z 1 a 2 b 2 c 3.5 d -inf low inf high',
   '@z2': 'zadd @z2 10 b 0.1 c -1 e -inf high',
   '@lex': "zadd @lex 0 '' 0 a 0 a\0 0 aa 0 b 0 c 0 \xff",
@@ -53,6 +55,12 @@ const SETS = cases(`
   sintercard 2 @s @s2 limit 1, sintercard 2 @s @s2 LIMIT 0, sintercard 1 @s limit 9 limit 2, sintercard 0 @s, sintercard -1 @s
   sintercard x @s, sintercard 2 @s, sintercard ${MAX} @s, sintercard 1 @s @s2, sintercard 1 @s limit, sintercard 1 @t limit -1
   sintercard 1 @s limit x, sintercard 2 @x @t`);
+
+/** The order of a set of integers. The count 9999 takes all members. */
+export const INTEGER_SETS = cases(`
+  smembers @n, sscan @n 0, sscan @n 0 match *1*, srandmember @n 9999, spop @n 9999, sinter @n @n2, sunion @n @n2, sdiff @n @n2
+  sunionstore @x @n @n2; smembers @x, smove @n @n2 9; smembers @n2, sort @n by x, sort @n by x desc, sort_ro @n by x desc limit 1 3
+  sort @n by x get #, sort @n by x store @x, sort @n by x desc limit 1 3 store @x, sort @n by none* alpha, sort @n by none* alpha desc`);
 
 const SORTED_SETS = cases(`
   zadd @z nx 9 a 9 new, zadd @z xx 9 a 9 new, zadd @z xx ch 9 a 2 b 9 new, zadd @z gt ch 0 a 9 b 1 new, zadd @z LT CH 0 a 9 b 1 new
@@ -128,7 +136,16 @@ const KEYS = cases(`
   rename @h @l, rename @t @z, renamenx @s @x, renamenx @s @l, rename @l @l; rpush @l z, copy @z @x; zadd @x 9 a, copy @s @l, copy @s @l replace
   persist @h; hset @h n 1, del @l; sadd @l a, lpop @l2; rpush @l2 y, expire @s -1; scard @s; rpush @s a`);
 
-export const OPTION_CASES = [...HASHES, ...SETS, ...SORTED_SETS, ...RANGES, ...ALGEBRA, ...LISTS, ...KEYS];
+export const OPTION_CASES = [
+  ...HASHES,
+  ...SETS,
+  ...INTEGER_SETS,
+  ...SORTED_SETS,
+  ...RANGES,
+  ...ALGEBRA,
+  ...LISTS,
+  ...KEYS,
+];
 
 const OF_GROUP = { hash: '@h', set: '@s', 'sorted-set': '@z', list: '@l', stream: '@g', geo: '@p' };
 const ALL_TYPES = ['@t', '@h', '@s', '@z', '@l', '@e0', '@x'];

@@ -4,6 +4,7 @@
  * These differences are avoided instead, because the replies have nothing in common:
  *
  * - HSCAN, SSCAN and ZSCAN return up to 8 MiB at once. The tests pass a COUNT at which Redis does the same.
+ * - A hash of 129 to 512 fields is sorted, and Redis keeps the order of insertion. `UNORDERED` covers that.
  * - Ranges by member are unspecified unless all scores are equal.
  * - HINCRBYFLOAT adds decimal numbers, as INCRBYFLOAT does. The tests add numbers that are exact in binary too.
  * - LPOS refuses the rank −2^63, whose negation overflows in Redis 7.0.
@@ -42,25 +43,26 @@ const DIFFERENCES: readonly Difference[] = [
     commands: /^geopos /,
     normalize: (reply) => mapLeaves(reply, shortestScore),
   },
+  { reason: 'Keys have no order.', commands: /^keys /, normalize: (reply) => sorted(reply, 1) },
+  { reason: 'The same, in a scan.', commands: /^scan /, normalize: (reply) => sortedPage(reply, 1) },
   {
-    reason: 'Fields and members are sorted. Redis promises no order.',
-    commands: /^(hkeys|hvals|smembers|sinter|sunion|sdiff|spop|keys) /,
-    normalize: (reply) => sorted(reply, 1),
+    reason: 'Redis 7.0 has an order only for a set of integers.',
+    commands: /^(smembers|sinter|sunion|sdiff|spop) /,
+    normalize: sortedUnlessIntegers,
   },
   {
-    reason: 'The same, for fields with their values.',
-    commands: /^hgetall /,
-    normalize: (reply) => sorted(reply, 2),
+    reason: 'The same, in a scan.',
+    commands: /^sscan /,
+    normalize: (reply) => mapItems(reply, sortedUnlessIntegers),
   },
-  { reason: 'The same, in a scan.', commands: /^s?scan /, normalize: (reply) => sortedPage(reply, 1) },
   {
-    reason: 'The same, in a scan of pairs.',
-    commands: /^[hz]scan /,
-    normalize: (reply) => sortedPage(reply, 2),
+    reason: 'The same, for a count that covers the whole set.',
+    commands: /^srandmember \S+ 9999$/,
+    normalize: sortedUnlessIntegers,
   },
   {
     reason: 'The choice is random, so only the shape is compared. Another test checks the elements.',
-    commands: /^(hrandfield|srandmember|zrandmember) /,
+    commands: /^(hrandfield|srandmember|zrandmember) (?!\S+ 9999$)/,
     normalize: (reply) =>
       mapLeaves(reply, (leaf) => (leaf.kind === 'error' || leaf.kind === 'null' ? leaf : kindOf(leaf))),
   },
@@ -100,19 +102,34 @@ const DIFFERENCES: readonly Difference[] = [
   },
 ];
 
+/** For a hash or a sorted set that is large in Redis, or paged in Quoral. */
+const UNORDERED: readonly Difference[] = [
+  {
+    reason: 'Its fields have no order.',
+    commands: /^(hkeys|hvals) /,
+    normalize: (reply) => sorted(reply, 1),
+  },
+  { reason: 'The same, with their values.', commands: /^hgetall /, normalize: (reply) => sorted(reply, 2) },
+  { reason: 'The same, in a scan.', commands: /^[hz]scan /, normalize: (reply) => sortedPage(reply, 2) },
+];
+
 /** Redis 7.0 refuses these in a script. `gateway/redis/recorded/redis-7.4.tsv` has them. */
 export function isRefusedInScripts(words: readonly string[]): boolean {
   const line = words.join(' ').toLowerCase();
   return /^(b[lr]pop|blmove|brpoplpush|bzpopm|xread.* block )/.test(line);
 }
 
-/** The reply to a command, without what may differ. */
-export function normalized(words: readonly string[], reply: Reply, isRedis: boolean): Reply {
+/** The reply to a command, without what may differ. @param areSmall all collections are, so their order counts. */
+export function normalized(
+  words: readonly string[],
+  reply: Reply,
+  isRedis: boolean,
+  areSmall: boolean,
+): Reply {
   const line = words.slice(0, 3).join(' ').toLowerCase();
-  return DIFFERENCES.filter(({ commands }) => commands.test(line)).reduce(
-    (result, { normalize }) => normalize(result, isRedis),
-    reply,
-  );
+  return [...DIFFERENCES, ...(areSmall ? [] : UNORDERED)]
+    .filter(({ commands }) => commands.test(line))
+    .reduce((result, { normalize }) => normalize(result, isRedis), reply);
 }
 
 function mapLeaves(reply: Reply, convert: (leaf: Reply) => Reply): Reply {
@@ -168,6 +185,11 @@ function sorted(reply: Reply, width: number): Reply {
   );
   entries.sort((a, b) => (a.name < b.name ? -1 : 1));
   return { ...reply, items: entries.flatMap(({ items }) => items) };
+}
+
+function sortedUnlessIntegers(reply: Reply): Reply {
+  const areIntegers = 'items' in reply && reply.items.every((item) => /^"(0|-?[1-9]\d*)"$/.test(show(item)));
+  return areIntegers ? reply : sorted(reply, 1);
 }
 
 function sortedPage(reply: Reply, width: number): Reply {

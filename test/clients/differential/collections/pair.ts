@@ -24,6 +24,8 @@ export class Pair {
   readonly redis: RespClient;
   readonly quoral: RespClient;
   readonly protocol: Protocol;
+  /** Whether both servers keep all hashes and sorted sets in a compact form, so that their order must be the same. */
+  areSmall = false;
 
   private constructor(redis: RespClient, quoral: RespClient, protocol: Protocol) {
     this.redis = redis;
@@ -64,7 +66,9 @@ export class Pair {
         return client.replies(steps.length);
       }),
     );
-    return steps.flatMap((step, i) => compare(step, theirs![i]!, ours![i]!)).slice(0, DIFFERENCES_MAX);
+    return steps
+      .flatMap((step, i) => compare(step, theirs![i]!, ours![i]!, this.areSmall))
+      .slice(0, DIFFERENCES_MAX);
   }
 }
 
@@ -87,18 +91,20 @@ function encodeWords(words: Words): Buffer {
   return encodeCommand(words.map((word) => Buffer.from(word, 'latin1')));
 }
 
-function compare({ words, inner }: Step, theirs: Reply, ours: Reply): string[] {
+function compare({ words, inner }: Step, theirs: Reply, ours: Reply, areSmall: boolean): string[] {
   if (
     inner?.isList === true &&
     'items' in theirs &&
     'items' in ours &&
     theirs.items.length === ours.items.length
   )
-    return inner.commands.flatMap((words, i) => compare({ words }, theirs.items[i]!, ours.items[i]!));
+    return inner.commands.flatMap((words, i) =>
+      compare({ words }, theirs.items[i]!, ours.items[i]!, areSmall),
+    );
   const command = inner?.isList === false ? inner.commands[0]! : words;
   const [expected, actual] = [
-    show(normalized(command, theirs, true)),
-    show(normalized(command, ours, false)),
+    show(normalized(command, theirs, true, areSmall)),
+    show(normalized(command, ours, false, areSmall)),
   ];
   if (expected === actual) return [];
   const name = `${inner?.isList === false ? 'in a script: ' : ''}${command.join(' ')}`;

@@ -41,6 +41,13 @@ const GEO_TEMPLATES = `
   geosearch geo fromlonlat o o bybox n 99 mi ?asc, geosearchstore near geo frommember m byradius n km, zrange near 0 -1
   georadius_ro geo o o n km ?withdist, georadiusbymember_ro geo m 99 km ?count_n`;
 
+/** On collections that Redis keeps in a compact form: at most 100 short fields, and sets of integers. */
+const SMALL_TEMPLATES = `
+  hset H *k_k, hset H *k_k, hmset H *k_k, hsetnx H k k, hincrby H k 1, hincrbyfloat H k 1, hdel H *k, hgetall H, hkeys H, hvals H
+  hscan H 0 ?count_1 ?match_p, hrandfield H 9999 ?withvalues, copy H H replace, rename H H
+  sadd S *d, sadd S *d, srem S *d, smove S S d, smembers S, sscan S 0 ?count_1, srandmember S 9999, sinter S S, sunion S S, sdiff S S
+  sunionstore S S S, sort S by nosort ?desc ?limit_n_n, zadd Z *f_k, zrem Z *k, zscan Z 0, zrandmember Z 9999 ?withscores`;
+
 const FILLING = ['hset H *m_v', 'sadd S *m', 'zadd Z *f_m', 'zadd lex *0_m', 'rpush L *e'];
 const JUNK = ['junk', '0', '-1', '1.5', 'nx', 'count', 'limit', 'withscores', 'left', '(1', 'nan'];
 
@@ -75,6 +82,13 @@ export function randomCommand(random: Random): Words {
   const spoiled = words.with(at, pick(random, JUNK)).concat(oneIn(random, 3) ? [pick(random, JUNK)] : []);
   // In Redis 7.0, ZRANK takes no option.
   return /^z(rev)?rank$/.test(words[0]!) ? spoiled.slice(0, words.length) : spoiled;
+}
+
+export function randomSmallCommand(random: Random): Words {
+  return expand(random, pick(random, SMALL_TEMPLATES.trim().split(/ *[,\n] */)), 12, {
+    k: () => `${pick(random, ['m', ''])}${random.below(50)}`,
+    d: () => String((random.below(60) - 30) ** 3),
+  });
 }
 
 /** Each geospatial command three times, on keys of their own. */

@@ -9,7 +9,8 @@ const { QUORAL_DIFFERENTIAL_SEED: GIVEN } = process.env;
 export const SEEDS = GIVEN === undefined ? fixedSeeds('differential').slice(0, 1) : [Number(GIVEN)];
 export const NODE_OPTIONS = ['--storage', 'memory', '--max-collection-size', '2MiB'];
 
-/** Returns the type, the expiry and the contents of each key. The sort depends on no locale, because it compares digests. */
+/** Returns the type, the expiry and the contents of each key. The sort depends on no locale, because it compares digests.
+ * With an argument, it keeps the order of the hashes that Redis has in a compact form. */
 const DUMP = `
   local all = {}
   for i, key in ipairs(KEYS) do
@@ -27,15 +28,15 @@ const DUMP = `
     elseif kind == 'hash' then
       local flat = redis.call('hgetall', key)
       for j = 1, #flat / 2 do items[j] = redis.sha1hex(flat[2 * j - 1] .. '=' .. flat[2 * j]) end
-      table.sort(items)
+      if not ARGV[1] or redis.call('object', 'encoding', key) ~= 'listpack' then table.sort(items) end
     end
     all[i] = {key, kind, math.min(1, redis.call('ttl', key)), items}
   end
   return all`;
 
-export function dumpOf(keys: Words): Step {
+export function dumpOf(keys: Words, areSmall = false): Step {
   const inner = { isList: true, commands: keys.map((key) => ['afterwards:', key]) };
-  return { words: ['eval_ro', DUMP, String(keys.length), ...keys], inner };
+  return { words: ['eval_ro', DUMP, String(keys.length), ...keys, ...(areSmall ? ['ordered'] : [])], inner };
 }
 
 /** Creates the keys of all cases with an expiry, runs the cases, and dumps the keys. */
@@ -55,7 +56,10 @@ function stepsOfCases(pair: Pair, cases: readonly string[], mode: Mode): Step[] 
       'plain',
     ),
     ...parts.flatMap(({ steps }) => steps),
-    dumpOf(parts.flatMap(({ ownKeys }) => ownKeys)),
+    dumpOf(
+      parts.flatMap(({ ownKeys }) => ownKeys),
+      pair.areSmall,
+    ),
   ];
 }
 
