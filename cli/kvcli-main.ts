@@ -14,7 +14,7 @@ import { type Output, OutputClosed } from './output/output.js';
 import { writeWarning } from './output/warning.js';
 import type { Chosen } from './program/action.js';
 import { endpointFlagsOf, type GlobalOptions, lineOptions, settingsOf } from './program/global-options.js';
-import { misplacedOption } from './program/misplaced-options.js';
+import { refuseMisplacedOptions } from './program/misplaced-options.js';
 import { escapeForParser, normalizeCommand, redisNameIn } from './program/normalize-args.js';
 import { grammarOf, PROMPT_COMMANDS } from './prompt/grammar.js';
 import { History } from './prompt/history.js';
@@ -84,13 +84,16 @@ async function globalOptions(args: readonly string[], output: Output): Promise<G
     write: (text) => writeHelp(output, text),
     run: async () => {},
   });
+  const { implicitRedis } = await normalizeCommand(program, args);
+  // The parser would act on `--version` at once, and exit with 0.
+  refuseMisplacedOptions(program, implicitRedis);
   try {
     const { operands, unknown } = program.parseOptions(escapeForParser(program, args));
     if (operands.length > 0 || unknown.length > 0) return undefined;
   } catch (error) {
-    // An invalid option is refused even after a Redis command, or `unlink k --db $UNSET` would run in database 0.
+    // An invalid option is refused even after a Redis command, or `unlink k -w $UNSET` would delete the key `-w`.
     const usage = asUsageError(error, 'kvcli --help');
-    const [name] = (await normalizeCommand(program, args)).implicitRedis ?? [];
+    const [name] = implicitRedis ?? [];
     if (name === undefined || !(usage instanceof UsageError)) throw error;
     throw new UsageError(usage.message, {
       advice: `put options before "${name}"; for data, use "kvcli -- ${name} …"`,
@@ -117,27 +120,14 @@ async function runOnce(args: readonly string[], world: World): Promise<ExitCode>
     }
   };
   const program = buildProgram({ mode: 'shell', write: (text) => writeHelp(world.output, text), run });
-  await parseAndRun(program, args, world);
+  await parseAndRun(program, args);
   return exitCode;
 }
 
-/** @throws UsageError on a terminal if a Redis command would get an option as data. A script may mean that, so it is only warned. */
-async function parseAndRun(program: Command, args: readonly string[], world: World): Promise<void> {
+async function parseAndRun(program: Command, args: readonly string[]): Promise<void> {
   const { words, implicitRedis } = await normalizeCommand(program, args);
-  const misplaced = implicitRedis && misplacedOption(program, implicitRedis);
-  if (misplaced !== undefined) {
-    const { problem, advice, isSeparator } = misplaced;
-    if (isOnTerminal(world) && !isSeparator) throw new UsageError(problem, { advice });
-    writeWarning(
-      { output: world.output, settings: { json: args.includes('--json') } },
-      `${problem}; ${advice}`,
-    );
-  }
+  refuseMisplacedOptions(program, implicitRedis);
   await program.parseAsync(escapeForParser(program, words), { from: 'user' });
-}
-
-function isOnTerminal({ input, output }: World): boolean {
-  return input.isTTY === true && output.isTerminal;
 }
 
 /**
@@ -148,7 +138,7 @@ async function runLines(world: World, connections: Connections, args: readonly s
   const { output, input } = world;
   const { state } = connections;
   const inherited = lineOptions(args);
-  const isInteractive = isOnTerminal(world);
+  const isInteractive = input.isTTY === true && output.isTerminal;
   const lines: Lines = {
     run: (words, signal) => runLine([...inherited, ...words], { world, connections, signal, isInteractive }),
     note: (line) => {
@@ -236,7 +226,7 @@ async function runLine(
   };
   try {
     const program = buildProgram({ mode: 'prompt', write: (text) => writeHelp(world.output, text), run });
-    await parseAndRun(program, words, world);
+    await parseAndRun(program, words);
     return exitCode;
   } catch (error) {
     exitCode = reportUsageError(error, world.output, { args: words, help: 'help' });

@@ -1,19 +1,13 @@
 /**
- * Finds kvcli's options among the arguments of a Redis command, where they are data: `unlink k --db 3` deletes three keys
- * of database 0. kvcli's own commands take options anywhere, so the mistake is easy to make.
+ * Refuses kvcli's options among the arguments of a Redis command, where they would be data: `unlink k --db 3` would delete three
+ * keys of database 0. kvcli's own commands take options anywhere, so the mistake is easy to make.
  */
 import { Command, type Option } from '../command-line.js';
 import { mayHoldSecret } from '../secret-words.js';
 import { shellWord } from '../text/shell-word.js';
+import { UsageError } from '../usage-error.js';
 import { addGlobalOptions } from './global-options.js';
 import { VERBATIM_COMMAND } from './normalize-args.js';
-
-export interface MisplacedOption {
-  readonly problem: string;
-  readonly advice: string;
-  /** The word is `--`. It marks the later words as literal, which they are, but it is sent too. */
-  readonly isSeparator: boolean;
-}
 
 /** An option as it was typed, with its value. */
 interface TypedOption {
@@ -25,10 +19,13 @@ const OPTION_START = /^-[-a-z]/;
 const NUMBER = /^\d+$/;
 const ADDRESS = /:(\d+$|\/\/)/;
 
-/** The first misplaced option of a Redis command that was typed without `redis`. */
-export function misplacedOption(program: Command, words: readonly string[]): MisplacedOption | undefined {
+/**
+ * @param words a Redis command that was typed without `redis`, if any.
+ * @throws UsageError at its first option, or at a `--` that was meant to end the options.
+ */
+export function refuseMisplacedOptions(program: Command, words: readonly string[] = []): void {
   const [name, ...args] = words;
-  if (!args.some((word) => OPTION_START.test(word))) return undefined;
+  if (!args.some((word) => OPTION_START.test(word))) return;
   // The prompt lacks the options that select a connection, but they are mistakes there too.
   const shell = new Command();
   addGlobalOptions(shell, 'shell');
@@ -49,21 +46,17 @@ export function misplacedOption(program: Command, words: readonly string[]): Mis
     if (has(shell, flag)) return `for the option, leave the prompt and use "kvcli ${option} ${name} …"`;
     return `Redis's ${name} has no such option`;
   };
-  const found = (flag: string, advice: string) => ({
-    problem: `${flag} after a Redis command is sent as data`,
-    advice,
-    isSeparator: flag === '--',
-  });
+  const refusal = (flag: string, advice: string) =>
+    new UsageError(`${flag} after a Redis command would be sent as data`, { advice });
 
   for (const [i, word] of args.entries()) {
     const next = args[i + 1];
-    if (word === '--' && next !== undefined) return found(word, `to leave it out, put it first: ${literal}`);
+    if (word === '--' && next !== undefined) throw refusal(word, `to leave it out, put it first: ${literal}`);
     for (const option of options) {
       const typed = typedAs(option, word, next);
-      if (typed !== undefined) return found(typed.flag, `${adviceOn(typed)}; for data, use ${literal}`);
+      if (typed !== undefined) throw refusal(typed.flag, `${adviceOn(typed)}; for data, use ${literal}`);
     }
   }
-  return undefined;
 }
 
 /** A short option counts only with a plausible value, because `-r` may be data, and `-hset` is an ACL rule. */

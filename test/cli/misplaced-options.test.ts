@@ -1,4 +1,4 @@
-/** Options of kvcli after a Redis command, where they are sent to the node as data. */
+/** Options of kvcli after a Redis command, where they would be sent to the node as data. */
 import { PassThrough } from 'node:stream';
 import { test } from 'tap';
 import { buildProgram } from '../../cli/kvcli-program.js';
@@ -20,7 +20,7 @@ test('on a terminal the command is refused, and both suggested spellings work', 
     exitCode: 2,
     sent: [],
     notes: [
-      'kvcli: --db after a Redis command is sent as data; ' +
+      'kvcli: --db after a Redis command would be sent as data; ' +
         'for the option, use "kvcli --db 3 unlink …"; for data, use "kvcli -- unlink …"',
     ],
   });
@@ -36,8 +36,8 @@ test('on a terminal the command is refused, and both suggested spellings work', 
   });
 });
 
-test('in a script the words are sent, with a warning', async (t) => {
-  const line = 'rpush q y --db 3';
+test('a script is refused too', async (t) => {
+  const line = 'unlink k --db 3';
   const scripts: [args: string, options: RunOptions][] = [
     [line, {}],
     [line, { isTerminal: true }],
@@ -46,10 +46,11 @@ test('in a script the words are sent, with a warning', async (t) => {
   ];
   for (const [args, options] of scripts) {
     const { exitCode, sent, notes } = await run(args, options);
-    t.strictSame([exitCode, sent, notes.length], [0, [line], 1]);
-    t.matchStrict(notes[0], /^kvcli: warning: --db after .*"kvcli --db 3 rpush …"/);
+    t.strictSame([exitCode, sent, notes.length], [2, [], 1]);
+    t.matchStrict(notes[0], /^kvcli: .*--db after .*"kvcli --db 3 unlink …"/);
   }
-  t.matchStrict(JSON.parse((await run(`--json ${line}`)).notes[0]!), { warning: /^--db after/ });
+  const inMulti = await run('', { input: `multi\nunlink j\n${line}\nexec` });
+  t.strictSame([inMulti.exitCode, inMulti.sent.includes('exec')], [2, false], 'its transaction does not run');
 });
 
 test('every spelling of every option is recognized', async (t) => {
@@ -80,8 +81,10 @@ test('every spelling of every option is recognized', async (t) => {
       `${words}: ${notes}`,
     );
   }
-  for (const line of ['sadd s --version', 'sadd s --db x'])
-    t.strictSame((await run(line)).sent, [], `${line} ends before a command is chosen, even in a script`);
+  for (const line of ['sadd s --version', 'sadd s --db x', 'sadd s -w']) {
+    const { exitCode, sent } = await run(line);
+    t.strictSame([exitCode, sent], [2, []], line);
+  }
   t.strictSame((await run('set k v NX --db 3', terminal())).sent, [], 'a command that kvcli has too');
 });
 
@@ -108,10 +111,10 @@ test('in a line, a short option without a plausible value is data', async (t) =>
   t.strictSame(await run('', { input: line }), { exitCode: 0, sent: [line], notes: [] });
 });
 
-test('a -- after the command stays literal, and kvcli says that it is sent', async (t) => {
-  const { exitCode, sent, notes } = await run('rpush q -- --db 3', terminal());
-  t.strictSame([exitCode, sent], [0, ['rpush q -- --db 3']]);
-  t.matchStrict(notes, [/^kvcli: warning: -- after a Redis command is sent as data; .*"kvcli -- rpush …"/]);
+test('a -- after the command is refused, because it would be stored', async (t) => {
+  const { exitCode, sent, notes } = await run('rpush q -- -x');
+  t.strictSame([exitCode, sent], [2, []]);
+  t.matchStrict(notes, [/^kvcli: -- after a Redis command would be sent as data; .*"kvcli -- rpush …"/]);
 });
 
 test('the message repeats no password', async (t) => {

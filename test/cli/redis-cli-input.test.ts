@@ -11,7 +11,7 @@ test('commands in upper case are kvcli’s own, and those that only Redis has go
     [['--json', 'Exists', 'k'], undefined, '{"key":"k","exists":true}\n'],
     [['ping'], ['ping'], 'OK\n'],
     [['-p', '7401', 'keys', '*'], ['keys', '*'], 'OK\n'],
-    [['INFO', 'server', '--json'], ['INFO', 'server', '--json'], 'OK\n'],
+    [['INFO', 'server'], ['INFO', 'server'], 'OK\n'],
     [['set', 'a', 'b', 'EX', '60'], ['set', 'a', 'b', 'EX', '60'], 'OK\n'],
     [['scan', '0', 'match', 'user:*'], ['scan', '0', 'match', 'user:*'], 'OK\n'],
   ];
