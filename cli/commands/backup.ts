@@ -32,8 +32,6 @@ interface Taken {
   readonly isRecorded: boolean;
 }
 
-/** A backup holds all data and the users' password hashes. */
-const FILE_MODE = 0o600;
 /** The size of the backup is unknown, so the bar counts parts of the whole. */
 const PROGRESS_PARTS = 10_000;
 
@@ -54,7 +52,7 @@ export async function takeBackup(session: Session, path: string, options: Backup
   if (options.keyFile !== undefined && (await isSameFile(path, options.keyFile)))
     throw new UsageError(`${path} is the key file: choose another file for the backup`);
   // Opened first, so that a wrong path does not pause the cluster's writes.
-  const destination = path === '-' ? standardOutput(session) : await AtomicFile.create(path, FILE_MODE);
+  const destination = path === '-' ? standardOutput(session) : await AtomicFile.create(path);
   let taken: Taken;
   try {
     taken = await writeBackup(session, destination, key, options.quiet);

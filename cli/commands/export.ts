@@ -1,6 +1,7 @@
 /**
  * `kvcli export [FILE|-]`: writes every record as a JSON line or a table row, in any order. An export is a scan, not a
- * snapshot: it may or may not include concurrent writes. The file appears only once it is complete.
+ * snapshot: it may or may not include concurrent writes. The file appears only once it is complete, and
+ * the export fails if the user's rules could hide keys from it.
  */
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
@@ -17,7 +18,7 @@ import { DONE, type ExitCode, FAILED, nextTurn, readOptions, type Session } from
 import { decodeArgument, shortKey } from '../text/byte-encoding.js';
 import { clientKey, type Retries, scanCluster, withAttempts } from '../transfer/cluster-keys.js';
 import { readWhole, valueIn, type WholeEntry } from '../transfer/cluster-values.js';
-import { FILTERED, viewWarning } from '../transfer/cluster-view.js';
+import { FILTERED, hiddenKeys, hiddenKeysWarning, incompleteCopy } from '../transfer/cluster-view.js';
 import {
   type ExportFormat,
   formatOfPath,
@@ -58,14 +59,21 @@ export async function exportRecords(
   const isToFile = path !== '-';
   const writer = writerOf(session, path, options);
   const prefix = decodeArgument(options.prefix ?? '', session.settings.keys, 'prefix');
-  const wasFiltered = await warnOfView(session, prefix);
+  let filtered = false;
+  const checkView = async (): Promise<void> => {
+    const hidden = await hiddenKeys(session, { database: session.db, prefix, attempts: options.attempts });
+    if (hidden?.failsCopy) throw incompleteCopy(hidden);
+    if (hidden !== undefined && !filtered) writeWarning(session, hiddenKeysWarning(hidden));
+    filtered ||= hidden !== undefined;
+  };
+  await checkView();
   // A progress bar would be mixed with the data on the terminal.
   const quiet = options.quiet || (!isToFile && output.isTerminal);
   const progress = startProgress({ output, clock, label: 'export', totalBytes: undefined, quiet });
   const exported = { records: 0, bytes: 0 };
   try {
     const records = scanRecords(session, prefix, options, progress);
-    const batches = batchesOf(records, writer, exported);
+    const batches = followedBy(batchesOf(records, writer, exported), checkView);
     if (isToFile) await writeFile(session, path, batches, { exported, progress });
     else await writeAll(batches, (data) => output.write(data), { exported, progress });
   } finally {
@@ -75,16 +83,17 @@ export async function exportRecords(
     output.note(`kvcli: export interrupted after ${plural(exported.records, 'record')}`);
     return FAILED;
   }
-  const filtered = wasFiltered || (await warnOfView(session, prefix));
   await summarize(session, { ...exported, elapsedMs: clock.monotonicMs() - startedMs, isToFile, filtered });
   return DONE;
 }
 
-/** Resolves with whether the user's rules may hide keys from the export. */
-async function warnOfView(session: Session, prefix: Uint8Array): Promise<boolean> {
-  const warning = await viewWarning(session, session.db, prefix);
-  if (warning !== undefined) writeWarning(session, warning);
-  return warning !== undefined;
+/** A failure of `check` fails the batches, so that their file is not committed. */
+async function* followedBy(
+  batches: AsyncIterable<string>,
+  check: () => Promise<void>,
+): AsyncGenerator<string> {
+  yield* batches;
+  await check();
 }
 
 interface Counting {

@@ -4,6 +4,7 @@ import { OutputClosed } from '../output/output.js';
 import { startProgress } from '../output/progress.js';
 import { writeWarning } from '../output/warning.js';
 import { ABSENT, DONE, type ExitCode, FAILED, type Session } from '../session.js';
+import { hiddenKeysWarning, incompleteCopy } from '../transfer/cluster-view.js';
 import { checkCompatibility } from '../transfer/compatibility/check.js';
 import { type Compatibility, warningsOf } from '../transfer/compatibility/compatibility.js';
 import { AtomicFile } from '../transfer/files.js';
@@ -12,9 +13,9 @@ import { FinishRequest } from '../transfer/migration/follow/finish-request.js';
 import { Follower } from '../transfer/migration/follow/follower.js';
 import { Migration, type MigrationOptions, workOf } from '../transfer/migration/migration.js';
 import { type OpenSides, openSides, type SidesOptions } from '../transfer/migration/open-sides.js';
-import { type Outcome, report, type Tally } from '../transfer/migration/report.js';
+import { type Outcome, report, stopReason, type Tally } from '../transfer/migration/report.js';
 import type { Scope, Store } from '../transfer/migration/store.js';
-import { clusterViewWarning, redisViewWarning } from '../transfer/migration/views.js';
+import { hiddenOnEitherSide } from '../transfer/migration/views.js';
 import { parseRedisUrl, type RedisUrl } from '../transfer/redis/url.js';
 import { Leftovers } from '../transfer/redis/write-fence.js';
 import { UsageError } from '../usage-error.js';
@@ -95,12 +96,10 @@ class Run {
       if (!sides.hasCluster)
         this.#warn(`cannot connect to the cluster at ${hosts.join(', ')}, so the default limits apply`);
       this.#warnOfReplica();
-      this.#warnOfView(await redisViewWarning(sides.redis, this.#options));
-      this.#warnOfView(await clusterViewWarning(this.#session, sides, this.#options));
+      await this.#checkViews();
       if (follows && !this.#options.isShard && sides.hasCluster) await this.#warnOfKeysIn(sides.target);
-      const tally = await (request === undefined ? this.#runOnce(sides) : this.#follow(sides, request));
-      if (tally.stopped === undefined && !this.#isFiltered)
-        this.#warnOfView(await clusterViewWarning(this.#session, sides, this.#options));
+      const ended = await (request === undefined ? this.#runOnce(sides) : this.#follow(sides, request));
+      const tally = ended.stopped === undefined ? await this.#confirmed(ended) : ended;
       const compatibility = await this.#checkCompatibility(tally);
       const { condition } = this.#sides!.redis;
       for (const warning of condition.warnings()) this.#warn(warning);
@@ -181,10 +180,24 @@ class Run {
         );
   }
 
-  #warnOfView(warning: string | undefined): void {
-    if (warning === undefined) return;
-    this.#isFiltered = true;
-    this.#warn(warning);
+  /** @throws UsageError if access rules could make the copy incomplete. */
+  async #checkViews(): Promise<void> {
+    for (const hidden of await hiddenOnEitherSide(this.#session, this.#sides!, this.#options)) {
+      this.#isFiltered = true;
+      if (hidden.failsCopy) throw incompleteCopy(hidden);
+      this.#warn(hiddenKeysWarning(hidden));
+    }
+  }
+
+  /** The rules may have become narrower during the run. */
+  async #confirmed(tally: Tally): Promise<Tally> {
+    try {
+      await this.#checkViews();
+      return tally;
+    } catch (error) {
+      const { keys, passed, gone, follow } = tally;
+      return { keys, passed, gone, ...(follow && { follow }), stopped: stopReason(error) };
+    }
   }
 
   #warnOfReplica(): void {

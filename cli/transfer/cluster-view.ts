@@ -4,6 +4,8 @@ import { KvError } from '../../src/base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import type { CountOptions } from '../../src/client/index.js';
 import { readOptions, type Session } from '../session.js';
+import { UsageError } from '../usage-error.js';
+import { withAttempts } from './cluster-keys.js';
 
 /** For the last line of a run whose view was filtered. */
 export const FILTERED = 'only the keys that the user may read';
@@ -14,15 +16,26 @@ export async function userWithRules(session: Session): Promise<string | undefine
   return username === 'default' ? undefined : username;
 }
 
-/**
- * A warning, unless the user may read every key with the prefix. Rules can change, so ask before and after a scan.
- * @param database undefined for all.
- */
-export async function viewWarning(
+/** Access rules may hide keys from a scan. */
+export interface HiddenKeys {
+  readonly problem: string;
+  readonly advice: string;
+  /** Whether a copy would be incomplete. It is not if the user asked for a prefix, and may read all of it in the only database that it may use. */
+  readonly failsCopy: boolean;
+}
+
+export interface View {
+  /** Undefined for all. */
+  readonly database: number | undefined;
+  readonly prefix: Uint8Array;
+  readonly attempts: number;
+}
+
+/** Undefined if the user may read every key of the view. Rules can change, so ask before and after a scan. */
+export async function hiddenKeys(
   session: Session,
-  database: number | undefined,
-  prefix: Uint8Array,
-): Promise<string | undefined> {
+  { database, prefix, attempts }: View,
+): Promise<HiddenKeys | undefined> {
   const user = await userWithRules(session);
   if (user === undefined) return undefined;
   const client = await session.client();
@@ -35,7 +48,9 @@ export async function viewWarning(
   // Unlike a scan, an ordered listing is refused unless the user may read its whole range.
   const isDenied = async (range: CountOptions): Promise<boolean> => {
     try {
-      for await (const _ of client.list({ ...options, ...range })) break;
+      await withAttempts(session, { attempts, onRetry() {} }, async () => {
+        for await (const _ of client.list({ ...options, ...range })) break;
+      });
       return false;
     } catch (error) {
       if (error instanceof KvError && error.code === 'PERMISSION_DENIED') return true;
@@ -44,17 +59,32 @@ export async function viewWarning(
       throw error;
     }
   };
-  const hidden: string[] = [];
   try {
-    if (await isDenied({ prefix })) hidden.push('keys outside its key patterns');
+    if (await isDenied({ prefix }))
+      return {
+        problem: `the cluster's user ${user} may not read keys outside its key patterns`,
+        advice: 'choose keys that it may read with --prefix, or give it the rules %R~* +select',
+        failsCopy: true,
+      };
     const bound = storedKey(1, Uint8Array.of(0));
-    if (!session.db && database !== 0 && (await isDenied({ from: bound, to: bound })))
-      hidden.push('databases other than 0');
+    if (session.db || database === 0 || !(await isDenied({ from: bound, to: bound }))) return undefined;
+    return {
+      problem: `the cluster's user ${user} may not read databases other than 0`,
+      advice: 'choose database 0 with --db 0, or give it the rule +select',
+      failsCopy: prefix.length === 0,
+    };
   } catch (error) {
     if (!(error instanceof KvError)) throw error;
     if (error.code === 'ABORTED') return undefined;
-    return `cannot check whether the cluster hides keys from the user ${user} (${error.code})`;
+    const problem = `cannot check whether the cluster hides keys from the user ${user} (${error.code})`;
+    return { problem, advice: 'try again', failsCopy: true };
   }
-  if (hidden.length === 0) return undefined;
-  return `the cluster's user ${user} may not read ${hidden.join(' or ')}, so any such keys are left out; to include them, give it the rules %R~* +select`;
+}
+
+export function incompleteCopy({ problem, advice }: HiddenKeys): UsageError {
+  return new UsageError(`the copy could omit keys: ${problem}`, { advice });
+}
+
+export function hiddenKeysWarning({ problem, advice }: HiddenKeys): string {
+  return `keys may be left out: ${problem}; ${advice}`;
 }

@@ -11,6 +11,10 @@ import { syncDirectory } from '../../src/os/durable-directory.js';
 import { filterOutput } from '../output/terminal-filter.js';
 import { fileError, systemCode } from '../system-error.js';
 
+/** These files hold users' data, and a backup also their password hashes. */
+const PRIVATE = 0o600;
+const OTHERS = 0o007;
+
 export interface Source {
   readonly chunks: AsyncIterable<Uint8Array>;
   /** Undefined if the size is unknown, as for a pipe. */
@@ -44,7 +48,7 @@ function opened(stream: ReadStream): Promise<unknown> {
 
 /**
  * A file that appears under its name only on {@link commit}. Devices and pipes cannot be replaced, so they are written
- * directly. A file that is replaced keeps its permissions.
+ * directly. Only its owner may read it, unless it replaces a file that was shared with a group and nobody else.
  */
 export class AtomicFile {
   readonly #path: string;
@@ -58,11 +62,8 @@ export class AtomicFile {
     this.#file = file;
   }
 
-  /**
-   * @param mode the permissions of a new file, before the umask.
-   * @throws UsageError if the file cannot be created.
-   */
-  static async create(path: string, mode = 0o666): Promise<AtomicFile> {
+  /** @throws UsageError if the file cannot be created. */
+  static async create(path: string): Promise<AtomicFile> {
     try {
       // Keep a symbolic link and replace its target.
       const target = await realpath(path).catch(() => path);
@@ -72,12 +73,7 @@ export class AtomicFile {
       // Not the process id, which runs in different containers often share.
       const temporaryPath = isReplaceable ? `${target}.tmp-${randomBytes(4).toString('hex')}` : target;
       const replaced = isReplaceable ? stats : undefined;
-      // Start private: a process that opens the file before its permissions are set could read all of it later.
-      const file = await open(
-        temporaryPath,
-        isReplaceable ? 'wx' : 'w',
-        replaced === undefined ? mode : 0o600,
-      );
+      const file = await open(temporaryPath, isReplaceable ? 'wx' : 'w', PRIVATE);
       if (replaced !== undefined) await copyPermissions(replaced, file);
       return new AtomicFile(target, temporaryPath, file);
     } catch (error) {
@@ -116,7 +112,7 @@ export class AtomicFile {
   }
 }
 
-/** Gives `file` the owner, group and mode of the file that it replaces, as far as the user and file system allow. */
+/** Gives `file` the owner, group and non-public mode of the file that it replaces, as far as the user and file system allow. */
 async function copyPermissions({ uid, gid, mode }: Stats, file: FileHandle): Promise<void> {
   const succeeds = (change: Promise<void>) =>
     change.then(
@@ -124,8 +120,9 @@ async function copyPermissions({ uid, gid, mode }: Stats, file: FileHandle): Pro
       () => false,
     );
   const hasGroup = (await succeeds(file.chown(uid, gid))) || (await succeeds(file.chown(-1, gid)));
-  // The old group's permissions must not pass to another group.
-  await succeeds(file.chmod(mode & (hasGroup ? 0o777 : 0o707)));
+  // A mode that admits everyone is the usual umask's, not a choice. The old group's permissions must not pass to another group.
+  const keepsGroup = hasGroup && (mode & OTHERS) === 0;
+  await succeeds(file.chmod(mode & (keepsGroup ? 0o770 : 0o700)));
 }
 
 /** Whether two paths refer to the same file, including through links. */

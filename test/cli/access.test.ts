@@ -1,11 +1,15 @@
-/** kvcli's login and TLS settings from the environment, and its errors while it connects. */
+/** kvcli's login and TLS settings from the environment, its errors while it connects, and a restricted user's export. */
+import { existsSync, rmSync } from 'node:fs';
 import t from 'tap';
 import { type AccessFlags, resolveAccess } from '../../cli/access.js';
 import { prepareSecureFiles } from '../../cli/dev/secure-files.js';
 import { startNode } from '../../cli/embed.js';
+import type { World } from '../../cli/kvcli-main.js';
 import { variableWarnings } from '../../cli/variables.js';
+import { connect } from '../../src/client/index.js';
 import { parseUrl } from '../../src/client/options/url.js';
 import { clientOf, closedWith, scratchDirectory } from '../support/embedded.js';
+import { kvcli, send } from './migration/rig.js';
 
 const { secret, password, cert, key, ca } = await prepareSecureFiles(scratchDirectory(t), Date.now());
 const MISSING = { QUORAL_PASSWORD_FILE: `${password}.missing`, QUORAL_TLS_CA: `${ca}.missing` };
@@ -55,4 +59,55 @@ t.test('$QUORAL_PASSWORD_FILE is only for $QUORAL_USER, or else the default user
   await t.rejects(resolveAccess({ user: 'alice' }, undefined, env), { message: /without a password/ });
   t.ok((await resolveAccess({ user: 'default' }, undefined, env)).password);
   t.ok((await resolveAccess({}, undefined, { ...env, QUORAL_USER: 'alice' })).password);
+});
+
+t.test("an export fails if its user's rules could hide keys that it was asked for", async (t) => {
+  const options = { clusterSecretFile: secret, passwordFile: password, authOptional: true };
+  const { address } = await closedWith(t, startNode(options));
+  const setRules = (rules: string) =>
+    send(address, [`ACL SETUSER u on nopass +@all resetkeys ${rules}`.split(' ')]);
+  const file = `${scratchDirectory(t)}/out`;
+  const exported = async (args: readonly string[], world: Partial<World> = {}) => {
+    rmSync(file, { force: true });
+    const login = ['--user', 'u', '--password-file', password];
+    const { exitCode, json, notes } = await kvcli(
+      address,
+      ['export', file, '--json', ...login, ...args],
+      world,
+    );
+    t.equal(existsSync(file), exitCode === 0);
+    if (exitCode !== 0) return /could omit keys/.test(notes) ? 'fails' : notes;
+    return `${json().records}${json().filtered ? ', filtered' : ''}`;
+  };
+  await send(address, [
+    ['MSET', 'shop:a', 1, 'other', 2],
+    ['SELECT', 3],
+    ['SET', 'shop:b', 3],
+  ]);
+  for (const [rules, args, expected] of [
+    ['~*', [], '3'],
+    ['~* -select', [], 'fails'],
+    ['~* -select', ['--db', '0'], '2'],
+    ['~shop:*', [], 'fails'],
+    ['~shop:*', ['--db', '3'], 'fails'],
+    ['~shop:*', ['--prefix', 'sh'], 'fails'],
+    ['~shop:*', ['--prefix', 'shop:'], '2'],
+    ['~shop:* -select', ['--prefix', 'shop:', '--db', '0'], '1'],
+    ['~shop:* -select', ['--prefix', 'shop:'], '1, filtered'],
+  ] as const) {
+    await setRules(rules);
+    t.equal(await exported(args), expected, `${rules} ${args}`);
+  }
+
+  await setRules('~*');
+  const narrowing: World['connect'] = async (...args) => {
+    const client = await connect(...args);
+    const scan = client.scan.bind(client);
+    async function* narrowed(...args: Parameters<typeof scan>) {
+      await setRules('~shop:*');
+      yield* scan(...args);
+    }
+    return Object.assign(client, { scan: narrowed });
+  };
+  t.equal(await exported([], { connect: narrowing }), 'fails', 'the rules change during the export');
 });

@@ -1,5 +1,5 @@
 /** The format and permissions of the file that `kvcli export` writes, and its retries. */
-import { chmodSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { test } from 'tap';
 import { definite, indefinite, type KvError } from '../../src/base/errors.js';
@@ -62,15 +62,40 @@ test('--format csv and --output csv can be combined', async (t) => {
   t.strictSame([output.text, exitCode], ['key,value,expiresAt,keyBase64,valueBase64\na,1,,,\n', 0]);
 });
 
-test('a file that is replaced keeps its mode', async (t) => {
-  const path = `${t.testdir({ out: 'older' })}/out`;
-  for (const mode of [0o600, 0o664, 0o400]) {
-    chmodSync(path, mode);
-    await kvcli(['export', path], { client: oneRecord() });
-    t.strictSame([statSync(path).mode & 0o777, readFileSync(path, 'utf8')], [mode, JSONL]);
-    await kvcli(['import', '-', '--rejects', path, '--force'], { input: '{"key":"a"}\n' });
-    t.equal(statSync(path).mode & 0o777, mode, '--rejects');
+test('a name that promises another format is refused, unless --format is given', async (t) => {
+  const dir = t.testdir({});
+  for (const name of ['a.xlsx', 'A.XLS', 'a.parquet.gz', 'dump.rdb', 'a.csv.zst', 'a.zip']) {
+    const { exitCode, output } = await kvcli(['export', `${dir}/${name}`], { client: oneRecord() });
+    t.strictSame([exitCode, readdirSync(dir)], [2, []], name);
+    t.matchStrict(output.notes, [/cannot write \.\w+ files; .*\.csv/]);
   }
+  await kvcli(['export', `${dir}/a.xls`, '--format', 'csv'], { client: oneRecord() });
+  t.equal(readFileSync(`${dir}/a.xls`, 'utf8'), CSV);
+});
+
+test('a file is private, unless it replaces one that only a group shares', async (t) => {
+  const path = `${t.testdir({})}/out`;
+  const commands = [
+    ['export', path],
+    ['import', '-', '--rejects', path, '--force'],
+  ];
+  for (const [before, after] of [
+    [undefined, 0o600],
+    [0o644, 0o600],
+    [0o664, 0o600],
+    [0o640, 0o640],
+    [0o400, 0o400],
+  ])
+    for (const args of commands) {
+      rmSync(path, { force: true });
+      if (before !== undefined) {
+        writeFileSync(path, 'older');
+        chmodSync(path, before);
+      }
+      await kvcli(args, { client: oneRecord(), input: '{"key":"a"}\n' });
+      t.equal(statSync(path).mode & 0o777, after, `${args[0]} over ${before?.toString(8)}`);
+      t.matchStrict(readFileSync(path, 'utf8'), /"key":"a"/);
+    }
 });
 
 test('a page that fails is requested again from its cursor', async (t) => {

@@ -2,38 +2,43 @@
 import { randomUUID } from 'node:crypto';
 import { latin1Bytes } from '../../../src/base/bytes.js';
 import type { Session } from '../../session.js';
-import { viewWarning } from '../cluster-view.js';
+import { type HiddenKeys, hiddenKeys } from '../cluster-view.js';
 import { errorOf } from '../redis/pipeline.js';
 import type { RedisServer } from '../redis/server.js';
 import type { OpenSides, SidesOptions } from './open-sides.js';
 
-type ViewOptions = Pick<SidesOptions, 'role' | 'mode' | 'scope' | 'follows' | 'isShard'>;
+type ViewOptions = Pick<SidesOptions, 'role' | 'mode' | 'scope' | 'follows' | 'isShard'> & {
+  readonly attempts: number;
+};
 
-export async function clusterViewWarning(
+/** Only the source's hidden keys fail a copy. The target is listed just to find keys that the source lacks. */
+export async function hiddenOnEitherSide(
   session: Session,
-  { hasCluster }: OpenSides,
+  { redis, hasCluster }: OpenSides,
   options: ViewOptions,
-): Promise<string | undefined> {
-  const { role, scope } = options;
-  if (!hasCluster || (role === 'source' && !listsTarget(options))) return undefined;
-  return viewWarning(session, session.db ?? scope.database, latin1Bytes(scope.prefix));
+): Promise<HiddenKeys[]> {
+  const { role, mode, scope, follows, isShard, attempts } = options;
+  const view = { database: session.db ?? scope.database, prefix: latin1Bytes(scope.prefix), attempts };
+  const inCluster = () => (hasCluster ? hiddenKeys(session, view) : undefined);
+  const inRedis = () => hiddenInRedis(redis, scope.prefix);
+  const [inSource, inTarget] = role === 'source' ? [inRedis, inCluster] : [inCluster, inRedis];
+  const listsTarget = (mode === 'verify' || follows) && !isShard;
+  const [source, target] = [await inSource(), listsTarget ? await inTarget() : undefined];
+  return [source, target && { ...target, failsCopy: false }].filter((hidden) => hidden !== undefined);
 }
 
 /**
  * Redis's SCAN lists every key, so one that the user may not read fails on its own. That of a Quoral node omits it, and a server
  * without INFO may be one.
  */
-export async function redisViewWarning(
-  redis: RedisServer,
-  options: ViewOptions,
-): Promise<string | undefined> {
+async function hiddenInRedis(redis: RedisServer, prefix: string): Promise<HiddenKeys | undefined> {
   const { role, survey } = redis;
-  if ((survey.hasInfo && !survey.isNode) || (role === 'target' && !listsTarget(options))) return undefined;
-  const [reply] = await redis.send(undefined, [['EXISTS', `${options.scope.prefix}\x01${randomUUID()}`]]);
+  if (survey.hasInfo && !survey.isNode) return undefined;
+  const [reply] = await redis.send(undefined, [['EXISTS', `${prefix}\x01${randomUUID()}`]]);
   if (!errorOf(reply)?.startsWith('NOPERM')) return undefined;
-  return `the ${role}'s user may not read keys outside its key patterns, so any such keys are left out; to include them, give it the rule ~*`;
-}
-
-function listsTarget({ mode, follows, isShard }: ViewOptions): boolean {
-  return (mode === 'verify' || follows) && !isShard;
+  return {
+    problem: `the ${role}'s user may not read keys outside its key patterns`,
+    advice: 'give it the rule ~*',
+    failsCopy: true,
+  };
 }

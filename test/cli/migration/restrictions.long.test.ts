@@ -1,5 +1,4 @@
 /** Imports and exports under the access rules of either side, and under Redis's limit on output buffers. */
-import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { prepareSecureFiles } from '../../../cli/dev/secure-files.js';
 import { startNode } from '../../../cli/embed.js';
@@ -80,36 +79,27 @@ await test('the dry run of an import lists the keys that the import may not writ
   t.strictSame([listed(outcome), await keysIn(node.address)], [['cluster 0/other', 'cluster 3/shop:b'], []]);
 });
 
-await test('a run that may not see all of its keys says so', async (t, redis) => {
+await test("a run fails if it may not see all of its source's keys", async (t, redis) => {
   await reset(node.address, 'MSET shop:a 1 other 2', 'SELECT 3', 'SET shop:b 3');
-  for (const [rules, args, filtered] of [
-    ['~*', [], false],
-    ['~* -select', [], true],
-    ['~shop:*', [], true],
-    ['~shop:*', ['--db', '3'], true],
-    ['~shop:*', ['--prefix', 'shop:'], false],
-    ['~shop:* -select', ['--prefix', 'shop:', '--db', '0'], false],
-    ['~shop:* -select', [], true],
-  ] as const) {
-    await apply(node.address, user(rules));
-    const { exitCode, json, notes } = await run('export', join(directory, 'out'), ...AS_USER, ...args);
-    t.strictSame([exitCode, json()?.filtered, /warning/.test(notes)], [0, filtered, filtered], rules + args);
-  }
+  await apply(node.address, user('~shop:* -select'));
   const url = `redis://${redis}`;
   for (const args of [
     ['export', url, '--dry-run', ...AS_USER],
     ['export', url, ...AS_USER],
+    ['export', url, '--follow', ...AS_USER],
     ['export', url, '--verify', ...AS_USER],
-    ['import', url, '--verify', ...AS_USER],
     ['import', `redis://u:pw@${node.address}/0`, '--dry-run'],
   ]) {
-    const { exitCode, json } = await run(...args);
-    t.strictSame([exitCode, json().keys, json().filtered], [0, 1, true], `${args}`);
-    t.matchStrict(String(json().warnings), /may not read/);
+    const { exitCode, notes } = await kvcli(node.address, args);
+    t.strictSame([exitCode, await keysIn(redis)], [2, []], `${args}`);
+    t.matchStrict(notes, /could omit keys: .* may not read /);
   }
   t.matchStrict((await run('import', `redis://u:pw@${node.address}`, '--dry-run')).notes, /refused SELECT/);
-  const { text } = await kvcli(node.address, ['export', url, '--verify', ...AS_USER]);
-  t.matchStrict(text, /no differences; only the keys that the user may read/);
+  const { exitCode, json } = await run('export', `${url}/0`, '--prefix', 'shop:', ...AS_USER);
+  t.strictSame([exitCode, json().filtered, await keysIn(redis)], [0, false, ['0/shop:a']]);
+  const compared = await kvcli(node.address, ['import', url, '--verify', ...AS_USER]);
+  t.equal(compared.exitCode, 0, "the target's hidden keys are only mentioned");
+  t.matchStrict(compared.text, /no differences; only the keys that the user may read/);
 });
 
 await test('a following export notices narrower rules, and keeps the copy of a hidden key', async (t, redis) => {
@@ -123,7 +113,9 @@ await test('a following export notices narrower rules, and keeps the copy of a h
     await follower.event('gap');
     return follower.finish();
   };
-  t.equal((await narrowedTo('~shop:*')).json().filtered, true);
+  const { exitCode, json } = await narrowedTo('~shop:*');
+  t.strictSame([exitCode, json().filtered], [2, true]);
+  t.matchStrict(String(json().stopped), /could omit keys/);
   t.strictSame([(await narrowedTo('~other')).exitCode, await keysIn(redis)], [2, ['0/shop:a']]);
 });
 
