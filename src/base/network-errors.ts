@@ -10,7 +10,8 @@ const REASONS = new Map([
   ['ETIMEDOUT', 'connection timed out'],
 ]);
 
-/** Translates a known system error code in `text` to plain words. Other text is returned unchanged. */
+/** Translates the known system error codes in `text`, one for each address that was tried, to plain words. Other text is returned unchanged. */
 export function reasonIn(text: string): string {
-  return REASONS.get(/\bE[A-Z_]+\b/.exec(text)?.[0] ?? '') ?? text;
+  const reasons = new Set(text.match(/\bE[A-Z_]+\b/g)?.flatMap((code) => REASONS.get(code) ?? []));
+  return reasons.size === 0 ? text : [...reasons].join(', ');
 }

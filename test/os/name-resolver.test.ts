@@ -4,6 +4,8 @@ import t, { type Test } from 'tap';
 import { connect } from '../../src/client/index.js';
 import { TcpNetwork } from '../../src/os/tcp-network.js';
 import type { ConnectBounds } from '../../src/ports/network.js';
+import { kvcli } from '../cli/migration/rig.js';
+import { freePorts } from '../process/ports.js';
 import { BOUND_MS, until } from '../process/program.js';
 import { mockDns } from '../support/mock-dns.js';
 
@@ -105,4 +107,14 @@ t.test('clients of the library share the lookup, and blame it for the timeout', 
       message: /DNS lookup for slow7\.invalid/,
     });
   t.strictSame(asked, ['slow7.invalid']);
+});
+
+t.test('a name with two addresses fails with the reasons for both', async (t) => {
+  t.teardown(mockDns(async () => `::1 ${LOOPBACK}`).restore);
+  const address = `both.invalid:${(await freePorts(1))[0]}`;
+  const both = /E[A-Z]+ ::1:\d+.*, connect ECONNREFUSED 127\.0\.0\.1/;
+  await t.rejects(connect(address), { message: both });
+  await t.rejects(connect(address, { tls: {} }), { message: both });
+  t.matchStrict((await kvcli(address, ['get', 'k'])).notes, /connection refused/);
+  t.matchStrict((await kvcli(address, ['import', `redis://${address}`])).notes, both);
 });

@@ -15,7 +15,7 @@ export interface MockDns {
   restore(): void;
 }
 
-/** @param answer resolves with the IPv4 address of a name, or with undefined if the lookup fails. */
+/** @param answer resolves with the addresses of a name, separated by spaces, or with undefined if the lookup fails. */
 export function mockDns(answer: (host: string) => Promise<string | undefined>): MockDns {
   const original = dns.lookup;
   const asked: string[] = [];
@@ -35,13 +35,14 @@ export function mockDns(answer: (host: string) => Promise<string | undefined>): 
     const [options, done] = rest.length === 1 ? [{}, rest[0]] : rest;
     asked.push(host);
     queue.push(async () => {
-      const address = await answer(host);
-      if (address === undefined)
+      const all = (await answer(host))?.split(' ').map((address) => ({ address, family: isIP(address) }));
+      if (all === undefined)
         process.nextTick(
           done,
           Object.assign(new Error(`getaddrinfo EAI_AGAIN ${host}`), { code: 'EAI_AGAIN' }),
         );
-      else process.nextTick(done, null, options.all === true ? [{ address, family: 4 }] : address, 4);
+      else if (options.all === true) process.nextTick(done, null, all);
+      else process.nextTick(done, null, all[0]!.address, all[0]!.family);
     });
     startQueued();
   };
