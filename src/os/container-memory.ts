@@ -11,12 +11,12 @@ import { readText } from './text-file.js';
 /** It has the lowest limit of the parents, whose own files a container cannot see. */
 const V1_STATISTICS = 'memory.stat';
 
-/** Undefined without a limit, or if the limit is above the machine's memory. */
+/** Undefined without a limit, or if the limit is above the machine's memory. Under lxcfs, the two are equal. */
 export function containerMemoryLimit(read = readText, machineBytes = totalmem()): number | undefined {
   const limits = limitFiles(read('/proc/self/cgroup') ?? '').map((file) => limitIn(file, read(file)));
   // "No limit" is `max` in cgroup v2, and nearly 2^63 in v1.
   const lowest = Math.min(...limits.filter((limit) => limit > 0));
-  return lowest < machineBytes ? lowest : undefined;
+  return lowest <= machineBytes ? lowest : undefined;
 }
 
 /** The container's limit, less what `--memory-reserve` leaves to other processes in it. That is at most half. */

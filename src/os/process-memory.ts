@@ -23,7 +23,7 @@ export function processMemory(): ProcessMemory {
   return {
     read: () => ({ usedBytes: usedBytes(), heapBytes: getHeapStatistics().used_heap_size, heapLimitBytes }),
     shrinkHeap,
-    machine: () => ({ availableBytes: freemem(), totalBytes: totalmem() }),
+    machine: () => ({ availableBytes: availableBytes(), totalBytes: totalmem() }),
     follow(plan) {
       garbage.follow(plan);
       limitSpareMemory(plan.spareBufferBytes);
@@ -38,6 +38,14 @@ export function observedMemory(): ProcessMemory {
     shrinkHeap: () => Promise.resolve(),
     follow() {},
   };
+}
+
+/**
+ * What the machine can give without swapping. On macOS, `freemem` omits inactive pages, which are most of that. On Linux,
+ * `availableMemory` counts a container's page cache as used.
+ */
+export function availableBytes(self: Pick<NodeJS.Process, 'platform' | 'availableMemory'> = process): number {
+  return self.platform === 'darwin' ? self.availableMemory() : freemem();
 }
 
 /** The resident size also counts the executable, and the table files that LevelDB maps, which can be gigabytes. */

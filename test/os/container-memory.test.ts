@@ -23,6 +23,7 @@ const CASES: [
     GIB,
   ],
   ['v2, memory.high', '0::/\n', { [`${V2}/memory.max`]: 2 * GIB, [`${V2}/memory.high`]: GIB }, GIB],
+  ['lxcfs, which reports the limit as the machine', '0::/\n', { [`${V2}/memory.max`]: 16 * GIB }, 16 * GIB],
   ['v2, limit above the machine', '0::/\n', { [`${V2}/memory.max`]: 64 * GIB }],
   ['v1, with the path of the host', HYBRID, { [`${V1}/memory.limit_in_bytes`]: GIB }, GIB],
   [

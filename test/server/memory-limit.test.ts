@@ -1,5 +1,5 @@
 import t from 'tap';
-import { usedBytesIn } from '../../src/os/process-memory.js';
+import { availableBytes, usedBytesIn } from '../../src/os/process-memory.js';
 import { adviseOnAllocator, cacheSizes, followContainer } from '../../src/server/memory-limit.js';
 
 const MIB = 1024 * 1024;
@@ -48,6 +48,15 @@ t.test('swapped memory counts as used, and the pages of files do not', async (t)
   t.equal(usedBytesIn('RssAnon:\t  100 kB\n'), 100 * 1024);
   t.equal(usedBytesIn(''), undefined);
 });
+
+t.test(
+  "macOS's inactive pages count as available, and a Linux container's page cache does not count as used",
+  async (t) => {
+    const availableMemory = () => 1;
+    t.equal(availableBytes({ platform: 'darwin', availableMemory }), 1);
+    t.ok(availableBytes({ platform: 'linux', availableMemory }) > 1);
+  },
+);
 
 t.test('a node that lacks the settings of malloc names them', async (t) => {
   const warnings: string[] = [];
