@@ -55,6 +55,8 @@ export class EventFilter {
       return undefined;
     }
     if (line.event === 'quorum') return isUp ? { node, text: line.text } : undefined;
+    // A new cluster gains its replicas one by one. `kvd dev` itself reports any that are still missing after the start.
+    if (line.condition === 'under-replicated' && !isUp) return undefined;
     // An absent node is cut off, and would report all the others as down.
     if (line.event === 'down' || line.event === 'up' || isOneOf(MESSAGES.up, line))
       return isUp && !this.#absent.has(node) ? this.#memberEvent(line) : undefined;

@@ -10,6 +10,8 @@ export interface LogLine {
   readonly message?: string;
   /** The kind of event that the entry reports, if any. */
   readonly event?: unknown;
+  /** The condition whose start or end it reports. */
+  readonly condition?: unknown;
   /** The subject's incarnation. */
   readonly incarnation?: unknown;
   /** The other node that the entry is about. */
@@ -26,12 +28,13 @@ export function readLogLine(line: string): LogLine {
   const message = String(fields.msg ?? '');
   const subject = fields.member ?? fields.peer;
   const text = `${level.toUpperCase()} ${message}${rest.join('')}`;
-  const { event, incarnation } = fields;
+  const { event, condition, incarnation } = fields;
   return {
     text,
     level,
     message,
     ...(event !== undefined && { event, incarnation }),
+    ...(condition !== undefined && { condition }),
     ...(typeof subject === 'string' && { subject }),
   };
 }

@@ -41,6 +41,13 @@ test("a removal shows neither the audit record nor the removed node's view", asy
   t.strictSame(log(faulty(1), ['n4']), []);
 });
 
+test('missing replicas are no warning while the cluster forms', async (t) => {
+  const { filter, log } = setUp();
+  const line = entry('warn', 'under-replicated', { event: 'condition', condition: 'under-replicated' });
+  t.equal(filter.read('n1', line, false), undefined);
+  t.equal(log(line).length, 1);
+});
+
 test('an identical warning is shown once in ten seconds', async (t) => {
   const { clock, log } = setUp();
   for (const line of [entry('warn', 'slow'), 'kvd: warning: --replicas 2 is ignored']) {
