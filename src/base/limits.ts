@@ -14,6 +14,12 @@ export const FRAME_BYTES_MAX = 16 * 1024 * 1024;
 /** Largest value: a frame minus room for its header, key and record fields. */
 export const VALUE_BYTES_MAX = FRAME_BYTES_MAX - 64 * 1024;
 
+/**
+ * Largest encoded entry of a collection: an element of the largest size, with its length and its field name, score or id. The rest of
+ * the frame is for the key and the headers.
+ */
+export const ENTRY_BYTES_MAX = VALUE_BYTES_MAX + 16 * 1024;
+
 /** The default limit on the encoded size of a hash, set, sorted set or list, and the highest that can be set. */
 export const COLLECTION_BYTES_MAX_DEFAULT = 512 * 1024 * 1024;
 export const COLLECTION_BYTES_MAX = 1024 * 1024 * 1024;

@@ -1,6 +1,6 @@
 /** What the editors need from one section of a collection, whether it is flat or a tree. */
 import { definite } from '../base/errors.js';
-import { VALUE_BYTES_MAX } from '../base/limits.js';
+import { ENTRY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
 import type { FieldOrder } from './field-order.js';
 import { bytesOf } from './strings.js';
 
@@ -73,6 +73,6 @@ export interface SectionEditor {
 
 /** An entry is never split, and its page must fit in a frame. @throws KvError `TOO_LARGE` */
 export function requireEntrySize(entry: Entry): void {
-  if (bytesOf(entry) > VALUE_BYTES_MAX)
+  if (bytesOf(entry) > ENTRY_BYTES_MAX)
     throw definite('TOO_LARGE', `an element of a collection may have at most ${VALUE_BYTES_MAX} bytes`);
 }

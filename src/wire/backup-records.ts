@@ -11,7 +11,7 @@
 import { u32At, u64At, writeU64 } from '../base/bytes.js';
 import { databaseOf } from '../base/databases.js';
 import { definite } from '../base/errors.js';
-import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
+import { ENTRY_BYTES_MAX, EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
 import {
   decodeValue,
   encodeValue,
@@ -90,7 +90,7 @@ export function unpackRecords(bytes: Uint8Array): BackupRecord[] {
     const [lengthField, expiryMs] = [u32At(bytes, at + 2), u64At(bytes, at + 6)];
     const [flags, valueLength] = [Math.floor(lengthField / FLAGS_UNIT), lengthField % FLAGS_UNIT];
     const end = keyAt + keyLength + valueLength;
-    const lengthMax = VALUE_BYTES_MAX + (flags & PART ? PART_HEADER_BYTES : 0);
+    const lengthMax = flags & PART ? PART_HEADER_BYTES + ENTRY_BYTES_MAX : VALUE_BYTES_MAX;
     if (keyLength === 0 || keyLength > KEY_BYTES_MAX || valueLength > lengthMax) throw malformed(at);
     if (expiryMs > EXPIRY_MS_MAX || end > bytes.length) throw malformed(at);
     const key = bytes.subarray(keyAt, keyAt + keyLength);

@@ -1,7 +1,7 @@
 /** Commands on trees with cold pages: their replies, the pages that they read and write, and their limits. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import { ENTRY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import {
@@ -149,6 +149,12 @@ t.test('a queue keeps its pages full, and deletions merge pages', async (t) => {
   t.ok(fillOf('s') > 0.35);
 });
 
+t.test('every type takes an element of the largest size', async (t) => {
+  const largest = 'x'.repeat(VALUE_BYTES_MAX);
+  for (const words of ['rpush k', 'sadd k', `hset k ${'f'.repeat(8192)}`, 'zadd k 1', 'xadd k 1-1 f'])
+    t.matchStrict(new CommandRunner(2048).run([...words.split(' '), largest]), /^(:1|\$3\r\n1-1)\r\n$/);
+});
+
 t.test('large elements', async (t) => {
   const runner = new CommandRunner(2048);
   runner.run(['rpush', 'l', ...numbers(34).map(() => MB)]);
@@ -166,7 +172,7 @@ t.test('large elements', async (t) => {
     /^TOO_LARGE: the command reads more/,
   );
   for (const key of ['h', 'new'])
-    t.matchStrict(runner.run(['hset', key, 'g', 'x'.repeat(VALUE_BYTES_MAX)]), /^TOO_LARGE: an element/);
+    t.matchStrict(runner.run(['hset', key, 'g', 'x'.repeat(ENTRY_BYTES_MAX)]), /^TOO_LARGE: an element/);
   t.equal(runner.strings(['hscan', 'h', '0'])[0], '0');
   runner.run(['hset', 'h', ...numbers(8).flatMap((field) => [field, MB])]);
   const [cursor, ...page] = runner.strings(['hscan', 'h', '0']);

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import { ENTRY_BYTES_MAX, EXPIRY_MS_MAX } from '../../src/base/limits.js';
 import { PART_HEADER_BYTES } from '../../src/collections/parts.js';
 import { packRecords, unpackRecords } from '../../src/wire/backup-records.js';
 import { fc } from '../support/fast-check.js';
@@ -31,7 +31,7 @@ t.test('a part has room for the largest element, but a string may not be that lo
   const record = {
     key: Uint8Array.of(1),
     expiryMs: 0,
-    value: new Uint8Array(PART_HEADER_BYTES + VALUE_BYTES_MAX),
+    value: new Uint8Array(PART_HEADER_BYTES + ENTRY_BYTES_MAX),
   };
   t.doesNotThrow(() => unpackRecords(packRecords([{ ...record, part: { isFirst: true, isLast: true } }])));
   t.throws(() => unpackRecords(packRecords([record])), { code: 'BAD_REQUEST' });

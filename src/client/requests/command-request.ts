@@ -7,7 +7,7 @@ import { type BytesLike, latin1, toBytes } from '../../base/bytes.js';
 import { userKey } from '../../base/databases.js';
 import type { Reason } from '../../base/error-reasons.js';
 import { definite, hasReason } from '../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import { ENTRY_BYTES_MAX, KEY_BYTES_MAX } from '../../base/limits.js';
 import { keyIndexesIn } from '../../collections/key-positions.js';
 import type { Body } from '../../wire/body.js';
 import type { ReplyOf } from '../../wire/requests/client-rpc.js';
@@ -74,6 +74,7 @@ const EXPIRING_COMMANDS = {
 const ARGUMENTS_MAX = 1_000_000;
 /** An upper bound on the encoded size of an argument without its bytes, including the prefix of a database. */
 const ARGUMENT_OVERHEAD_BYTES = 14;
+const COMMAND_BYTES_MAX = ENTRY_BYTES_MAX + KEY_BYTES_MAX;
 const SUBCOMMAND_BYTES_MAX = 32;
 const ONE_KEY = { last: 1 };
 
@@ -181,7 +182,7 @@ export function sizeOfArguments(args: readonly Uint8Array[]): number {
 /** @throws KvError `TOO_LARGE`, because a node closes the connection at an oversized frame. */
 export function requestSizeOf(args: readonly Uint8Array[]): number {
   const bodyBytes = sizeOfArguments(args);
-  if (bodyBytes > VALUE_BYTES_MAX) throw tooLarge(`${bodyBytes} bytes`, VALUE_BYTES_MAX);
+  if (bodyBytes > COMMAND_BYTES_MAX) throw tooLarge(`${bodyBytes} bytes`, COMMAND_BYTES_MAX);
   return bodyBytes;
 }
 

@@ -5,12 +5,12 @@
 
 import { latin1 } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
-import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
+import { COLLECTION_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { Collection, isPaged } from '../../collections/collection.js';
 import { arrayField, type Body, bytesField, integerField } from '../../wire/body.js';
 import { EXPIRE } from '../expiry.js';
-import { expiryField, requireInteger } from '../fields.js';
+import { expiryField, requireInteger, requireValueSize } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
 import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.js';
@@ -111,11 +111,13 @@ function wordsOf({ keyName, args, packed }: CommandArgs): string[] {
   const key = keyName === undefined ? THE_KEY : latin1(keyName);
   let bytes = key.length;
   for (const argument of args) bytes += argument.length;
-  spendOnArguments(args.length + (packed?.lengths.length ?? 0), bytes + (packed?.bytes.length ?? 0));
+  bytes += packed?.bytes.length ?? 0;
+  spendOnArguments(args.length + (packed?.lengths.length ?? 0), bytes);
   const words = new Array<string>(1 + args.length);
   words[0] = key;
   for (let i = 0; i < args.length; i++) words[i + 1] = latin1(args[i]!);
   if (packed !== undefined) forEachPacked(packed, (argument) => words.push(latin1(argument)));
+  if (bytes > VALUE_BYTES_MAX) for (const word of words) requireValueSize(word.length);
   return words;
 }
 

@@ -1,6 +1,7 @@
 /** kvcli on collections that exceed a reply. They are small here, and the client only pretends that they do. */
 import t from 'tap';
 import { definite } from '../../../src/base/errors.js';
+import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
 import { withToArray } from '../../../src/client/finite-iterator.js';
 import type { KvClient } from '../../../src/client/kv-client.js';
 import type { ScanEntry } from '../../../src/client/scan.js';
@@ -123,4 +124,11 @@ t.test('repair --accept-loss downloads from the last readable replica', async (t
   const { text, notes } = await run('repair --key l --accept-loss');
   t.matchStrict(text + notes, /was rewritten/);
   t.ok((await usual('get l')) === before);
+});
+
+t.test('an element of the largest size is stored and read, and a larger one is refused', async (t) => {
+  const push = (bytes: number) => cluster.until(kv.listPush('largest', [new Uint8Array(bytes)]));
+  await t.rejects(push(VALUE_BYTES_MAX + 1), { code: 'TOO_LARGE' });
+  t.equal(await push(VALUE_BYTES_MAX), 1);
+  t.equal((await cluster.until(kv.listPop('largest')))?.length, VALUE_BYTES_MAX);
 });
