@@ -65,7 +65,11 @@ t.test(
       JSON.parse(manifest(join(root, 'opt/quoral'))).scripts.prepare,
       'npm has no install script to warn of',
     );
-    t.equal(manifest(join(folder, 'stage0/build')), manifest(projectRoot()), 'packing restores the manifest');
+    t.equal(
+      manifest(join(folder, 'stage0/build')),
+      manifest(projectRoot()),
+      'packing leaves the manifest alone',
+    );
     rmSync(join(folder, 'stage0'), { recursive: true });
     t.notOk(existsSync(join(root, 'opt/quoral/node_modules/typescript')), 'the build tools are left behind');
 
