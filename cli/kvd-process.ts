@@ -5,7 +5,6 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readStatus } from '../src/base/node-status.js';
 import type { KvClient } from '../src/client/index.js';
-import { restartWithAllocator } from '../src/os/allocator.js';
 import {
   canKeepCode,
   freeFinishedCompilations,
@@ -15,6 +14,7 @@ import {
 } from '../src/os/compiled-code.js';
 import { ownShareOfContainer } from '../src/os/container-memory.js';
 import { collectWhenIdle, PROCESS_HEAP } from '../src/os/idle-collector.js';
+import { restartWithSettings } from '../src/os/memory-settings.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { makeNonBlocking } from '../src/os/terminal.js';
 import type { Access } from './access.js';
@@ -37,7 +37,7 @@ const FLUSH_TIMEOUT_MS = 500;
 const serve: Serve = async (options) => {
   const { maxMemory } = options;
   const limitBytes = maxMemory === 'auto' ? (ownShareOfContainer(options.memoryReserve) ?? 0) : maxMemory;
-  restartWithAllocator(limitBytes);
+  restartWithSettings(limitBytes, Object.values(options));
   const keepsCode = canKeepCode(limitBytes);
   if (keepsCode) stopReducer();
   else releaseReducer();

@@ -4,7 +4,7 @@ import { execFile, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { parseBytes } from '../../src/base/quantity.js';
-import { missingVariables } from '../../src/os/allocator.js';
+import { missingVariables } from '../../src/os/memory-settings.js';
 import type { Address } from '../../src/ports/network.js';
 import type { Shell } from '../harness/shell.js';
 import { ServerProcess } from './server-process.js';

@@ -2,8 +2,10 @@
  * Runs a node as a child process that cannot outlive its parent. However the parent exits, the IPC channel closes, and
  * the child then shuts down.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { MEMORY_FLAGS } from '../../src/os/memory-settings.js';
 
 /** The flag that makes kvd stop when the channel to its parent closes. */
 export const EXIT_WITH_PARENT_FLAG = '--exit-with-parent';
@@ -43,8 +45,9 @@ export function nodeSpawner(entry: string, env: NodeJS.ProcessEnv): SpawnNode {
   // printed restart command.
   const childEnv = { QUORAL_FOUNDER_WAIT: '0', ...Object.fromEntries(inherited) };
   return (args, listeners) => {
-    // Node.js options given to `kvd dev` are meant for the nodes.
-    const child = spawn(process.execPath, [...process.execArgv, entry, ...args, EXIT_WITH_PARENT_FLAG], {
+    // Node.js options given to `kvd dev` are meant for the nodes. A child has a channel, so it cannot start itself again with its own.
+    const flags = [...process.execArgv, ...MEMORY_FLAGS];
+    const child = spawn(process.execPath, [...flags, entry, ...args, EXIT_WITH_PARENT_FLAG], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       env: childEnv,
     });

@@ -10,7 +10,7 @@
 import { setFlagsFromString } from 'node:v8';
 
 const MIB = 1024 * 1024;
-/** A later V8 may reject a flag. Raise this if `test/os/compiled-code.long.test.ts` then passes on that version. */
+/** A later V8 may reject a flag. Raise this if `test/os/compiled-code.long.test.ts` and `test/os/memory-settings.test.ts` then pass on that version. */
 const NODE_MAJOR_MAX = 26;
 /** A smaller node needs the memory that the reducer frees. */
 const LIMIT_BYTES_MIN = 1024 * MIB;
@@ -18,6 +18,7 @@ const LIMIT_BYTES_MIN = 1024 * MIB;
 const NEVER_MS = -1000;
 
 const nodeMajor = Number.parseInt(process.versions.node, 10);
+export const HAS_KNOWN_FLAGS = nodeMajor <= NODE_MAJOR_MAX;
 const DEFAULT_DELAY_MS = 30_000;
 
 /** Keeps the reducer from setting its timer until {@link releaseReducer} or {@link stopReducer}, by when the node's memory limit is known. */
@@ -62,5 +63,5 @@ export function freeFinishedCompilations(): void {
 }
 
 function setFlag(flag: string): void {
-  if (nodeMajor <= NODE_MAJOR_MAX) setFlagsFromString(flag);
+  if (HAS_KNOWN_FLAGS) setFlagsFromString(flag);
 }

@@ -3,8 +3,8 @@
 import { CACHE_BYTES_DEFAULT } from '../base/memory-plan.js';
 import type { NodeOptions } from '../node/options.js';
 import type { ServerOptions } from '../options/table.js';
-import { missingVariables } from '../os/allocator.js';
 import { canReadCgroups, containerMemoryLimit, hostMemory, machineMemory } from '../os/container-memory.js';
+import { missingVariables } from '../os/memory-settings.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 
