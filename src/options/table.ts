@@ -181,10 +181,10 @@ const TABLE = {
     fallback: 'atomic-deletes',
     help: 'how Redis MSET, DEL and UNLINK write several keys: atomic-deletes, independent or atomic',
   }),
-  /** Whether CLIENT LIST, and the ids in CLIENT KILL and UNBLOCK, cover this node or all nodes. */
+  /** Whether CLIENT LIST, KILL and UNBLOCK cover all nodes or this node. */
   redisClientList: option(oneOf('scope', ['node', 'cluster']), {
-    fallback: 'node',
-    help: "whose clients Redis CLIENT LIST shows: node or cluster (for BullMQ's getWorkers)",
+    fallback: 'cluster',
+    help: 'whose clients Redis CLIENT LIST and CLIENT KILL cover: cluster or node',
   }),
   /** The `server` field of HELLO's reply. */
   redisHelloServer: option(oneOf('name', ['quoral', 'redis']), {

@@ -38,7 +38,7 @@ test('defaults', async (t) => {
     restored: false,
     reclaimIdentity: false,
     sentinelName: 'mymaster',
-    redisClientList: 'node',
+    redisClientList: 'cluster',
     redisHelloServer: 'quoral',
     sentinelListen: '',
     sentinelAdvertise: '',

@@ -3,7 +3,7 @@
  * under the same title; its first word is the type's name.
  */
 import { pageName } from '../../src/collections/tree/refs.js';
-import { CLIENT_END, CLIENT_LIST } from '../../src/gateway/redis/clients/cluster-clients.js';
+import { CLIENT_END, CLIENT_KILL, CLIENT_LIST } from '../../src/gateway/redis/clients/cluster-clients.js';
 import { CALL_FATE, CALL_NOTE } from '../../src/legacy-retries/rpcs.js';
 import {
   CONFIG_ACCEPT,
@@ -338,6 +338,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   SENTINEL_STATE: map(SENTINEL_STATE.type, { rank: 5 }),
   CLIENT_LIST: map(CLIENT_LIST.type, { after: 0 }),
   CLIENT_END: map(CLIENT_END.type, { step: 'kill', id: 9 }),
+  CLIENT_KILL: map(CLIENT_KILL.type, { user: 'app' }),
   LAGGING: map(LAGGING.type, { disks: ['a'] }),
   MONITOR_INTEREST: map(MONITOR_INTEREST.type, { wanted: true }),
   MONITOR_LINES: map(MONITOR_LINES.type, MONITOR_LINES.request.write({ lines: '1.0 [0 c:1] "PING"' })),

@@ -133,6 +133,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   SENTINEL_STATE: 0xa8,
   CLIENT_LIST: 0xa9,
   CLIENT_END: 0xaa,
+  CLIENT_KILL: 0xae,
   LAGGING: 0xac,
   WATCH_TARGETS: 0x77,
   WATCH_POLL: 0x78,

@@ -151,7 +151,7 @@ export class Inbound {
     const { clock, random, log, hasher, usage } = ports;
     const { name, software, fsync, storage, cacheBytes } = options;
     let runId: string | undefined;
-    const clients = new Clients(options.redisClientList === 'cluster' ? random : undefined);
+    const clients = new Clients(options.redisClientList === 'cluster' ? parts.history.run : undefined);
     service.authenticator.onRevoked = (principal) => clients.closeAllOf(principal);
     service.authenticator.onRulesChanged = () => clients.checkSubscriptions();
     return {

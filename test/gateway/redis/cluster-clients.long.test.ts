@@ -1,4 +1,4 @@
-/** `--redis-client-list cluster`. Node `d` lacks the option. */
+/** CLIENT LIST, KILL and UNBLOCK across nodes. Node `d` has `--redis-client-list node`. */
 import t from 'tap';
 import { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, subscriber } from './pubsub-rig.js';
@@ -6,7 +6,7 @@ import { SecuredRig } from './secured-rig.js';
 
 const cluster = await formCluster({
   nodes: [...'abcd'],
-  optionsOf: (name) => ({ redisClientList: name === 'd' ? 'node' : 'cluster' }),
+  optionsOf: (name) => (name === 'd' ? { redisClientList: 'node' } : {}),
 });
 const named = (node: string, name = node) => subscriber(cluster, node, `CLIENT SETNAME ${name}`);
 const idOf = async (client: RespClient) => (await client.run('CLIENT', 'ID')).slice(1);
@@ -56,6 +56,28 @@ t.test('an id selects its own client through any node, and never another', async
   );
 });
 
+t.test('every filter of KILL covers all nodes', async (t) => {
+  const listeners = [];
+  for (const node of 'abcd') listeners.push(await subscriber(cluster, node, 'SUBSCRIBE news'));
+  t.strictSame(await a.lines('CLIENT KILL TYPE pubsub LADDR b:7400', 'CLIENT KILL TYPE pubsub'), [
+    ':1',
+    ':3',
+  ]);
+  for (const [form, expected] of [
+    [[], '+OK'],
+    [['ADDR'], ':1'],
+  ] as const) {
+    const victim = await named('c', 'victim');
+    listeners.push(victim);
+    const [address] = await listed(a, 'addr', 'ID', await idOf(victim));
+    t.equal(await a.run('CLIENT', 'KILL', ...form, address!), expected);
+  }
+  t.equal(await a.run('CLIENT', 'KILL', 'nowhere:1'), '-ERR No such client');
+  await cluster.run(100);
+  t.ok(listeners.every(({ isClosed }) => isClosed));
+  t.strictSame(await listed(a, 'name'), [...'abcd']);
+});
+
 t.test('a list of several pages has each client once, also in a pipeline', async (t) => {
   const names = Array.from({ length: 100 }, (_, i) => `${i}`.padEnd(i === 50 ? 200_000 : 3000, 'x'));
   const workers: RespClient[] = [];
@@ -74,6 +96,7 @@ t.test('a frozen and a dead peer are left out, and ids do not return with a rest
   t.strictSame(await listed(a, 'name'), [...'abd']);
   await cluster.run(100);
   t.matchStrict(b.replies.at(-1), /^-.*c did not answer/);
+  t.matchStrict(await b.run('CLIENT', 'KILL', 'TYPE', 'pubsub'), /^-.*c did not answer/);
   cluster.crash('c');
   t.strictSame(await listed(a, 'name'), [...'abd']);
   await cluster.until(cluster.start('c'));
@@ -83,7 +106,7 @@ t.test('a frozen and a dead peer are left out, and ids do not return with a rest
 });
 
 t.test("a user who may only list cannot end another node's client", async (t) => {
-  const rig = await SecuredRig.formed(['a', 'b'], { redisClientList: 'cluster' });
+  const rig = await SecuredRig.formed(['a', 'b']);
   const id = await idOf(rig.admin);
   const lines = ['CLIENT LIST', `CLIENT KILL ID ${id}`, `CLIENT UNBLOCK ${id}`];
   t.matchStrict(await (await rig.user('app', '+@all -@admin', 'b')).lines(...lines), [
@@ -96,13 +119,13 @@ t.test("a user who may only list cannot end another node's client", async (t) =>
     /^-NOPERM/,
     /^-NOPERM/,
   ]);
+  t.strictSame(await rig.admin.lines('CLIENT KILL USER app'), [':1'], 'but an administrator can');
 });
 
 t.test('beside an older release, a node lists its own clients and names itself as the master', async (t) => {
   const mixed = await formCluster({
     nodes: ['a', 'b'],
-    optionsOf: (name) =>
-      name === 'a' ? { featureLevelMax: 7 } : { redisClientList: 'cluster', sentinelListen: 'b:26379' },
+    optionsOf: (name) => (name === 'a' ? { featureLevelMax: 7 } : { sentinelListen: 'b:26379' }),
   });
   await subscriber(mixed, 'a', 'PING');
   const list = await (await RespClient.connect(mixed, 'b')).run('CLIENT', 'LIST');

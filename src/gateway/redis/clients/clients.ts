@@ -1,5 +1,4 @@
 /** The registry of a node's Redis connections, for CLIENT LIST, CLIENT KILL and INFO. */
-import type { Random } from '../../../ports/random.js';
 import type { Principal } from '../../../service/access/principal.js';
 import type { Client } from './client.js';
 
@@ -17,11 +16,13 @@ export class Clients {
   /** Bytes sent to closed connections, minus the total at the last reset. */
   #sentBytes = 0;
 
-  /** @param random makes it cluster-wide: ids start at one of 2^51 numbers, so that they match none of another node or an earlier run. */
-  constructor(random?: Random) {
-    this.isClusterWide = random !== undefined;
-    if (random !== undefined)
-      this.#lastId = CLUSTER_IDS_FROM + random.below(2 ** 19) * 2 ** 32 + random.u32();
+  /**
+   * @param run the random hex id of the node's run, which makes it cluster-wide: ids start at one of 2^51 numbers, so that they match none of
+   *   another node or an earlier run.
+   */
+  constructor(run?: string) {
+    this.isClusterWide = run !== undefined;
+    if (run !== undefined) this.#lastId = CLUSTER_IDS_FROM + Number(BigInt.asUintN(51, BigInt(`0x${run}`)));
   }
 
   get count(): number {

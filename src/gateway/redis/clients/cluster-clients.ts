@@ -1,6 +1,6 @@
 /**
- * Lists the Redis clients of all nodes, and kills or unblocks one of them by its id, for `--redis-client-list cluster`. Every node answers its
- * peers, with or without that option. The sender has checked the user's permission.
+ * Lists, kills and unblocks the Redis clients of all nodes. A node answers its peers even with `--redis-client-list node`. The sender has
+ * checked the user's permission.
  *
  * Only ids that are unique in the cluster leave a node, or are accepted from another, so an id never selects the wrong client.
  */
@@ -40,6 +40,13 @@ const LISTS_AT_ONCE = 4;
 
 const clientType = s.optional(s.oneOf('normal', 'master', 'replica', 'pubsub'));
 const text = s.optional(s.string);
+const killFields = {
+  type: clientType,
+  address: text,
+  localAddress: text,
+  user: text,
+  ageMinSeconds: s.optional(s.number),
+};
 
 export const CLIENT_LIST = peerRpc('CLIENT_LIST', 0xa9, {
   level: SHARED_CLIENTS_LEVEL,
@@ -50,24 +57,25 @@ export const CLIENT_LIST = peerRpc('CLIENT_LIST', 0xa9, {
 export const CLIENT_END = peerRpc('CLIENT_END', 0xaa, {
   level: SHARED_CLIENTS_LEVEL,
   request: s.steps({
-    kill: {
-      id: s.count,
-      type: clientType,
-      address: text,
-      localAddress: text,
-      user: text,
-      ageMinSeconds: s.optional(s.number),
-    },
+    kill: { id: s.count, ...killFields },
     unblock: { id: s.count, mode: s.oneOf('timeout', 'error') },
   }),
   reply: s.map({ count: s.integer(0, 1) }),
+});
+
+export const CLIENT_KILL = peerRpc('CLIENT_KILL', 0xae, {
+  feature: 'client-kill',
+  request: s.map(killFields),
+  reply: s.map({ count: s.count }),
 });
 
 type Page = ReplyOf<typeof CLIENT_LIST>;
 
 export interface ClientsPeer extends RpcPeer {
   readonly name: string;
+  readonly isUp: boolean;
   readonly isLive: boolean;
+  readonly hasFailedStorage: boolean;
   supports(rpc: PeerRpc): boolean;
 }
 
@@ -82,6 +90,7 @@ export class ClusterClients {
   readonly handlers = [
     handle(CLIENT_LIST, (request) => this.#page(request)),
     handle(CLIENT_END, (request) => ({ count: this.#end(request) ? 1 : 0 })),
+    handle(CLIENT_KILL, (filter) => ({ count: this.#killAll(filter) })),
   ];
   readonly #options: ClusterClientsOptions;
   readonly #lists = new Semaphore(LISTS_AT_ONCE);
@@ -99,10 +108,14 @@ export class ClusterClients {
     return memory.run(() => this.#lists.run(1, () => this.#collect(filter, memory, deadlineMs)));
   }
 
-  /** Closes another node's client, if it matches the whole filter. Returns 0 or 1. */
-  async kill(id: number, { type, address, localAddress, user, ageMinSeconds }: KillFilter): Promise<number> {
+  /** Closes the other nodes' clients that match the whole filter. @returns their number. @throws KvError if a node does not answer. */
+  async kill({ id, type, address, localAddress, user, ageMinSeconds }: KillFilter): Promise<number> {
     if ([address, localAddress, user].some((value = '') => value.length > FIELD_BYTES_MAX)) return 0;
-    return this.#endOnPeers({ step: 'kill', id, type, address, localAddress, user, ageMinSeconds });
+    const filter = { type, address, localAddress, user, ageMinSeconds };
+    if (id !== undefined) return this.#endOnPeers({ step: 'kill', id, ...filter });
+    const { count, silent } = await this.#callAll(CLIENT_KILL, filter);
+    if (silent === '') return count;
+    throw indefinite('TIMEOUT', `${silent} did not answer, and may still have such clients; try again`);
   }
 
   /** Ends the wait of another node's client. Returns 0 or 1. */
@@ -113,7 +126,8 @@ export class ClusterClients {
   /** Each round reserves and fetches one page of every node that has more. */
   async #collect(filter: ListFilter, memory: ResultMemory, deadlineMs: number): Promise<string> {
     const { clock } = this.#options;
-    const nodes = [undefined, ...this.#peers()].map((peer) => ({ peer, lines: '', after: 0, isDone: false }));
+    const peers = this.#peers(CLIENT_LIST).filter((peer) => peer.isLive || peer.hasFailedStorage);
+    const nodes = [undefined, ...peers].map((peer) => ({ peer, lines: '', after: 0, isDone: false }));
     for (let open = nodes; open.length > 0; open = open.filter(({ isDone }) => !isDone)) {
       if (clock.monotonicMs() >= deadlineMs)
         throw definite('BUSY', 'listing the clients of all nodes took too long; retry later');
@@ -149,15 +163,28 @@ export class ClusterClients {
 
   async #endOnPeers(request: RequestOf<typeof CLIENT_END>): Promise<number> {
     if (!isId(request.id)) return 0;
-    const peers = this.#peers();
-    const replies = await Promise.all(peers.map((peer) => this.#call(peer, CLIENT_END, request)));
-    if (replies.some((reply) => reply?.count === 1)) return 1;
-    const silent = peers.filter((_, i) => replies[i] === undefined).map(({ name }) => name);
-    if (silent.length === 0) return 0;
-    throw indefinite(
-      'TIMEOUT',
-      `${silent.join(', ')} did not answer, and may have that client; check CLIENT LIST`,
-    );
+    const { count, silent } = await this.#callAll(CLIENT_END, request);
+    if (count > 0 || silent === '') return count;
+    throw indefinite('TIMEOUT', `${silent} did not answer, and may have that client; check CLIENT LIST`);
+  }
+
+  /** It also asks a connected peer that is silent, because that still has its clients when it resumes. */
+  async #callAll<Q>(rpc: PeerRpc<Q, { readonly count: number }>, request: NoInfer<Q>) {
+    const peers = this.#peers(rpc);
+    const replies = await Promise.all(peers.map((peer) => this.#call(peer, rpc, request)));
+    return {
+      count: replies.reduce((sum, reply) => sum + (reply?.count ?? 0), 0),
+      silent: peers.flatMap(({ name }, i) => (replies[i] === undefined ? name : [])).join(', '),
+    };
+  }
+
+  #killAll(request: RequestOf<typeof CLIENT_KILL>): number {
+    const [filter, context] = [{ ...request, skipMe: false }, this.#context()];
+    const matches = this.#options.clients
+      .all()
+      .filter((client) => matchesFilter(client, filter, undefined, context));
+    for (const client of matches) client.kill();
+    return matches.length;
   }
 
   #end(request: RequestOf<typeof CLIENT_END>): boolean {
@@ -179,8 +206,8 @@ export class ClusterClients {
     return within(this.#options.clock, CALL_MS, peer.call(rpc, request, CALL_MS)).catch(() => undefined);
   }
 
-  #peers(): ClientsPeer[] {
-    return [...this.#options.peers()].filter((peer) => peer.isLive && peer.supports(CLIENT_LIST));
+  #peers(rpc: PeerRpc): ClientsPeer[] {
+    return [...this.#options.peers()].filter((peer) => peer.isUp && peer.supports(rpc));
   }
 
   #context(): ClientContext {

@@ -38,7 +38,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
     subcommands: [
       {
         name: 'id',
-        summary: 'Returns the id of this connection, which is unique until the node restarts.',
+        summary: 'Returns the id of this connection, which is unique in the cluster.',
         since: '5.0.0',
         begin: (context) => context.reply((reply) => reply.integer(context.session.id)),
       },
@@ -78,7 +78,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
         name: 'list',
         syntax: `${CLIENT_TYPE} [ID client-id:integer ...]`,
         flags: ADMIN,
-        summary: 'Lists the Redis clients of this node, or with --redis-client-list cluster of all nodes.',
+        summary: 'Lists the Redis clients of all nodes.',
         complexity: 'O(N) where N is the number of connections',
         begin: list,
       },
@@ -86,7 +86,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
         name: 'kill',
         syntax: `<filter: old-format | <new-format: ${KILL_FILTERS} ...>>`,
         flags: ADMIN,
-        summary: 'Closes connections by address or by filter.',
+        summary: 'Closes connections on all nodes, by address or by filter.',
         complexity: 'O(N) where N is the number of connections',
         begin: kill,
       },
@@ -222,27 +222,36 @@ function kill(context: CommandContext, args: RequestArguments): void {
   const filter: KillFilter | string = isOldForm ? { address: args.text(2), skipMe: false } : killFilter(args);
   if (typeof filter === 'string') return context.fail(filter);
   const { session: me, host } = context;
-  if (filter.id !== undefined && mayBeOnPeer(context, filter.id)) {
-    context.audit({ id: filter.id });
-    return context.replyWith(host.clusterClients.kill(filter.id, filter).then(countReply));
-  }
   const clientContext = clientContextOf(context);
   const sessions = host.clients.all().filter((session) => matchesFilter(session, filter, me, clientContext));
-  if (isOldForm && sessions.length === 0) return context.fail('ERR No such client');
-  if (sessions.length === 0 && filter.user !== undefined)
-    return context.replyWith(killNone(context, filter.user));
-  if (sessions.length > 0) context.audit({ connections: sessions.length });
   for (const session of sessions) if (session !== me) session.kill();
-  context.reply(isOldForm ? OK : (reply) => reply.integer(sessions.length));
+  // An id, or an address in the old form, selects at most one client.
+  const isFound =
+    filter.id === undefined ? isOldForm && sessions.length > 0 : !mayBeOnPeer(context, filter.id);
+  const asksPeers = host.clients.isClusterWide && !isFound;
+  const replyOf = async (): Promise<Reply> => {
+    let count = sessions.length;
+    try {
+      if (asksPeers) count += await host.clusterClients.kill(filter);
+    } catch (error) {
+      // The silent node may still close connections.
+      context.audit();
+      throw error;
+    }
+    if (count > 0) context.audit({ connections: count });
+    if (count === 0 && isOldForm) throw new ReplyError('ERR No such client');
+    if (count === 0 && filter.user !== undefined) await requireUser(context, filter.user);
+    return isOldForm ? OK : countReply(count);
+  };
+  context.replyWith(replyOf());
   // A client that kills its own connection still receives the reply.
   if (sessions.includes(me)) me.closeAfterReplies();
 }
 
 /** The users are loaded only if nothing matched, so that closing connections needs no quorum. */
-async function killNone({ session }: CommandContext, name: string): Promise<Reply> {
+async function requireUser({ session }: CommandContext, name: string): Promise<void> {
   const users = await session.store.users().list();
   if (!users.some((user) => user.name === name)) throw new ReplyError(`ERR No such user '${name}'`);
-  return (reply) => reply.integer(0);
 }
 
 /** Parses the `<filter> <value>` form. Returns the filter, or an error text. */
