@@ -112,6 +112,10 @@ export const PUBSUB_COUNTERS = {
     'pubsub_dropped_total',
     'Messages not sent to such a peer, because its link was too slow or had just ended.',
   ),
+  gaps: counter(
+    'pubsub_gaps_total',
+    'Subscribers that may have missed a message. Redis clients are disconnected, and the library calls `onGap`.',
+  ),
   slowSubscribers: counter(
     'pubsub_slow_subscribers_total',
     'Subscribers that were disconnected for reading too slowly.',

@@ -25,7 +25,7 @@ export interface AnnouncedState<Q> {
   /** For a state that has no messages for changes: it is sent whole whenever this value differs. */
   version?(): unknown;
   /** Whether a call that ends with this error counts as failed. By default, all do. */
-  isFailure?(error: unknown): boolean;
+  isFailure?(error: unknown, link: AnnouncedLink): boolean;
 }
 
 /** What one connection has been told. */
@@ -70,7 +70,7 @@ export class Announcements<Q> {
     const state = this.#state;
     const calls = messages.map((message) =>
       link.call(state.rpc, message, state.timeoutMs).catch((error: unknown) => {
-        if (state.isFailure?.(error) ?? true) told.failed.push(message);
+        if (state.isFailure?.(error, link) ?? true) told.failed.push(message);
       }),
     );
     told.ended = calls.length === 1 ? calls[0] : Promise.all(calls);

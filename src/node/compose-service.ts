@@ -234,7 +234,7 @@ export function composeService(context: ServiceContext) {
     startedMs,
     onTick,
     onLinkUp(): void {
-      // In a small cluster, a new node can own slots before the next tick, and would report no expiry there.
+      // Otherwise the peer's writes and expiries would have no events until the next tick.
       if (coordinator.events !== undefined) void settings.announce();
     },
   };

@@ -50,11 +50,27 @@ export type EventOnKey = readonly [key: string, event: KeyEvent];
 /** Whose subscribers get an event; by default, those of the whole cluster. */
 export type Reach = 'cluster' | 'node';
 
-/** A node has one only while notifications are on. */
+/** Names events or messages that two nodes may publish, so that subscribers get them once. */
+export interface PublicationId {
+  readonly publication: string;
+  /** The node that ran the transaction has not reported back, so its sender publishes them too. */
+  readonly isRepeat: boolean;
+}
+
+/** A node has one only while notifications are on. All keys are stored keys. */
 export interface EventSink {
   readonly enabled: readonly KeyEvent[];
-  /** @param events of committed changes, with stored keys. */
-  publish(events: readonly EventOnKey[], reach?: Reach): void;
+  /**
+   * @param events of committed changes.
+   * @returns what the write's reply must wait for, so that the events of a later write cannot overtake these. It never rejects.
+   */
+  publish(events: readonly EventOnKey[], reach?: Reach, id?: PublicationId): Promise<unknown> | undefined;
+  /** The channels that would carry these events. */
+  addressesOf(
+    events: readonly EventOnKey[],
+  ): { readonly kind: 'channel' | 'shard'; readonly channel: string }[];
+  /** A write of these keys may have committed without its events. */
+  onLoss(keys: Iterable<string>): void;
 }
 
 const EVENTS: ReadonlySet<string> = new Set(Object.values(EVENTS_BY_CLASS).flat());

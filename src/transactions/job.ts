@@ -3,7 +3,7 @@
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { assert } from '../base/errors.js';
 import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
-import type { EventOnKey } from '../ops/key-events.js';
+import type { EventOnKey, PublicationId } from '../ops/key-events.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { RequestTerms } from '../scheduling/request-terms.js';
 import type { ResultMemory } from '../scheduling/result-memory.js';
@@ -30,7 +30,7 @@ const SCRIPT_STEPS = 4000;
 
 export interface JobParts extends RunnerParts {
   readonly limits: TransactionLimits;
-  readonly publishEvents: (events: readonly EventOnKey[]) => void;
+  readonly publishEvents: (events: readonly EventOnKey[], id?: PublicationId) => Promise<unknown> | undefined;
 }
 
 export interface JobCaller {
@@ -62,7 +62,7 @@ export class Job<R> implements JobState {
   readonly inputSize: InputSize;
   readonly memory: ResultMemory | undefined;
   readonly sender: Sender | undefined;
-  readonly publisher: Pick<Publisher<R>, 'isNext'> | undefined;
+  readonly publisher: Publisher<R> | undefined;
   /** These two name it in reports. */
   readonly client: TransactionClient | undefined;
   readonly script: string | undefined;
@@ -327,12 +327,13 @@ export class Job<R> implements JobState {
     else this.#smallCleanUp = released;
   }
 
-  /** Publishes the events and then the messages of the run that counts, at the first call. @returns the delivery of any messages. */
-  publish({ events, publication }: Finished): Promise<unknown> | undefined {
+  /** Publishes the events and then the messages of the run that counts, at the first call. @returns their delivery, if any. */
+  publish({ events, publication, repeatId }: Finished): Promise<unknown> | undefined {
     if (this.#hasPublished) return this.#delivered;
     this.#hasPublished = true;
-    if (events !== undefined) this.#parts.publishEvents(events);
-    this.#delivered = publication?.();
+    const id = repeatId ?? this.sender?.publicationId;
+    const confirmed = events && this.#parts.publishEvents(events, id);
+    this.#delivered = publication === undefined ? confirmed : Promise.all([confirmed, publication(id)]);
     return this.#delivered;
   }
 

@@ -1,6 +1,7 @@
 /** What a caller asks of a transaction, and what it gets back. */
 
 import { assert } from '../base/errors.js';
+import type { EventOnKey, PublicationId } from '../ops/key-events.js';
 import type { Watch } from '../ops/sequence.js';
 import type { TransactionId } from './protocol/intent.js';
 import type { TransactionView } from './view.js';
@@ -53,7 +54,7 @@ export interface TransactionRequest<R> {
 }
 
 /** Sends a run's messages. Resolves when the subscribers' nodes have confirmed them, or have failed to. Never rejects. */
-export type Publication = () => Promise<unknown>;
+export type Publication = (id?: PublicationId) => Promise<unknown>;
 
 export interface Publisher<R> {
   /** Whether its messages need not wait for anything else of its client. Only then may the arbiter publish them. */
@@ -113,8 +114,15 @@ export interface Sender {
   readonly name: string;
   /** Whether this node may publish the transaction's messages. */
   readonly mayPublish: boolean;
+  /** Set if the sender repeats the events and messages when this node does not report back. */
+  readonly publicationId: PublicationId | undefined;
   /** The transaction shares a key with transactions from these members. */
   onMet(sources: ReadonlySet<string | undefined>): void;
   /** Whether the sender agrees that this round of this attempt commits the outcome. Never rejects. */
-  offer(id: TransactionId, round: number, outcome: TransactionOutcome<unknown>): Promise<boolean>;
+  offer(
+    id: TransactionId,
+    round: number,
+    outcome: TransactionOutcome<unknown>,
+    events?: readonly EventOnKey[],
+  ): Promise<boolean>;
 }

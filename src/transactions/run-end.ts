@@ -1,10 +1,10 @@
 /** Why a run, or a transaction's part in an attempt, has ended. `next-run.ts` decides what follows from each reason. */
 import type { KvError } from '../base/errors.js';
-import type { EventOnKey } from '../ops/key-events.js';
+import type { EventOnKey, PublicationId } from '../ops/key-events.js';
 import { LimitError, type SizeLimits } from './limits.js';
 import type { ListingQuery } from './listings/listing.js';
 import type { Holder } from './protocol/steps.js';
-import type { Publication, TransactionOutcome } from './request.js';
+import { type Publication, type Publisher, resultOf, type TransactionOutcome } from './request.js';
 import type { ViewWrites } from './view.js';
 
 /** The function has returned or thrown. */
@@ -13,6 +13,8 @@ export interface Finished<R = unknown> {
   readonly writes: ViewWrites;
   readonly events?: readonly EventOnKey[] | undefined;
   readonly publication?: Publication | undefined;
+  /** Set if the run was forwarded, and its node may have published the events and messages too. */
+  readonly repeatId?: PublicationId | undefined;
   /** The keys from whose waiters it may have taken something. Undefined if that may be any that it wrote. */
   readonly taken?: ReadonlySet<string> | undefined;
   /** @throws what the function threw. */
@@ -131,6 +133,22 @@ export function publishes(end: RunEnd): boolean {
   return end.kind === 'finished' && end.publication !== undefined;
 }
 
+/** Asks the publisher for the messages of a run that has returned. */
+export function withPublication<R>(run: Finished<R>, publisher: Publisher<R> | undefined): Finished<R> {
+  if (publisher === undefined) return run;
+  let outcome: TransactionOutcome<R>;
+  try {
+    outcome = run.outcome();
+  } catch {
+    return run;
+  }
+  try {
+    return { ...run, publication: publisher.publicationOf(resultOf(outcome)), outcome: () => outcome };
+  } catch (error) {
+    return thrownRun(error);
+  }
+}
+
 export function overLimit(limit: keyof SizeLimits): OverLimit {
   return { kind: 'over limit', writes: NOTHING_WRITTEN, limit };
 }
@@ -141,7 +159,10 @@ export function lacksListings(queries: readonly ListingQuery[]): LacksListings {
 
 /** The run of a function that has thrown. */
 export function failedRun(error: unknown): Run<never> {
-  if (error instanceof LimitError) return overLimit(error.limit);
+  return error instanceof LimitError ? overLimit(error.limit) : thrownRun(error);
+}
+
+function thrownRun(error: unknown): Finished<never> {
   return {
     kind: 'finished',
     writes: NOTHING_WRITTEN,

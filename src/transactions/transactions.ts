@@ -139,7 +139,7 @@ export class Transactions {
       roundTrips,
       limits: this.limits,
       enabledEvents: () => coordinator.events?.enabled,
-      publishEvents: (events) => coordinator.events?.publish(events),
+      publishEvents: (events, id) => coordinator.events?.publish(events, 'cluster', id),
     };
     this.#clock = clock;
     this.#coordinator = coordinator;
@@ -191,6 +191,9 @@ export class Transactions {
     } catch (error) {
       if (error instanceof KvError && caller.memory?.mayRetry(error) !== true)
         meter.onAtomic(origin, startMs, error);
+      // The sender of a forwarded job may still learn the outcome.
+      if (error instanceof KvError && !error.definite && !job.isForwarded)
+        this.#coordinator.events?.onLoss(job.keys.keys());
       throw error;
     } finally {
       job.runner.end();

@@ -1,8 +1,10 @@
-/** The rules for the messages of transactions are sufficient in their model, and each one is necessary. */
+/** The rules for the order and the loss of messages are sufficient in their models, and each one is necessary. */
 import t from 'tap';
 import { checkRules } from './check-rules.js';
+import { LOSS_RULES, lossModel } from './message-loss.js';
 import { MESSAGE_RULES, messageModel } from './message-order.js';
 import { search } from './search.js';
 
 checkRules(t, 'three transactions on one key', MESSAGE_RULES, (without) => messageModel([0, 0, 0], without));
 t.equal(search(messageModel([0, 0, 1])).violation, undefined, 'a connection on two keys');
+checkRules(t, 'a subscriber behind a link that breaks', LOSS_RULES, lossModel);

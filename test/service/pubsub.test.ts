@@ -3,9 +3,12 @@ import t from 'tap';
 import { definite, indefinite } from '../../src/base/errors.js';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { WorkBudget } from '../../src/scheduling/work-budget.js';
+import { DeliveryQueue } from '../../src/service/pubsub/delivery-queue.js';
+import { MISSED_BYTES_MAX, type Missed } from '../../src/service/pubsub/missed-topics.js';
 import { PubSub } from '../../src/service/pubsub/pubsub.js';
 import { LINK_BACKLOG_BYTES_MAX } from '../../src/service/pubsub/remote-node.js';
-import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
+import { INTEREST, MISSED, PUBLISH } from '../../src/service/pubsub/rpcs.js';
+import { TopicLog } from '../../src/service/pubsub/topic-log.js';
 import type { Message } from '../../src/service/pubsub/topics.js';
 import type { Body } from '../../src/wire/body.js';
 import { Flusher } from '../../src/wire/outbox.js';
@@ -14,6 +17,7 @@ import { callOver, serveRpc } from '../support/peer-rpcs.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const MESSAGE: Message = { kind: 'channel', channel: 'c', payload: Buffer.from('m') };
+const IS_FULL = Object.getOwnPropertyDescriptor(DeliveryQueue.prototype, 'isFull')!;
 const SUBSCRIBED = { topics: [{ kind: 'channel', name: 'c', count: 1 }] } as const;
 
 function rig() {
@@ -27,14 +31,21 @@ function rig() {
     supports: () => true,
     isClosed: false,
     heardAtMs: 0,
+    rttMs: 1,
+    isConnecting: false,
+    clockReading: undefined,
     outbox: { pendingBytes: 0 },
-    call: callOver(async (_type, body) => {
-      sent.push(body);
+    call: callOver(async (type, body) => {
+      if (type !== MISSED.type) sent.push(body);
       return { receivers: [1] };
     }),
   };
   const ignore = (): void => {};
   const pubsub = new PubSub({
+    run: 'r',
+    ownWallMs: () => 0,
+    roundTrips: { waitMs: (floorMs) => floorMs },
+    isAlive: () => true,
     work: new WorkBudget(clock),
     clock,
     log: {
@@ -71,7 +82,7 @@ for (const [error, next, expected] of [
     async (t) => {
       const { pubsub, link, sent, clock } = rig();
       const { call } = link;
-      const subscriber = { onMessage: () => true };
+      const subscriber = { onMessage: () => true, onLoss() {} };
       await Promise.all([pubsub.subscribe(subscriber, 'channel', ['a', 'b', 'c']), clock.settle()]);
       link.call = () => Promise.reject(error);
       await Promise.all([pubsub.unsubscribe(subscriber, 'channel', ['a']), clock.settle()]);
@@ -94,6 +105,46 @@ t.test('messages for a congested link are dropped, with one warning', async (t) 
   t.strictSame(warnings, ['dropping pub/sub messages for a slow peer']);
   link.outbox.pendingBytes = 0;
   t.equal(await publish(), 1);
+  t.strictSame(
+    parse(PUBLISH.request, sent[0])!.missed,
+    [{ kind: 'channel', channel: 'c' }],
+    'the peer learns of it',
+  );
+});
+
+t.test('a full delivery queue drops messages and events, and tells their subscribers', async (t) => {
+  const { pubsub, link, sent, clock } = rig();
+  const losses: string[] = [];
+  await pubsub.onInterest(link, { topics: [{ kind: 'channel', name: 'event', count: 1 }] });
+  for (const name of ['c', 'event', 'other'])
+    void pubsub.subscribe({ onMessage: () => true, onLoss: () => losses.push(name) }, 'channel', [name]);
+  await clock.settle();
+  Object.defineProperty(DeliveryQueue.prototype, 'isFull', { get: () => true });
+  await pubsub.onPublish(link, { messages: [MESSAGE] });
+  void pubsub.publishEvents([{ ...MESSAGE, channel: 'event' }], 1, 1, 'cluster');
+  Object.defineProperty(DeliveryQueue.prototype, 'isFull', IS_FULL);
+  await clock.settle();
+  pubsub.onTick();
+  t.strictSame(losses, ['c', 'event']);
+  t.strictSame(parse(PUBLISH.request, sent.at(-1))!.missed, [{ kind: 'channel', channel: 'event' }]);
+});
+
+t.test('the log names the channels after a position, or all once it has forgotten some', async (t) => {
+  const log = new TopicLog('r');
+  const add = (channel: string) => log.add({ kind: 'channel', channel });
+  const namesOf = (missed: Missed) =>
+    missed === 'all' ? missed : missed.map(({ channel }) => channel).join();
+  add('a');
+  const since = log.position;
+  add('b');
+  const cut = log.cut();
+  for (const channel of 'bc') add(channel);
+  t.equal(namesOf(log.between(since, cut)), 'b');
+  t.equal(namesOf(log.between(since)), 'b,c');
+  t.equal(namesOf(log.between({ run: 'earlier', count: 9 }, cut)), 'a,b');
+  for (let i = 0; i < MISSED_BYTES_MAX / 1000; i++) add(String(i).padEnd(1000));
+  t.equal(log.between(since), 'all');
+  t.strictSame(log.between(log.position), []);
 });
 
 t.test('a message does not move to the next connection of its link', async (t) => {

@@ -68,7 +68,7 @@ import { CHANGES } from '../../src/service/execution/forwarded-batch.js';
 import { SCAN_HANDLE } from '../../src/service/execution/scan-handles.js';
 import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
 import { LOAD_TABLE, LOAD_WAITS } from '../../src/service/load/rpcs.js';
-import { INTEREST, PUBLISH } from '../../src/service/pubsub/rpcs.js';
+import { INTEREST, MISSED, PUBLISH } from '../../src/service/pubsub/rpcs.js';
 import { PAGES_PREFETCH } from '../../src/service/reads/prefetch.js';
 import { SENTINEL_STATE } from '../../src/service/routing/common-master.js';
 import { SCRIPTS } from '../../src/service/scripts/shared-scripts.js';
@@ -339,6 +339,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   CLIENT_LIST: map(CLIENT_LIST.type, { after: 0 }),
   CLIENT_END: map(CLIENT_END.type, { step: 'kill', id: 9 }),
   CLIENT_KILL: map(CLIENT_KILL.type, { user: 'app' }),
+  MISSED: map(MISSED.type, { isReconnect: true }),
   LAGGING: map(LAGGING.type, { disks: ['a'] }),
   MONITOR_INTEREST: map(MONITOR_INTEREST.type, { wanted: true }),
   MONITOR_LINES: map(MONITOR_LINES.type, MONITOR_LINES.request.write({ lines: '1.0 [0 c:1] "PING"' })),

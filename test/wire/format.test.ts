@@ -142,6 +142,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   REMEMBER: 0x6b,
   INTEREST: 0x7b,
   PUBLISH: 0x7c,
+  MISSED: 0xad,
   MONITOR_INTEREST: 0xb8,
   MONITOR_LINES: 0xb9,
   CALL_NOTE: 0x6c,

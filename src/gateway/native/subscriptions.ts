@@ -8,7 +8,7 @@ import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { definite, type KvError, requireKvError } from '../../base/errors.js';
 import type { Grants } from '../../service/access/grants.js';
 import { PSUBSCRIBE, SUBSCRIBE } from '../../service/access/permission.js';
-import type { Subscriber } from '../../service/pubsub/pubsub.js';
+import type { Subscriber } from '../../service/pubsub/local-subscribers.js';
 import {
   type Message,
   requireNameLength,
@@ -113,6 +113,7 @@ export class NativeSubscriptions {
       isActive: false,
       onMessage: (message, pattern) =>
         this.#store.faults.run(() => this.#deliver(subscription, message, pattern)) ?? false,
+      onLoss: () => subscription.isActive && this.#confirm(subscription, Promise.resolve()),
     };
     this.#open.set(id, subscription);
     const { pubsub } = this.#host.service;

@@ -97,6 +97,8 @@ export const FULL_VOTE_LEVEL = 12;
 export const ZERO_FILLED_LOGS_LEVEL = 12;
 /** A small hash may store the order of its fields. An older release could not read it. */
 export const FIELD_ORDER_LEVEL = 12;
+/** A message may have an id, so that the sender of a forwarded transaction can repeat it. An older release would refuse it. */
+export const MESSAGE_IDS_LEVEL = 12;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = FULL_VOTE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

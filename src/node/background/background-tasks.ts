@@ -167,6 +167,10 @@ export function createBackgroundTasks(
   });
   const handoff = hintedHandoff(parts, ports);
   const pubsub = new PubSub({
+    run: parts.history.run,
+    ownWallMs: () => clock.ownWallMs(),
+    roundTrips: parts.coordinator.roundTrips,
+    isAlive: (member) => detection.view(member)?.state === 'alive',
     work: parts.coordinator.work,
     clock,
     log,

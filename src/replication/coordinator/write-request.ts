@@ -313,8 +313,8 @@ export class WriteRequest extends Request {
     switch (decision) {
       case DONE:
         this.countSuccess(false);
-        if (this.context.events !== undefined) this.#notify(this.context.events);
-        this.responder!.onWritten(this.token, this.#time, this.#node, accept.replaced.existed);
+        if (this.context.events !== undefined) this.#notifyAndRespond(this.context.events);
+        else this.responder!.onWritten(this.token, this.#time, this.#node, accept.replaced.existed);
         return this.finish();
       case RESEND:
         return this.#retryWithNewVersion();
@@ -327,11 +327,23 @@ export class WriteRequest extends Request {
     }
   }
 
-  #notify(sink: EventSink): void {
+  #notifyAndRespond(sink: EventSink): void {
+    const { existed } = this.#accept.replaced;
     const { bytes, start } = this.#accept.record;
     const own = withExpiry('set', hasExpiry(bytes, start));
-    const events = eventsOfWrite(this.#accept.replaced.existed, !isTombstone(bytes, start), own);
-    sink.publish(onKey(latin1(this.key.key()), events));
+    const events = eventsOfWrite(existed, !isTombstone(bytes, start), own);
+    const confirmed = sink.publish(onKey(latin1(this.key.key()), events));
+    // This request returns to the pool meanwhile.
+    const respond = this.responder!.onWritten.bind(
+      this.responder,
+      this.token,
+      this.#time,
+      this.#node,
+      existed,
+    );
+    if (confirmed === undefined) respond();
+    // Outside the promise, so that an exception ends the node as in any other response.
+    else void confirmed.then(() => this.context.clock.defer(respond));
   }
 
   #retryWithNewVersion(): void {
@@ -348,7 +360,9 @@ export class WriteRequest extends Request {
   }
 
   protected override fail(code: ErrorCode, message: string, isDefinite: boolean): void {
-    super.fail(code, message, isDefinite && !this.#mayHaveBeenSeen);
+    const hasNoEffect = isDefinite && !this.#mayHaveBeenSeen;
+    if (!hasNoEffect) this.context.events?.onLoss([latin1(this.key.key())]);
+    super.fail(code, message, hasNoEffect);
   }
 
   #failUnavailable(live: number): void {

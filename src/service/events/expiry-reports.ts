@@ -14,7 +14,7 @@ import { Reply } from '../../replication/reply.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { slotOf } from '../../ring/slot.js';
 import { handle, type RpcHandler } from '../../wire/peer-rpc.js';
-import { isResponding } from '../pubsub/link.js';
+import { isResponding, type Link } from '../pubsub/link.js';
 import type { PubSub } from '../pubsub/pubsub.js';
 import { LeaderReports } from './leader-reports.js';
 import { MovedLapses, type MovedLapsesOptions } from './moved-lapses.js';
@@ -86,7 +86,9 @@ export class ExpiryReports implements LapseListener {
     if (!hasSelf(placement.owners(slot)) || isSystemKey(key.bytes, key.start, key.length)) return;
     const isOrdered = placement.featureLevel >= LAPSES_LEVEL;
     // Below that level, the event could follow that of the write, and a live key would seem gone.
-    if (isOrdered ? !pubsub.wantsEvents && pubsub.linksWantingEvents().length === 0 : isOverwritten) return;
+    if (!isOrdered && isOverwritten) return;
+    if (isOrdered && !pubsub.wantsEvents && pubsub.linksWantingEvents().length === 0)
+      return this.#record([key.id()], []);
     const owners = placement.owners(slot).map(({ name }) => name);
     const report = { key: key.id(), slot, time, node, owners, since: placement.since(slot) };
     if (this.#queued?.seq !== seq) this.#queued = this.#newBatch(seq);
@@ -127,9 +129,22 @@ export class ExpiryReports implements LapseListener {
     const { name, coordinator, peers, pubsub } = this.#options;
     if (coordinator.placement.featureLevel < LAPSES_LEVEL) return this.#leaders.send(all);
     if (pubsub.wantsEvents) this.#tallies.count(name, all);
-    const targets = pubsub.linksWantingEvents().map((link) => link.name);
+    const links = pubsub.linksWantingEvents();
+    const targets = links.map((link) => link.name);
+    const unsent = new Set<string>();
     for (const [target, reports] of callsOf(all, () => targets))
-      this.#calls.start(target, reports, () => peers.call(target, LAPSES, { reports }, CALL_TIMEOUT_MS));
+      if (!this.#calls.start(target, reports, () => peers.call(target, LAPSES, { reports }, CALL_TIMEOUT_MS)))
+        unsent.add(target);
+    this.#record(
+      all.map(({ key }) => key),
+      links.filter((link) => unsent.has(link.name)),
+    );
+  }
+
+  /** A node that misses a report may miss the event. */
+  #record(keys: readonly string[], unsent: readonly Link[]): void {
+    const { coordinator, pubsub } = this.#options;
+    pubsub.record(coordinator.events?.addressesOf(keys.map((key) => [key, 'expired'])) ?? [], unsent);
   }
 
   async #delayFor(lapse: RecentLapse): Promise<void> {

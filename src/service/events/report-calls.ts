@@ -13,17 +13,21 @@ export class ReportCalls {
     this.#counters = counters;
   }
 
-  /** Calls `send` at once if there is room. Otherwise, or if that rejects, the reports count as dropped. */
-  start(target: string, reports: readonly Report[], send: () => Promise<unknown>): void {
+  /** Calls `send` at once if there is room. Otherwise, or if that rejects, the reports count as dropped. @returns whether it has called. */
+  start(target: string, reports: readonly Report[], send: () => Promise<unknown>): boolean {
     const drop = () => {
       this.#counters.eventsDropped += reports.length;
     };
-    if ((this.#bytes.get(target) ?? 0) > BYTES_PER_TARGET_MAX) return drop();
+    if ((this.#bytes.get(target) ?? 0) > BYTES_PER_TARGET_MAX) {
+      drop();
+      return false;
+    }
     const bytes = reports.reduce((sum, { key }) => sum + entryBytes(key), 0);
     this.#add(target, bytes);
     void send()
       .catch(drop)
       .then(() => this.#add(target, -bytes));
+    return true;
   }
 
   #add(target: string, bytes: number): void {

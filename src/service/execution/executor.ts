@@ -180,7 +180,7 @@ export class Executor {
       const step = new AtomicStep(operation, execution, {
         meter: this.coordinator.meter,
         log: this.#log,
-        notify: this.coordinator.events && this.#notifierOf(latin1(key)),
+        notifier: this.coordinator.events && this.#notifierOf(latin1(key)),
         reroute,
         memory,
         ordering,
@@ -193,8 +193,11 @@ export class Executor {
     }) as Promise<Executed<ResultOf<O>>>;
   }
 
-  #notifierOf(key: string): StepCallbacks['notify'] {
-    return (events) => this.coordinator.events?.publish(onKey(key, events));
+  #notifierOf(key: string): Notifier {
+    return {
+      publish: (events) => this.coordinator.events?.publish(onKey(key, events)),
+      onLoss: () => this.coordinator.events?.onLoss([key]),
+    };
   }
 
   /** The `clock` field of a reply; empty while the node accepts no request ids. */
@@ -237,10 +240,16 @@ const MISSED_BYTES_MAX: Readonly<Record<GiveUp, number>> = { early: 8 * 1024 * 1
 /** On a busy node, loading more than this can take longer than a client bears silence, or than the whole timeout. */
 const MUCH_BYTES = 512 * 1024;
 
+/** The node's event sink, for one key. */
+interface Notifier {
+  publish(events: readonly KeyEvent[]): Promise<unknown> | undefined;
+  onLoss(): void;
+}
+
 interface StepCallbacks {
   readonly meter: RequestMeter;
   readonly log: Log | undefined;
-  readonly notify: ((events: readonly KeyEvent[]) => void) | undefined;
+  readonly notifier: Notifier | undefined;
   readonly reroute: Reroute | undefined;
   readonly memory: ResultMemory | undefined;
   readonly ordering: Ordering | undefined;
@@ -284,11 +293,17 @@ class AtomicStep implements AtomicOperation {
   }
 
   apply(found: FoundKey, nowMs: number): KeyState | undefined {
-    const { memory, ordering, notify } = this.#callbacks;
+    const { memory, ordering, notifier } = this.#callbacks;
     try {
       if (ordering?.place.isBlocked) throw BLOCKED;
       ordering?.place.leaveLine();
-      const { next, result, events } = evaluate(this.#operation, found, nowMs, memory, notify !== undefined);
+      const { next, result, events } = evaluate(
+        this.#operation,
+        found,
+        nowMs,
+        memory,
+        notifier !== undefined,
+      );
       this.#events = events;
       this.#result = result;
       this.#hasChanged = next !== undefined;
@@ -338,12 +353,15 @@ class AtomicStep implements AtomicOperation {
 
   onDone(version: Version, isFast: boolean): void {
     this.#count();
-    if (this.#events !== undefined) this.#callbacks.notify!(this.#events);
+    const confirmed = this.#events && this.#callbacks.notifier!.publish(this.#events);
     if (this.#hasChanged !== undefined) this.#execution.onApplied?.(this.#hasChanged);
-    this.#callbacks.resolve({ result: this.#result!, version, isFast });
+    const executed = { result: this.#result!, version, isFast };
+    this.#callbacks.resolve(confirmed?.then(() => executed) ?? executed);
   }
 
   onDuplicate(answer: Uint8Array, version: Version): void {
+    // The node that ran the first attempt may have died before it published the events.
+    this.#callbacks.notifier?.onLoss();
     this.#events = undefined;
     this.#result = decodeBody(answer) ?? {};
     this.#hasChanged = undefined;
@@ -363,6 +381,7 @@ class AtomicStep implements AtomicOperation {
     if (this.#isLoadingMuch && code === 'QUORUM_TIMEOUT' && isDefinite && this.request?.isRetry !== true)
       return this.#callbacks.reject(GAVE_UP);
     const error = new KvError(code, message, { definite: isDefinite });
+    if (!isDefinite) this.#callbacks.notifier?.onLoss();
     if (reason !== 'gaveUp') this.#count(error);
     this.#callbacks.reject(error);
   }

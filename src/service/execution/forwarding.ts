@@ -168,6 +168,8 @@ export class Forwarding {
         const deadlineMs = this.#deadlineIn(0);
         for (const waiting of queue) if (waiting.followsProgress) waiting.deadlineMs = deadlineMs;
       } catch (error) {
+        // The target may have committed the batch, and died before it published the events.
+        this.#executor.coordinator.events?.onLoss([name]);
         for (const waiting of batch) if (this.#unanswered.delete(waiting)) waiting.reject(error);
       }
     }

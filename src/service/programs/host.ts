@@ -3,6 +3,7 @@
 import { definite, FatalError, KvError, messageOf } from '../../base/errors.js';
 import type { Consumer } from '../../scheduling/memory/account.js';
 import { PROGRAM_BYTES_MAX, type ProgramHost } from '../../transactions/program.js';
+import type { Publisher } from '../../transactions/request.js';
 import type { TransactionView } from '../../transactions/view.js';
 import { decodeBody } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
@@ -66,11 +67,11 @@ export function programHost(service: Service, loaders: readonly Loader<Caller>[]
           throw definite('PERMISSION_DENIED', 'only its sender may run the program');
         return view.isVoid ? NO_RESULT : encodeResult(result, view);
       };
-      const publisher = {
+      const publisher: Publisher<Uint8Array> = {
         isNext: () => true,
         publicationOf() {
           const { messages } = forwarded;
-          return messages.length === 0 ? undefined : () => service.pubsub.publishAll(messages);
+          return messages.length === 0 ? undefined : (id) => service.pubsub.publishAll(messages, id);
         },
       };
       return await store.transact({ ...envelope, run, publisher });

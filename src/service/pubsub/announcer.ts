@@ -1,8 +1,9 @@
 /** Tells the peers how many subscribers this node has for each channel and pattern. The changes of one turn share a message. */
 import { asKvError } from '../../base/errors.js';
-import { Announcements } from '../../links/announcements.js';
+import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
 import type { RequestOf } from '../../wire/peer-rpc.js';
-import { ACKNOWLEDGE_TIMEOUT_MS, informAll, type Link, type LinkPorts } from './link.js';
+import { ACKNOWLEDGE_TIMEOUT_MS, informAll, isResponding, type Link, type LinkPorts } from './link.js';
+import type { Topic } from './local-subscribers.js';
 import { INTEREST } from './rpcs.js';
 import { byKind, TOPIC_KINDS, type TopicKind, type TopicTable } from './topics.js';
 
@@ -17,49 +18,72 @@ const CODES_WITHOUT_RESEND = ['TIMEOUT', 'CONNECTION_LOST', 'CONNECT_FAILED', 'C
 
 type Counts = RequestOf<typeof INTEREST>;
 
+export interface AnnouncerOptions extends LinkPorts {
+  readonly links: () => Iterable<Link>;
+  /** The first subscriptions to these topics are confirmed without the peer. */
+  readonly onUnacknowledged: (link: Link, topics: readonly Topic[]) => void;
+}
+
 export class Announcer {
-  readonly #local: TopicTable<{ readonly size: number }>;
-  readonly #links: () => Iterable<Link>;
-  readonly #ports: LinkPorts;
+  readonly #local: TopicTable<Topic>;
+  readonly #options: AnnouncerOptions;
+  /** The number of calls that each peer has not acknowledged. */
+  readonly #errors = new WeakMap<AnnouncedLink, number>();
+  /** This turn's new topics. */
+  #created: Topic[] = [];
   readonly #changed = byKind(() => new Set<string>());
   readonly #announcements = new Announcements<Counts>({
     rpc: INTEREST,
     timeoutMs: ACKNOWLEDGE_TIMEOUT_MS,
     whole: (missed) => this.#allCounts(missed),
-    isFailure: (error) => !CODES_WITHOUT_RESEND.includes(asKvError(error).code),
+    isFailure: (error, link) => {
+      this.#errors.set(link, (this.#errors.get(link) ?? 0) + 1);
+      return !CODES_WITHOUT_RESEND.includes(asKvError(error).code);
+    },
   });
   /** Defined while this turn has changes. */
   #acknowledged: Promise<unknown> | undefined;
 
-  constructor(local: TopicTable<{ readonly size: number }>, links: () => Iterable<Link>, ports: LinkPorts) {
+  constructor(local: TopicTable<Topic>, options: AnnouncerOptions) {
     this.#local = local;
-    this.#links = links;
-    this.#ports = ports;
+    this.#options = options;
   }
 
   /** Resolves when every responding peer has the topic's new count, or has timed out. It never rejects. */
-  onChange(kind: TopicKind, name: string): Promise<unknown> {
+  onChange(kind: TopicKind, name: string, created?: Topic): Promise<unknown> {
+    if (created !== undefined) this.#created.push(created);
     this.#changed[kind].add(name);
     this.#acknowledged ??= new Promise((resolve) =>
-      this.#ports.flusher.beforeFlush(() => resolve(this.#sendChanges())),
+      this.#options.flusher.beforeFlush(() => resolve(this.#sendChanges())),
     );
     return this.#acknowledged;
   }
 
   /** Resolves like {@link onChange}. */
   onLinkUp(link: Link): Promise<unknown> {
-    return informAll(this.#announcements, [link], { clock: this.#ports.clock });
+    return informAll(this.#announcements, [link], { clock: this.#options.clock });
   }
 
   onTick(): void {
-    for (const link of this.#links()) void this.#announcements.inform(link);
+    for (const link of this.#options.links()) void this.#announcements.inform(link);
   }
 
   #sendChanges(): Promise<unknown> {
     const changes = this.#countsOf((kind) => this.#changed[kind]);
     for (const kind of TOPIC_KINDS) this.#changed[kind].clear();
     this.#acknowledged = undefined;
-    return informAll(this.#announcements, this.#links(), { clock: this.#ports.clock, changes });
+    const created = this.#created;
+    this.#created = [];
+    return Promise.all(Array.from(this.#options.links(), (link) => this.#inform(link, changes, created)));
+  }
+
+  async #inform(link: Link, changes: readonly Counts[], created: readonly Topic[]): Promise<void> {
+    const { clock, onUnacknowledged } = this.#options;
+    const errors = this.#errors.get(link);
+    const ended = this.#announcements.inform(link, changes);
+    const waits = isResponding(link, clock);
+    if (waits) await ended;
+    if (!waits || this.#errors.get(link) !== errors) onUnacknowledged(link, created);
   }
 
   /** Includes the removed topics of the missed messages, because a peer drops a topic only for a count of 0. */

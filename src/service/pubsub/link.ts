@@ -12,7 +12,13 @@ export interface Link extends AnnouncedLink {
   readonly name: string;
   /** The member has been removed or has moved. A new link may have replaced this one. */
   readonly isClosed: boolean;
+  /** This node is making its first connection to the member. */
+  readonly isConnecting: boolean;
   readonly heardAtMs: number;
+  /** A lower bound on the peer's own wall time. */
+  readonly clockReading: { readonly lowMs: number } | undefined;
+  /** Negative until the peer has answered a heartbeat on this connection. */
+  readonly rttMs: number;
   /** Only while the link is up. */
   readonly outbox: { readonly pendingBytes: number };
 }

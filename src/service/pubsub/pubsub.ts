@@ -1,7 +1,8 @@
 /**
  * Pub/sub across the cluster. Each node knows its own subscribers, and how many each connected peer has for each channel
  * and pattern (`announcer.ts`). The publisher's node sends a message directly to the peers with a match
- * (`remote-node.ts`), which deliver it and never pass it on. No message is stored or retried.
+ * (`remote-node.ts`), which deliver it and never pass it on. No message is stored or retried. Instead, a subscriber learns that it has
+ * missed one (`loss-detector.ts`).
  *
  * Gateways check a caller's access to a channel before they call this class.
  */
@@ -12,50 +13,41 @@ import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { type Availability, requireFeature } from '../../membership/availability.js';
 import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
-import type { Reach } from '../../ops/key-events.js';
+import type { PublicationId, Reach } from '../../ops/key-events.js';
+import { within } from '../../ports/pause.js';
+import type { RoundTrips } from '../../replication/round-trips.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import { Announcer } from './announcer.js';
 import { DeliveryQueue } from './delivery-queue.js';
-import type { Link, LinkPorts } from './link.js';
-import { RemoteNode } from './remote-node.js';
-import { INTEREST, PUBLISH } from './rpcs.js';
+import type { Link } from './link.js';
+import { LocalSubscribers, type Subscriber, type Topic } from './local-subscribers.js';
+import { LossDetector } from './loss-detector.js';
+import { MissedTopics } from './missed-topics.js';
+import { RemoteNode, type RemoteNodePorts } from './remote-node.js';
+import { INTEREST, MISSED, PUBLISH } from './rpcs.js';
+import { TopicLog } from './topic-log.js';
 import {
-  byKind,
+  type Address,
   type ChannelKind,
   type Message,
   requireNameLength,
   sizeOf,
   type TopicKind,
-  TopicTable,
 } from './topics.js';
 
-/** Per node. Every peer holds a copy of the names, and tries every pattern on every message. */
-export const TOPICS_MAX: Readonly<Record<TopicKind, number>> = {
-  channel: 100_000,
-  pattern: 10_000,
-  shard: 100_000,
-};
-/** Per node and kind. */
-const SUBSCRIPTIONS_MAX = 1_000_000;
-const MESSAGE_STEPS = 100;
-/** For each receiver, besides copying the message. */
-const DELIVERY_STEPS = 50;
-/** Receivers share a larger message. */
-const COPIED_BYTES_MAX = 16 * 1024;
 const LISTED_NAME_STEPS = 50;
+/** The longest that a write waits for the confirmation of its events. A forwarded write must not time out on their account. */
+const EVENT_WAIT_MS = 250;
+const EVENT_WAIT_ROUND_TRIPS = 4;
 
-export interface Subscriber {
-  /**
-   * May unsubscribe, but must not publish.
-   * @param pattern the matching pattern, for a pattern's subscriber.
-   * @returns whether it has accepted the message.
-   */
-  onMessage(message: Message, pattern: string | undefined): boolean;
-}
-
-export interface PubSubOptions extends LinkPorts {
+export interface PubSubOptions extends Omit<RemoteNodePorts, 'eventWaitMs'> {
+  /** Differs at each start of the node. */
+  readonly run: string;
   readonly work: WorkBudget;
+  readonly roundTrips: Pick<RoundTrips, 'waitMs'>;
+  /** The failure detector's view of a member. */
+  readonly isAlive: (member: string) => boolean;
   readonly links: () => Iterable<Link>;
   readonly placement: () => { readonly epoch: number; readonly featureLevel: number };
 }
@@ -64,6 +56,7 @@ export class PubSub {
   readonly handlers = [
     handle(INTEREST, (request, link: Link) => this.onInterest(link, request)),
     handle(PUBLISH, (request, link: Link) => this.onPublish(link, request)),
+    handle(MISSED, (request, link: Link) => this.onMissed(link, request)),
   ];
   /** Totals since the start. Gateways count `slowSubscribers`. */
   readonly counters = newCounters(PUBSUB_COUNTERS);
@@ -71,18 +64,34 @@ export class PubSub {
   linksOpened = 0;
   /** Resolves when those peers know this node's subscriptions. */
   linksInformed: Promise<unknown> = Promise.resolve();
-  readonly #options: PubSubOptions;
-  readonly #local = new TopicTable<Set<Subscriber>>();
-  readonly #subscriptions = { ...byKind(() => 0) };
+  readonly #options: PubSubOptions & RemoteNodePorts;
+  readonly #local: LocalSubscribers;
+  readonly #log: TopicLog;
   readonly #deliveries: DeliveryQueue;
   readonly #announcer: Announcer;
-  /** The peers that have announced subscribers on their current connection. */
+  readonly #detector: LossDetector<Topic>;
+  /** The connected peers, and those for which messages wait until their first connection. */
   readonly #remote = new Map<Link, RemoteNode>();
+  /** The losses that wait in the delivery queue. Later ones join them, because the queue may be full. */
+  readonly #losses = new Map<Reach, MissedTopics>();
 
   constructor(options: PubSubOptions) {
-    this.#options = options;
+    this.#options = {
+      ...options,
+      eventWaitMs: () => options.roundTrips.waitMs(EVENT_WAIT_MS, EVENT_WAIT_ROUND_TRIPS),
+    };
+    this.#local = new LocalSubscribers(this.counters, options.clock);
+    this.#log = new TopicLog(options.run);
     this.#deliveries = new DeliveryQueue(options.work);
-    this.#announcer = new Announcer(this.#local, options.links, options);
+    this.#detector = new LossDetector({
+      ...options,
+      topics: () => this.#local.topics(),
+      onMissed: (missed, among) => void this.#deliveries.add(0, this.#local.reportLoss(missed, among)),
+    });
+    this.#announcer = new Announcer(this.#local.table, {
+      ...options,
+      onUnacknowledged: (link, topics) => this.#detector.onUnacknowledged(link, topics),
+    });
   }
 
   /** @throws KvError if this node is no member, or older nodes may still be members. */
@@ -97,26 +106,18 @@ export class PubSub {
    */
   subscribe(subscriber: Subscriber, kind: TopicKind, names: readonly string[]): Promise<unknown> {
     if (names.length > 0) this.requireAvailable();
-    this.#requireRoom(kind, names);
+    this.#local.requireRoom(kind, names);
     let announced: Promise<unknown> = Promise.resolve();
-    for (const name of names) {
-      this.#local.set(kind, name, (this.#local.of(kind).get(name) ?? new Set<Subscriber>()).add(subscriber));
-      this.#subscriptions[kind]++;
-      announced = this.#announcer.onChange(kind, name);
-    }
+    for (const name of names)
+      announced = this.#announcer.onChange(kind, name, this.#local.add(subscriber, kind, name));
     return announced;
   }
 
   /** Delivery ends at once. Resolves when all responding peers know. */
   unsubscribe(subscriber: Subscriber, kind: TopicKind, names: Iterable<string>): Promise<unknown> {
     let announced: Promise<unknown> = Promise.resolve();
-    for (const name of names) {
-      const subscribers = this.#local.of(kind).get(name);
-      if (subscribers?.delete(subscriber) !== true) continue;
-      if (subscribers.size === 0) this.#local.delete(kind, name);
-      this.#subscriptions[kind]--;
-      announced = this.#announcer.onChange(kind, name);
-    }
+    for (const name of names)
+      if (this.#local.remove(subscriber, kind, name)) announced = this.#announcer.onChange(kind, name);
     return announced;
   }
 
@@ -142,40 +143,74 @@ export class PubSub {
   }
 
   /** {@link publish} for the messages of a transaction. */
-  publishAll(messages: readonly Message[]): Promise<unknown> {
-    return Promise.all(messages.map((message) => this.publish(message)));
+  publishAll(messages: readonly Message[], id?: PublicationId): Promise<unknown> {
+    return Promise.all(Array.from(withIds(messages, id), (message) => this.publish(message)));
   }
 
   /**
    * {@link publish} for keyspace notifications, which a full queue drops, because their changes are committed.
    * @param messages made one by one, within the work budget. Until then they take `bytes`.
+   * @returns their confirmation by the peers, or its timeout. Undefined if no peer can have a subscriber.
    */
-  publishEvents(messages: Iterable<Message>, count: number, bytes: number, reach: Reach = 'cluster'): void {
-    if (this.#deliveries.isFull) this.counters.eventsDropped += count;
-    else void this.#deliveries.add(bytes, this.#deliverEvents(messages, reach));
+  publishEvents(
+    messages: Iterable<Message>,
+    count: number,
+    bytes: number,
+    reach: Reach,
+  ): Promise<unknown> | undefined {
+    if (this.#deliveries.isFull) {
+      this.counters.eventsDropped += count;
+      return void this.lose(messages, reach);
+    }
+    const confirmations: Promise<number>[] = [];
+    const sent = this.#deliveries.add(bytes, this.#deliverEvents(messages, reach, confirmations));
+    if (reach === 'node' || this.linksWantingEvents().length === 0) return undefined;
+    const { clock, eventWaitMs } = this.#options;
+    return sent.then(() =>
+      confirmations.length === 0 ? undefined : within(clock, eventWaitMs(), Promise.all(confirmations)),
+    );
+  }
+
+  /** Tells the subscribers of these channels that they may have missed a message. */
+  lose(missed: Iterable<Address> | 'all', reach: Reach = 'cluster'): void {
+    const waiting = this.#losses.get(reach);
+    if (waiting !== undefined) return waiting.add(missed);
+    const topics = new MissedTopics();
+    topics.add(missed);
+    this.#losses.set(reach, topics);
+    void this.#deliveries.add(0, this.#reportLoss(topics, reach));
+  }
+
+  /**
+   * Records messages that reach the peers in another way, so that a peer without a connection learns of them.
+   * @param unsent the connected peers that do not get them.
+   */
+  record(addresses: readonly Address[], unsent: readonly Link[]): void {
+    for (const link of unsent) this.#remote.get(link)?.lose(addresses);
+    for (const address of addresses) this.#log.add(address);
   }
 
   /** Whether a subscription on this node may match keyspace notifications. */
   get wantsEvents(): boolean {
-    return this.#local.mayMatchEvents;
+    return this.#local.table.mayMatchEvents;
   }
 
   linksWantingEvents(): Link[] {
     const links = [];
-    for (const [link, { interest }] of this.#remote) if (interest.mayMatchEvents) links.push(link);
+    for (const [link, node] of this.#remote) if (node.wantsEvents) links.push(link);
     return links;
   }
 
   /** The number of receivers that {@link publish} would have now. @throws KvError if the current work meter is exhausted. */
   expectedReceivers(message: Message): number {
-    const own = withoutPause(this.#local.sum(message, ({ size }) => size));
+    const own = withoutPause(this.#local.table.sum(message, ({ size }) => size));
     return this.#responding().reduce((sum, node) => sum + withoutPause(node.subscribersOf(message)), own);
   }
 
   /** The distinct channels or patterns that have a subscriber in the cluster. */
   *topics(kind: TopicKind): Generator<string> {
     const seen = new Set<string>();
-    for (const table of [this.#local, ...this.#responding().map(({ interest }) => interest)])
+    for (const table of [this.#local.table, ...this.#responding().map(({ interest }) => interest)])
       for (const name of table.of(kind).keys()) {
         spend(LISTED_NAME_STEPS + name.length / COPIED_BYTES_PER_STEP);
         if (seen.has(name)) continue;
@@ -186,19 +221,19 @@ export class PubSub {
 
   /** A channel's subscribers in the cluster, without those of patterns. */
   subscriberCount(kind: ChannelKind, channel: string): number {
-    const own = this.#local.of(kind).get(channel)?.size ?? 0;
+    const own = this.#local.table.of(kind).get(channel)?.size ?? 0;
     return this.#responding().reduce((sum, { interest }) => sum + (interest.of(kind).get(channel) ?? 0), own);
   }
 
   /** The distinct names, and the subscriptions to them, on this node. */
   localCounts(kind: TopicKind): { readonly topics: number; readonly subscriptions: number } {
-    return { topics: this.#local.of(kind).size, subscriptions: this.#subscriptions[kind] };
+    return this.#local.counts(kind);
   }
 
   async onInterest(link: Link, { topics }: RequestOf<typeof INTEREST>): Promise<ReplyOf<typeof INTEREST>> {
     requireOpen(link);
-    const node = this.#remote.get(link) ?? new RemoteNode(link, this.#options, this.counters);
-    this.#remote.set(link, node);
+    const node = this.#nodeOf(link);
+    node.revision++;
     for (const { kind, name, count } of topics) {
       if (count === 0) node.interest.delete(kind, name);
       else node.interest.set(kind, name, count);
@@ -206,93 +241,130 @@ export class PubSub {
     return {};
   }
 
-  async onPublish(link: Link, { messages }: RequestOf<typeof PUBLISH>): Promise<ReplyOf<typeof PUBLISH>> {
+  async onPublish(link: Link, request: RequestOf<typeof PUBLISH>): Promise<ReplyOf<typeof PUBLISH>> {
     requireOpen(link);
+    const { messages, position, missed, dueMs = Infinity } = request;
+    if (missed !== undefined) this.lose(missed, 'node');
+    if (position !== undefined) this.#detector.onPosition(link, position);
     if (this.#deliveries.isFull) {
       this.counters.dropped += messages.length;
+      this.lose(messages, 'node');
       return { receivers: messages.map(() => 0) };
     }
+    const lateMs = (link.clockReading?.lowMs ?? -Infinity) - dueMs;
+    const overdueSinceMs = lateMs >= 0 ? this.#options.clock.monotonicMs() - lateMs : undefined;
+    const arrival = { source: link.name, overdueSinceMs };
     const deliveries = messages.map((message) =>
-      this.#deliveries.add(sizeOf(message), this.#deliver(message)),
+      this.#deliveries.add(sizeOf(message), this.#local.deliver(message, arrival)),
     );
     return { receivers: await Promise.all(deliveries) };
   }
 
+  onMissed(link: Link, { since, isReconnect }: RequestOf<typeof MISSED>): ReplyOf<typeof MISSED> {
+    requireOpen(link);
+    return { missed: this.#nodeOf(link).missedSince(since, isReconnect) };
+  }
+
   onTick(): void {
     this.#announcer.onTick();
+    this.#detector.onTick();
+    for (const [link, node] of this.#remote)
+      if (link.isUp) node.onTick();
+      else if (!link.isConnecting) this.#close(link);
   }
 
   onLinkUp(link: Link): void {
     const informed = this.#announcer.onLinkUp(link);
+    this.#detector.onLinkUp(link);
+    this.#nodeOf(link).flush();
     this.linksOpened++;
     this.linksInformed = this.linksInformed.then(() => informed);
   }
 
   onLinkDown(link: Link): void {
-    this.#remote.get(link)?.close();
-    this.#remote.delete(link);
+    this.#close(link);
+    this.#detector.onLinkDown(link);
   }
 
   /** A closed link goes down only when its peer closes the connection too. */
   onClusterChange(): void {
     for (const link of this.#remote.keys()) if (link.isClosed) this.onLinkDown(link);
+    this.#detector.onClusterChange();
   }
 
-  *#deliverEvents(messages: Iterable<Message>, reach: Reach): Generator<void, number> {
+  #close(link: Link): void {
+    this.#remote.get(link)?.close();
+    this.#remote.delete(link);
+  }
+
+  #nodeOf(link: Link): RemoteNode {
+    const node = this.#remote.get(link) ?? new RemoteNode(link, this.#options, this.counters, this.#log);
+    this.#remote.set(link, node);
+    return node;
+  }
+
+  *#deliverEvents(
+    messages: Iterable<Message>,
+    reach: Reach,
+    confirmations: Promise<number>[],
+  ): Generator<void, number> {
     for (const message of messages) {
       this.counters.events++;
-      void (yield* reach === 'node' ? this.#deliver(message) : this.#deliverAndForward(message));
+      const receivers = yield* reach === 'node'
+        ? this.#local.deliver(message)
+        : this.#deliverAndForward(message);
+      if (typeof receivers !== 'number') confirmations.push(receivers);
       yield;
     }
     return 0;
   }
 
   *#deliverAndForward(message: Message): Generator<void, number | Promise<number>> {
-    const receivers = yield* this.#deliver(message);
+    const receivers = yield* this.#local.deliver(message);
     const confirmations: Promise<number>[] = [];
-    for (const [link, node] of [...this.#remote]) {
-      // The link may go down during a pause.
-      if ((yield* node.subscribersOf(message)) === 0 || this.#remote.get(link) !== node) continue;
+    yield* this.#route(message, (node) => {
       const confirmed = node.forward(message);
       if (node.isResponding) confirmations.push(confirmed);
-    }
+    });
     if (confirmations.length === 0) return receivers;
     return Promise.all(confirmations).then((counts) => counts.reduce((sum, count) => sum + count, receivers));
   }
 
-  *#deliver(message: Message): Generator<void, number> {
-    spend(MESSAGE_STEPS);
-    const steps = DELIVERY_STEPS + Math.min(sizeOf(message), COPIED_BYTES_MAX) / COPIED_BYTES_PER_STEP;
-    const receivers = yield* this.#local.sum(message, (subscribers, pattern) => {
-      spend(subscribers.size * steps);
-      let count = 0;
-      for (const subscriber of subscribers) if (subscriber.onMessage(message, pattern)) count++;
-      return count;
-    });
-    this.counters.delivered += receivers;
-    return receivers;
+  /** Calls `send` for each peer that may have a subscriber, and logs the message in the same step, so that no position passes an unsent one. */
+  *#route(address: Address, send: (node: RemoteNode) => void): Generator<void, void> {
+    // A peer may connect, or change its interest, during a pause.
+    const unmatched = new Map<RemoteNode, number>();
+    for (const node of [...this.#remote.values()]) {
+      const { revision, isInterestKnown } = node;
+      if (isInterestKnown && (yield* node.subscribersOf(address)) === 0) unmatched.set(node, revision);
+    }
+    // Otherwise a node that has just started would drop its first messages.
+    for (const link of this.#options.links()) if (!link.isUp && link.isConnecting) this.#nodeOf(link);
+    for (const node of this.#remote.values()) if (unmatched.get(node) !== node.revision) send(node);
+    this.#log.add(address);
+  }
+
+  *#reportLoss(topics: MissedTopics, reach: Reach): Generator<void, number> {
+    this.#losses.delete(reach);
+    const { missed } = topics;
+    if (reach === 'node') return yield* this.#local.reportLoss(missed);
+    if (missed === 'all') {
+      for (const node of this.#remote.values()) node.lose(missed);
+      this.#log.addAll();
+    } else for (const address of missed) yield* this.#route(address, (node) => node.lose([address]));
+    return yield* this.#local.reportLoss(missed);
   }
 
   #responding(): RemoteNode[] {
     return [...this.#remote.values()].filter((node) => node.isResponding);
   }
+}
 
-  #requireRoom(kind: TopicKind, names: readonly string[]): void {
-    for (const name of names) requireNameLength(kind, name.length);
-    const known = this.#local.of(kind);
-    const noun = kind === 'pattern' ? 'patterns' : 'channels';
-    const advice = 'unsubscribe from others, or use another node';
-    if (known.size + names.filter((name) => !known.has(name)).length > TOPICS_MAX[kind])
-      throw definite(
-        'TOO_LARGE',
-        `a node may have subscribers to at most ${TOPICS_MAX[kind]} ${noun}; ${advice}`,
-      );
-    if (this.#subscriptions[kind] + names.length > SUBSCRIPTIONS_MAX)
-      throw definite(
-        'TOO_LARGE',
-        `a node may have at most ${SUBSCRIPTIONS_MAX} subscriptions to ${noun}; ${advice}`,
-      );
-  }
+/** Numbers the messages of a publication, if that has an id. */
+export function* withIds(messages: Iterable<Message>, id: PublicationId | undefined): Generator<Message> {
+  let index = 0;
+  for (const message of messages)
+    yield id === undefined ? message : { ...message, id: { ...id, index: index++ } };
 }
 
 function withoutPause<T>(task: Generator<void, T>): T {

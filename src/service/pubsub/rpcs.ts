@@ -3,7 +3,10 @@ import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
+import type { Missed } from './missed-topics.js';
+import type { Position } from './topic-log.js';
 import {
+  type Address,
   EVENT_FORMS,
   type Message,
   messageOfEvent,
@@ -33,7 +36,7 @@ const interest = s.convert(
 /** The forms of an event continue the numbers of the kinds. */
 const MESSAGE_KINDS = [...TOPIC_KINDS, ...EVENT_FORMS];
 
-const message = s.convert(
+const plainMessage = s.convert(
   s.tuple(s.count, s.bytes, s.bytes),
   ([index, name, payload]): Message | undefined => {
     const kind = MESSAGE_KINDS[index];
@@ -49,6 +52,41 @@ const message = s.convert(
     ] as const,
 );
 
+const messageId = s.map({ publication: s.string, index: s.count, isRepeat: s.boolean });
+
+/** An id follows the three usual items. */
+const message = s.convert(
+  s.array(s.opaque, 4),
+  (items): Message | undefined => {
+    const plain = s.parse(plainMessage, items.slice(0, 3));
+    if (plain === undefined || items.length === 3) return plain;
+    const id = s.parse(messageId, items[3]);
+    return id && { ...plain, id };
+  },
+  (each) => {
+    const items = plainMessage.write(each) as unknown[];
+    return each.id === undefined ? items : [...items, each.id];
+  },
+);
+
+const position = s.convert(
+  s.tuple(s.string, s.count),
+  ([run, count]): Position => ({ run, count }),
+  ({ run, count }) => [run, count] as const,
+);
+
+const address = s.convert(
+  s.tuple(topicKind, s.bytes),
+  ([kind, name]): Address | undefined => (kind === 'pattern' ? undefined : { kind, channel: latin1(name) }),
+  ({ kind, channel }) => [kind, latin1Bytes(channel)] as const,
+);
+
+const missed = s.convert(
+  s.nullable(s.array(address)),
+  (addresses): Missed => addresses ?? 'all',
+  (each) => (each === 'all' ? null : each),
+);
+
 export const INTEREST = peerRpc('INTEREST', 0x7b, {
   level: COLLECTIONS_LEVEL,
   request: s.map({ topics: s.array(interest) }),
@@ -57,6 +95,17 @@ export const INTEREST = peerRpc('INTEREST', 0x7b, {
 
 export const PUBLISH = peerRpc('PUBLISH', 0x7c, {
   level: COLLECTIONS_LEVEL,
-  request: s.map({ messages: s.array(message) }),
+  request: s.map({
+    messages: s.array(message),
+    position: s.optional(position),
+    missed: s.optional(missed),
+    dueMs: s.optional(s.number),
+  }),
   reply: s.map({ receivers: s.array(s.count) }),
+});
+
+export const MISSED = peerRpc('MISSED', 0xad, {
+  feature: 'missed-messages',
+  request: s.map({ since: s.optional(position), isReconnect: s.boolean }),
+  reply: s.map({ missed }),
 });

@@ -5,6 +5,7 @@ import { databaseOf, userKey } from '../../base/databases.js';
 import { definite } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
 import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../base/limits.js';
+import type { PublicationId } from '../../ops/key-events.js';
 
 /** `shard` is the separate namespace of SPUBLISH, which no pattern matches. The index of a kind is its number on the wire. */
 export const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
@@ -20,14 +21,24 @@ export const NAME_BYTES_MAX: Readonly<Record<TopicKind, number>> = {
   shard: CHANNEL_BYTES_MAX,
 };
 
-/** Its bytes never change, so all receivers share them. */
-export interface Message {
+export interface Address {
   readonly kind: ChannelKind;
   /** One character per byte, like every name of a channel or pattern in this folder. */
   readonly channel: string;
+}
+
+/** Its bytes never change, so all receivers share them. */
+export interface Message extends Address {
   readonly payload: Uint8Array;
   /** Set in a keyspace notification, which reaches only the subscribers that may read its key. */
   readonly event?: MessageEvent;
+  /** Set if two nodes may publish it. */
+  readonly id?: MessageId;
+}
+
+export interface MessageId extends PublicationId {
+  /** Its place in the publication. */
+  readonly index: number;
 }
 
 export const EVENT_FORMS = ['keyspace', 'keyevent'] as const;
@@ -102,7 +113,7 @@ export class TopicTable<V> {
    * change at those points and in `count`.
    */
   *sum(
-    { kind, channel }: Message,
+    { kind, channel }: Address,
     count: (value: V, pattern: string | undefined) => number,
   ): Generator<void, number> {
     const exact = this.#values[kind].get(channel);

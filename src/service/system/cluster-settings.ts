@@ -18,6 +18,7 @@ const SETTINGS: RecordType<Settings> = {
   name: 'settings',
   key: SETTINGS_KEY,
   level: SETTINGS_LEVEL,
+  isPushed: true,
   initial: new Map(),
   decode: (bytes) => new Map(s.parse(SCHEMA, decodeBody(bytes))?.settings),
   encode(settings) {

@@ -3,7 +3,7 @@
  *
  * A node that knows of a record reads it periodically, and asks each peer to read it once per version and connection. A node learns that a
  * record exists from such a request or from its own replica, so a change spreads even if its writer dies or all nodes restart. The value
- * itself always comes from a majority read.
+ * itself always comes from a majority read, by this node or by the peer that sends a copy.
  */
 import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
 import { SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
@@ -15,7 +15,7 @@ import type { SystemRecord } from './system-record.js';
 export const RELOAD = peerRpc('RELOAD', 0xa0, {
   level: SETTINGS_LEVEL,
   mayWait: true,
-  request: s.map({ record: s.string }),
+  request: s.map({ record: s.string, copy: s.optional(s.tuple(s.count, s.count, s.bytes)) }),
   reply: s.empty,
 });
 
@@ -36,8 +36,10 @@ interface Followed {
 
 export class RecordSync {
   readonly handlers = [
-    handle(RELOAD, async ({ record }) => {
-      await this.#followed.get(record)?.record.load();
+    handle(RELOAD, async ({ record: name, copy }) => {
+      const record = this.#followed.get(name)?.record;
+      if (copy !== undefined) record?.onCopy({ time: copy[0], node: copy[1] }, copy[2]);
+      await record?.load();
       return {};
     }),
   ];
@@ -53,7 +55,7 @@ export class RecordSync {
       rpc: RELOAD,
       timeoutMs: RELOAD_TIMEOUT_MS,
       version: () => record.version,
-      whole: () => [{ record: record.type.name }],
+      whole: () => [requestOf(record)],
     });
     this.#followed.set(record.type.name, { record, announcements, pollAtMs: 0 });
   }
@@ -81,4 +83,9 @@ export class RecordSync {
       });
     }
   }
+}
+
+function requestOf({ type, version, value }: SystemRecord<unknown>): RequestOf<typeof RELOAD> {
+  if (type.isPushed !== true) return { record: type.name };
+  return { record: type.name, copy: [version.time, version.node, type.encode(value)] };
 }

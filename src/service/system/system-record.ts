@@ -24,6 +24,8 @@ export interface RecordType<T> {
   readonly level: number;
   /** The feature level that a value needs, if that can be higher. */
   levelOf?(value: T): number;
+  /** The record is small, and a peer needs it at once, so announcements carry a copy. */
+  readonly isPushed?: boolean;
   /** The value while there is no record. */
   readonly initial: T;
   /** @throws KvError if the value exceeds a limit. */
@@ -86,6 +88,11 @@ export class SystemRecord<T> {
     const done = this.#changing.then(() => this.#update(change));
     this.#changing = done.catch(() => undefined);
     return done;
+  }
+
+  /** Takes a value that a peer has read or written, unless this node has a newer one. */
+  onCopy(version: Version, bytes: Uint8Array): void {
+    this.#adopt(version, () => this.type.decode(bytes));
   }
 
   async #update(change: (value: T) => T | Promise<T>): Promise<void> {

@@ -1,11 +1,13 @@
 /**
  * Sends contended transactions to the arbiter. The arbiter commits one only after this node has accepted an *offer* of its
- * result, so this node can always take a transaction back, or knows which record decides it.
+ * result, so this node can always take a transaction back, or knows which record decides it. The arbiter also publishes the
+ * transaction's events and messages. If it commits and does not report back, this node repeats them from the offer.
  */
 import { latin1Bytes } from '../../base/bytes.js';
 import type { TransactionCounters } from '../../base/counters.js';
 import { assert, indefinite } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
+import { MESSAGE_IDS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
@@ -18,7 +20,7 @@ import type { Job } from '../job.js';
 import { PROGRAM_BYTES_MAX } from '../program.js';
 import type { Steps } from '../protocol/steps.js';
 import type { Program } from '../request.js';
-import { NOTHING_WRITTEN, type Run, WATCH_CHANGED } from '../run-end.js';
+import { type Finished, NOTHING_WRITTEN, type Run, WATCH_CHANGED, withPublication } from '../run-end.js';
 import type { Inquiries, SentRequest } from './inquiries.js';
 import { FORWARD, OFFER } from './rpcs.js';
 
@@ -35,8 +37,16 @@ export type Offer = RequestOf<typeof OFFER>;
 type Reply = ReplyOf<typeof FORWARD>;
 type KnownReply = Exclude<Reply, { step: 'unknown' }>;
 
-interface Call {
-  readonly job: Job<unknown>;
+/** The offered run has committed, but the arbiter has not said so. */
+interface Unreported<R> {
+  readonly step: 'unreported';
+  readonly run: Finished<R>;
+}
+
+interface Call<R = unknown> {
+  readonly job: Job<R>;
+  /** Whether every member can tell a repeated message from a new one. */
+  readonly repeats: boolean;
   /** The last one that this node has accepted. The earlier ones can no longer commit. */
   offer: Offer | undefined;
   sent?: SentRequest<Reply>;
@@ -77,21 +87,25 @@ export class Forwarder {
   async run<R>(job: Job<R>, hashes: readonly number[], target: RemotePeer): Promise<Run<R> | undefined> {
     const program = job.takeProgramToForward();
     job.deadline.check();
-    const call: Call = { job, offer: undefined };
+    const call: Call<R> = { job, repeats: job.featureLevel >= MESSAGE_IDS_LEVEL, offer: undefined };
     const opening = this.#parts.inquiries.open(target);
     if (opening !== undefined) {
       const opened = opening.then(() => RETURNED);
       if ((await this.#await(opened, call, target)) === NO_REPLY) return undefined;
     }
     const reply = await this.#send(call, program.encode(), target)
-      .then((reply) => (reply.step === 'unknown' ? this.#withoutReply(call) : reply))
+      .then((reply) => (reply.step === 'unknown' ? this.#withoutReply(call, program) : reply))
       .finally(() => call.sent?.close());
     if (reply.step === 'returned') return undefined;
+    if (reply.step === 'unreported') return reply.run;
     if (reply.contended === true) this.#parts.contention.prolong(hashes);
     if (reply.step === 'changed') return WATCH_CHANGED;
     // The offer has covered the result of a run that wrote.
     job.memory?.cover(reply.result.length);
-    return runOf(program, reply.result);
+    const run = runOf(program, reply.result);
+    if (!call.repeats) return run;
+    // The publisher learns of the messages, which the arbiter has sent.
+    return { ...withPublication(run, job.publisher), publication: undefined };
   }
 
   /** @returns false if the transaction was taken back, or its result does not fit in memory. */
@@ -118,10 +132,16 @@ export class Forwarder {
   }
 
   /** @throws KvError, indeterminate. */
-  async #withoutReply({ offer, sent }: Call): Promise<KnownReply> {
+  async #withoutReply<R>(call: Call<R>, program: Program<R>): Promise<KnownReply | Unreported<R>> {
+    const { job, offer, sent, repeats } = call;
     if (offer === undefined) return RETURNED;
+    let run = runOf(program, offer.result);
+    if (repeats) {
+      const repeatId = { publication: offer.call, isRepeat: true };
+      run = { ...withPublication(run, job.publisher), events: offer.events, repeatId };
+    }
     try {
-      return (await this.settle(offer)) ? { step: 'done', result: offer.result } : RETURNED;
+      return (await this.settle(offer)) ? { step: 'unreported', run } : RETURNED;
     } catch (error) {
       const reply = await sent!.inquire();
       if (typeof reply === 'string' || reply.step === 'unknown') throw error;
@@ -149,7 +169,7 @@ export class Forwarder {
       keys,
       watched: Array.from(job.watched, ([name, watch]) => [latin1Bytes(name), watch] as const),
       returnsVersions: job.returnsVersions,
-      mayPublish: job.publisher?.isNext(),
+      ...(call.repeats && { repeats: true, mayPublish: job.publisher?.isNext() }),
       timeoutMs: Math.max(1, Math.ceil(job.deadline.remainingMs)),
     };
     assert(!this.#calls.has(request.call), 'an offer belongs to one call');
@@ -183,7 +203,7 @@ export class Forwarder {
   }
 }
 
-function runOf<R>(program: Program<R>, result: Uint8Array): Run<R> {
+function runOf<R>(program: Program<R>, result: Uint8Array): Finished<R> {
   return {
     kind: 'finished',
     writes: NOTHING_WRITTEN,

@@ -1,6 +1,7 @@
 /** Runs the transactions that other members forward to this node. */
 import { latin1 } from '../../base/bytes.js';
 import { KvError } from '../../base/errors.js';
+import { type EventOnKey, eventBytes, type PublicationId } from '../../ops/key-events.js';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
 import type { Members } from '../contention/members.js';
 import { PROGRAM_BYTES_MAX, type ProgramHost } from '../program.js';
@@ -30,9 +31,9 @@ export class Receiver {
   async onForward(member: string, request: RequestOf<typeof FORWARD>): Promise<ReplyOf<typeof FORWARD>> {
     const host = this.#host();
     if (host === undefined || this.isClosed) return { step: 'returned' };
-    const { call, program, keys, returnsVersions, timeoutMs } = request;
+    const { program, keys, returnsVersions, timeoutMs } = request;
     const watched = new Map(request.watched.map(([key, watch]) => [latin1(key), watch]));
-    const sender = new RemoteSender(this, member, call, request.mayPublish === true);
+    const sender = new RemoteSender(this, member, request);
     try {
       const outcome = await host(program, { keys, watched, returnsVersions, timeoutMs, sender });
       const contended = sender.hasMetOthers;
@@ -51,14 +52,17 @@ export class Receiver {
 class RemoteSender implements Sender {
   readonly name: string;
   readonly mayPublish: boolean;
+  readonly publicationId: PublicationId | undefined;
   hasMetOthers = false;
   readonly #receiver: Receiver;
   readonly #call: string;
   /** An unanswered offer may still arrive, and must not replace a later one. */
   #mayOffer = true;
 
-  constructor(receiver: Receiver, name: string, call: string, mayPublish: boolean) {
-    this.mayPublish = mayPublish;
+  constructor(receiver: Receiver, name: string, { call, repeats, mayPublish }: RequestOf<typeof FORWARD>) {
+    // Messages that the sender does not repeat would be lost if this node died.
+    this.mayPublish = repeats === true && mayPublish === true;
+    this.publicationId = repeats === true ? { publication: call, isRepeat: false } : undefined;
     this.#receiver = receiver;
     this.name = name;
     this.#call = call;
@@ -68,12 +72,25 @@ class RemoteSender implements Sender {
     this.hasMetOthers ||= sources.size > Number(sources.has(this.name));
   }
 
-  async offer(id: TransactionId, round: number, outcome: TransactionOutcome<unknown>): Promise<boolean> {
+  async offer(
+    id: TransactionId,
+    round: number,
+    outcome: TransactionOutcome<unknown>,
+    events?: readonly EventOnKey[],
+  ): Promise<boolean> {
     const { members, isClosed } = this.#receiver;
     const peer = members.named(this.name);
     const result = outcome.isCommitted && outcome.result;
     if (!this.#mayOffer || isClosed || peer === undefined || !fits(result)) return false;
-    const reply = await members.call(peer, OFFER, { call: this.#call, id, round, result });
+    if (events !== undefined && events.reduce((sum, [key]) => sum + eventBytes(key), 0) > PROGRAM_BYTES_MAX)
+      return false;
+    const reply = await members.call(peer, OFFER, {
+      call: this.#call,
+      id,
+      round,
+      result,
+      ...(events && { events }),
+    });
     this.#mayOffer = reply?.accepted === true;
     return this.#mayOffer;
   }

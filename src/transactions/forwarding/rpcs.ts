@@ -1,6 +1,8 @@
 /** The peer RPCs that take a contended transaction to the arbiter, and its result back, and those of `inquiries.ts`. */
+import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
 import { FORWARDED_TRANSACTIONS_LEVEL, INQUIRIES_LEVEL } from '../../membership/config/feature-level.js';
+import { type EventOnKey, isKeyEvent } from '../../ops/key-events.js';
 import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import { PROGRAM_BYTES_MAX } from '../program.js';
@@ -8,6 +10,11 @@ import { ID_BYTES } from '../protocol/intent.js';
 
 const bounded = s.where(s.bytes, ({ length }) => length <= PROGRAM_BYTES_MAX);
 const watch = s.map({ if: s.tuple(s.count, s.count), absentSince: s.optional(s.number) });
+const event = s.convert(
+  s.tuple(s.bytes, s.string),
+  ([key, name]): EventOnKey | undefined => (isKeyEvent(name) ? [latin1(key), name] : undefined),
+  ([key, name]) => [latin1Bytes(key), name] as const,
+);
 
 /** A forwarded request's session and number, and the lowest number that its sender may still ask about. */
 export const ticketSchema = s.tuple(s.string, s.integer(1), s.integer(1));
@@ -24,6 +31,7 @@ export const FORWARD = peerRpc('FORWARD', 0x7e, {
     keys: s.array(s.bytes, TRANSACTION_KEYS_MAX),
     watched: s.array(s.tuple(s.bytes, watch), TRANSACTION_KEYS_MAX),
     returnsVersions: s.flag,
+    repeats: s.flag,
     mayPublish: s.flag,
     timeoutMs: s.integer(1),
     ticket: s.optional(ticketSchema),
@@ -43,6 +51,7 @@ export const OFFER = peerRpc('OFFER', 0x7f, {
     id: s.where(s.bytes, ({ length }) => length === ID_BYTES),
     round: s.count,
     result: bounded,
+    events: s.optional(s.array(event)),
   }),
   reply: s.map({ accepted: s.boolean }),
 });

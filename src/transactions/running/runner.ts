@@ -11,10 +11,9 @@ import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/w
 import { hasRepeatedTooOften } from '../next-run.js';
 import { RunPages } from '../pages/run-pages.js';
 import { heldBytesOf } from '../pages/sizes.js';
-import { resultOf, type TransactionOutcome, type TransactionRequest } from '../request.js';
+import type { TransactionRequest } from '../request.js';
 import { RunClock } from '../run-clock.js';
 import {
-  type Finished,
   failedRun,
   LACKS_PAGES,
   lacksListings,
@@ -23,6 +22,7 @@ import {
   READY,
   type Run,
   type RunEnd,
+  withPublication,
 } from '../run-end.js';
 import { MISSING_MIN, manyMissing, TransactionView, type ViewAccess, type ViewStates } from '../view.js';
 import { WaitedWrites } from '../yielding.js';
@@ -111,7 +111,7 @@ export class Runner<R> {
     try {
       const end = await this.#long.run(input, this.#poorRuns >= PEEK_AFTER);
       this.#onEnd(end.kind === 'lacks keys' || this.#job.keys.size > keyCount, keyCount);
-      return end.kind === 'finished' ? this.#withPublication(end) : end;
+      return end.kind === 'finished' ? withPublication(end, this.#request.publisher) : end;
     } catch (error) {
       return this.#requirePagesLost(error);
     }
@@ -198,24 +198,7 @@ export class Runner<R> {
     if (run === POSTPONED) return { kind: 'postponed', isBrief: this.#ticket.state === 'short' };
     this.#onEnd(view.isVoid, keyCount);
     if (view.isVoid) return { kind: 'lacks keys', writes: view.writes };
-    return run.kind === 'finished' ? this.#withPublication(run) : run;
-  }
-
-  #withPublication(run: Finished<R>): Run<R> {
-    const { publisher } = this.#request;
-    if (publisher === undefined) return run;
-    let outcome: TransactionOutcome<R>;
-    try {
-      outcome = run.outcome();
-    } catch {
-      return run;
-    }
-    try {
-      const publication = publisher.publicationOf(resultOf(outcome));
-      return { ...run, publication, outcome: () => outcome };
-    } catch (error) {
-      return failedRun(error);
-    }
+    return run.kind === 'finished' ? withPublication(run, this.#request.publisher) : run;
   }
 
   #onEnd(isVoid: boolean, keyCountBefore: number): void {

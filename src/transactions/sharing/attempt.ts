@@ -169,7 +169,7 @@ export class Attempt {
       assert(this.round > 0, 'an offer names a round that a record can store');
       this.#hasOffered = true;
       offers.push(
-        sender.offer(this.owner.id, this.round, run.outcome()).then((isAccepted) => {
+        sender.offer(this.owner.id, this.round, run.outcome(), run.events).then((isAccepted) => {
           if (!isAccepted) participant.leave({ kind: 'failed', error: definite('BUSY', NOT_ACCEPTED) });
         }),
       );

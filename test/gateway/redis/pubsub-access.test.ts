@@ -1,6 +1,6 @@
 /** Channel rules, limits, and the commands that describe subscribers. */
 import t from 'tap';
-import { TOPICS_MAX } from '../../../src/service/pubsub/pubsub.js';
+import { TOPICS_MAX } from '../../../src/service/pubsub/local-subscribers.js';
 import { takePayloads } from './pubsub-rig.js';
 import { SecuredRig } from './secured-rig.js';
 

@@ -103,7 +103,8 @@ longTest('a healthy cluster', async (t) => {
     sendAll(publisher, [['EVAL', script, '0']]);
     let storedAtPublish: string[] | undefined;
     cluster.network.onWrite = (_socket, bytes) => {
-      if (Buffer.from(bytes).includes('messages')) storedAtPublish ??= cluster.storedValues('q');
+      if (Buffer.from(bytes).includes('once') && Buffer.from(bytes).includes('messages'))
+        storedAtPublish ??= cluster.storedValues('q');
     };
     await cluster.run(500);
     cluster.network.onWrite = undefined;
@@ -171,7 +172,7 @@ longTest('a healthy cluster', async (t) => {
 
 t.test('a cluster with failures', async (t) => {
   const cluster = await formCluster({ seed: 2 });
-  const client = await subscriber(cluster, 'b', 'SUBSCRIBE c');
+  let client = await subscriber(cluster, 'b', 'SUBSCRIBE c');
   let publisher = await RespClient.connect(cluster, 'a');
   const untilCounted = (count: number) =>
     cluster.eventually(async () => (await publisher.run('PUBSUB', 'NUMSUB', 'c')) === `["c", :${count}]`);
@@ -180,6 +181,7 @@ t.test('a cluster with failures', async (t) => {
     'across link losses, messages arrive in order and at most once, and every counted one arrives',
     async (t) => {
       const replies: string[] = [];
+      const received: number[] = [];
       for (let round = 0; round < 8; round++) {
         publisher.replies.length = 0;
         sendAll(
@@ -192,9 +194,12 @@ t.test('a cluster with failures', async (t) => {
         await cluster.eventually(() => publisher.replies.length === 400);
         replies.push(...publisher.replies);
         await cluster.run(1000);
+        const ofRound = takePayloads(client).map(Number);
+        received.push(...ofRound);
+        t.ok(ofRound.length === 400 || client.isClosed, 'a subscriber that misses one is disconnected');
+        if (client.isClosed) client = await subscriber(cluster, 'b', 'SUBSCRIBE c');
         await untilCounted(1);
       }
-      const received = takePayloads(client).map(Number);
       t.ok(
         received.length > 0 && received.length < replies.length,
         `${received.length} of ${replies.length} arrived`,

@@ -261,6 +261,10 @@ export class Rig {
       flushes: { run: async () => {} },
       transfers: {} as never,
       pubsub: new PubSub({
+        run: '',
+        ownWallMs: () => 0,
+        roundTrips: { waitMs: (floorMs) => floorMs },
+        isAlive: () => true,
         work: executor.coordinator.work,
         clock: this.clock,
         log: this.log,

@@ -3,9 +3,8 @@
  * behind. If too many wait, they become one message that invalidates everything, so a slow client needs no disconnection.
  */
 import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { SubscribingClient, Subscriptions } from './subscriptions.js';
+import { INVALIDATION_CHANNEL, type SubscribingClient, type Subscriptions } from './subscriptions.js';
 
-const CHANNEL = '__redis__:invalidate';
 /** The part of a connection's limit on unread replies from which invalidations wait. */
 const UNREAD_SHARE = 1 / 8;
 const HELD_BYTES_MAX = 64 * 1024;
@@ -78,7 +77,7 @@ export class Invalidations {
     const { protocol, subscriptions, outbox } = this.#client;
     // In RESP2, only a subscriber can tell a message from a reply.
     if (!outbox.isOpen || (protocol === 2 && subscriptions?.isActive !== true)) return;
-    const writer = protocol === 3 ? this.#begin('invalidate') : this.#begin('message', CHANNEL);
+    const writer = protocol === 3 ? this.#begin('invalidate') : this.#begin('message', INVALIDATION_CHANNEL);
     if (keys === undefined) return writer.nil();
     writer.array(keys.length);
     for (const key of keys) writer.latin1(key);

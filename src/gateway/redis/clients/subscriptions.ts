@@ -10,7 +10,7 @@ import { latin1Bytes } from '../../../base/bytes.js';
 import type { Connection } from '../../../ports/network.js';
 import type { Grants } from '../../../service/access/grants.js';
 import type { FaultBoundary } from '../../../service/fault-boundary.js';
-import type { Subscriber } from '../../../service/pubsub/pubsub.js';
+import type { Subscriber } from '../../../service/pubsub/local-subscribers.js';
 import {
   byKind,
   type Message,
@@ -26,6 +26,9 @@ import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../../connection-
 import type { GatewayHost } from '../../host.js';
 import { isSentinelTopic, matchesOnPort, patternsOfEvent, requirePortTopics } from '../sentinel-topics.js';
 import { messageHeader } from './message-encoding.js';
+
+/** A connection to which invalidations are redirected subscribes to it. */
+export const INVALIDATION_CHANNEL = '__redis__:invalidate';
 
 const LINE_END = latin1Bytes('\r\n');
 
@@ -170,6 +173,18 @@ export class Subscriptions implements Subscriber {
 
   onMessage(message: Message, pattern: string | undefined): boolean {
     return this.#session.faults.run(() => this.#deliver(message, pattern)) ?? false;
+  }
+
+  /** The Redis protocol has no notice of a gap, but libraries reload their state after a reconnect. */
+  onLoss(): void {
+    // Invalidations come from this node, and the tracker replaces any that it misses.
+    if (
+      this.#confirmedCount('channel') + this.#confirmedCount('shard') === 1 &&
+      this.#names.channel.has(INVALIDATION_CHANNEL)
+    )
+      return;
+    this.#logDisconnect('it may have missed a message');
+    this.#session.faults.run(() => this.#session.closeAfterReplies());
   }
 
   onSentinelEvent(message: Message): void {

@@ -56,7 +56,7 @@ function listLoader(host: RedisHost): Loader<Caller> {
       // Scripts may guess. If wrong guesses exceed a limit, the sender runs the transaction again.
       view.onGuess = () => {};
       const counted = runCounted(session, () => runList(session, view, list));
-      caller.forwarded!.messages = counted.statistics.messages.list.splice(0);
+      caller.forwarded!.messages = counted.statistics.messages.list;
       return counted;
     };
   });

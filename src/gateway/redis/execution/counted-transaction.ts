@@ -1,4 +1,6 @@
 /** Runs a transaction for a connection. Only the commands of its last run are counted, and only that run's messages are sent. */
+import { KvError } from '../../../base/errors.js';
+import type { PublicationId } from '../../../ops/key-events.js';
 import type { CallContext } from '../../../service/call-context.js';
 import type { Message } from '../../../service/pubsub/topics.js';
 import type { Publisher, TransactionRequest } from '../../../transactions/request.js';
@@ -22,6 +24,7 @@ export async function transactCounted<R>(
 ): Promise<R | undefined> {
   const { messageOrder: order, host } = session;
   const place = order.enter();
+  let lastMessages: readonly Message[] = [];
   const publisher: Publisher<Counted<R>> = {
     // The arbiter's messages would reach a subscribed connection before its reply.
     isNext: () => order.isFirst(place) && session.subscriptions?.isActive !== true,
@@ -29,7 +32,8 @@ export async function transactCounted<R>(
       if (messages.list.length === 0) return undefined;
       if (!order.isFirst(place)) throw TOO_EARLY;
       messages.hasPublication = true;
-      return () => publish(session, messages.list);
+      lastMessages = messages.list;
+      return (id) => publish(session, messages.list, id);
     },
   };
   const run: TransactionRequest<Counted<R>>['run'] = (view) => runCounted(session, () => request.run(view));
@@ -51,12 +55,16 @@ export async function transactCounted<R>(
     }
     statistics.addTo(host.statistics);
     return value;
+  } catch (error) {
+    const mayHaveCommitted = error instanceof KvError && !error.definite;
+    if (mayHaveCommitted && lastMessages.length > 0) host.service.pubsub.lose(lastMessages);
+    throw error;
   } finally {
     order.leave(place);
   }
 }
 
-function publish(session: Session, messages: readonly Message[]): Promise<unknown> {
+function publish(session: Session, messages: readonly Message[], id?: PublicationId): Promise<unknown> {
   session.holdMessages?.();
-  return session.host.service.pubsub.publishAll(messages);
+  return session.host.service.pubsub.publishAll(messages, id);
 }
