@@ -1,4 +1,4 @@
-/** Parses and formats durations such as `90`, `500ms`, `10s`, `5m`, `1.5h` and `1d`. */
+/** Parses and formats durations such as `90`, `500ms`, `10s`, `5m`, `1.5h`, `1d` and `1h30m`. */
 import { plural } from './quantity.js';
 
 const UNIT_MS = new Map([
@@ -8,13 +8,19 @@ const UNIT_MS = new Map([
   ['h', 3_600_000],
   ['d', 86_400_000],
 ]);
-const PATTERN = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/;
+const BARE = /^\d+(\.\d+)?$/;
+/** Spaces are allowed wherever {@link formatDuration} prints them. */
+const TERM = /(\d+(?:\.\d+)?) *(ms|s|m|h|d) */gy;
 
 /** Returns milliseconds (at least 1), or undefined for invalid input. `bareUnit` applies to a number without a unit. */
 export function durationMs(text: string, bareUnit: 'ms' | 's'): number | undefined {
-  const match = PATTERN.exec(text.trim());
-  const unitMs = UNIT_MS.get(match?.[2] ?? bareUnit) ?? 1;
-  const milliseconds = Math.round(Number(match?.[1] ?? 'NaN') * unitMs);
+  const trimmed = text.trim();
+  const spelled = BARE.test(trimmed) ? trimmed + bareUnit : trimmed;
+  const terms = [...spelled.matchAll(TERM)];
+  if (terms.map(([term]) => term).join('') !== spelled) return undefined;
+  const milliseconds = Math.round(
+    terms.reduce((sum, [, count, unit]) => sum + Number(count) * UNIT_MS.get(unit!)!, 0),
+  );
   return milliseconds >= 1 && Number.isSafeInteger(milliseconds) ? milliseconds : undefined;
 }
 

@@ -28,12 +28,30 @@ test('a duration has a unit, or the default unit of its option', async (t) => {
     ['2h', 's', 7_200_000],
     ['1.5h', 's', 5_400_000],
     ['1d', 's', 86_400_000],
+    ['1h30m', 's', 5_400_000],
+    [' 2m 5s', 'ms', 125_000],
+    ['1m500ms', 's', 60_500],
+    ['9.5 s', 's', 9500],
   ];
   for (const [text, unit, ms] of cases) t.equal(parseDurationMs(text, unit, 'it'), ms, text);
 });
 
 test('an invalid duration is rejected with the allowed forms', async (t) => {
-  for (const text of ['', '0', '-5', '5x', 's', '1h30m', '1e3', 'NaN', '0.0001ms', '99999999999999d']) {
+  for (const text of [
+    '',
+    '0',
+    '-5',
+    '5x',
+    's',
+    '1h30',
+    'h30m',
+    '1 0s',
+    '1h-5m',
+    '1e3',
+    'NaN',
+    '0.0001ms',
+    '99999999999999d',
+  ]) {
     t.throws(() => parseDurationMs(text, 's', '--ttl'), /^--ttl must be a positive number of seconds/, text);
   }
 });

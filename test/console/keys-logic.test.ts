@@ -135,6 +135,7 @@ test('a TTL is kept, removed or replaced', async (t) => {
   t.strictSame(expiryQueryOf({ mode: 'keep', duration: '' }, undefined).value, {});
   t.strictSame(expiryQueryOf({ mode: 'none', duration: '5m' }, 2e12).value, {});
   t.strictSame(expiryQueryOf({ mode: 'after', duration: '1.5 m' }, 2e12).value, { ttl: '90000ms' });
+  t.strictSame(expiryQueryOf({ mode: 'after', duration: '1h30m' }, 2e12).value, { ttl: '5400000ms' });
   for (const duration of ['', '0', '-1s', '1 0s', 'soon'])
     t.matchStrict(expiryQueryOf({ mode: 'after', duration }, undefined).problem, /duration/);
 });

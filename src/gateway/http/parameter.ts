@@ -33,7 +33,7 @@ export interface Parameter<T> {
 /** The pattern checks only the syntax; the node checks the upper limit. */
 const DURATION: Schema = {
   type: 'string',
-  pattern: '^(\\d*[1-9]\\d*(\\.\\d+)?|0+\\.\\d*[1-9]\\d*)(ms|s|m|h|d)?$',
+  pattern: '^(\\d*[1-9]\\d*(\\.\\d+)?|0+\\.\\d*[1-9]\\d*)( *(ms|s|m|h|d)( *\\d+(\\.\\d+)? *(ms|s|m|h|d))*)?$',
 };
 
 export const R: Parameter<number> = quorum('r', 'read quorum');

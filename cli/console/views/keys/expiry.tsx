@@ -51,7 +51,7 @@ export function TtlFields({ choice, onChoice, keepLabel, error }: TtlFieldsProps
       {choice.mode === 'after' && (
         <TextField
           label="Duration"
-          hint="Such as 90s, 10m, 2h or 7d."
+          hint="Such as 90s, 10m, 1h30m or 7d."
           error={error}
           value={choice.duration}
           onValue={(duration) => onChoice({ ...choice, duration })}

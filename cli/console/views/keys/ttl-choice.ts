@@ -23,7 +23,7 @@ export function expiryQueryOf(
 }
 
 export function parseTtlMs(duration: string): Parsed<number> {
-  const ttlMs = durationMs(duration.replace(/(?<=\d) +(?=[a-z])/, ''), 's');
-  if (ttlMs === undefined) return { problem: 'Enter a duration such as 90s, 10m, 2h or 7d.' };
+  const ttlMs = durationMs(duration, 's');
+  if (ttlMs === undefined) return { problem: 'Enter a duration such as 90s, 10m, 1h30m or 7d.' };
   return { value: ttlMs };
 }
