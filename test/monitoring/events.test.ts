@@ -1,8 +1,10 @@
 /** A node's event history, the log lines that enter it, and the merge of several histories. */
 import t from 'tap';
+import type { PeerLink } from '../../src/links/peer-link.js';
 import { EventHistory, HISTORY_MAX, type RecordedEvent } from '../../src/monitoring/events/event-history.js';
 import { EventLog } from '../../src/monitoring/events/event-log.js';
 import { mergeEvents, selectEvents } from '../../src/monitoring/events/merge-events.js';
+import { OutageEvents, type OutageEventsOptions } from '../../src/node/background/outage-events.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 
 async function opened(text = '') {
@@ -119,3 +121,37 @@ t.test('an event that several members recorded appears once', async (t) => {
   t.strictSame(selectEvents(merged, { limit: 1 }), { events: merged.slice(3), hasMore: true });
   t.strictSame(selectEvents(merged, { since: 5000 }), { events: merged.slice(1), hasMore: false });
 });
+
+t.test(
+  'a peer counts as disconnected once for each absence, and never for a freeze of this node',
+  async (t) => {
+    // `up` is a new connection, and a number is a tick that is so many seconds late.
+    for (const [steps, expected] of [
+      ['0 up 0 up 0 up', 3],
+      ['0 up up up 3 up', 2],
+      ['0 60 up up 0 up', undefined],
+      ['0 sleep up up 60 0', undefined],
+      ['0 up 0 sleep up 60', 1],
+    ] as const) {
+      let [nowMs, isAsleep] = [0, false];
+      const link = { name: 'b', isLive: true, isHeard: true } as PeerLink;
+      const events = new OutageEvents({
+        clock: { monotonicMs: () => nowMs },
+        coordinator: { placement: { epoch: 0 } },
+        peers: { links: () => [link] },
+        detection: { view: () => ({ state: 'alive' }) },
+        log: new RecordedLog(),
+      } as unknown as OutageEventsOptions);
+      for (const step of steps.split(' ')) {
+        nowMs += step === 'sleep' ? 60_000 : 100;
+        if (step === 'sleep') isAsleep = true;
+        else if (step === 'up') events.onLinkUp(link);
+        else {
+          if (!isAsleep) nowMs += 1000 * Number(step);
+          events.onTick(nowMs, 1000 * Number(step));
+        }
+      }
+      t.equal(events.dropsOf(link)?.count, expected, steps);
+    }
+  },
+);

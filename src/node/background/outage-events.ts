@@ -55,7 +55,7 @@ export class OutageEvents implements BackgroundTask {
   readonly #options: OutageEventsOptions;
   /** By name, because a new address or identity replaces the link. */
   readonly #contacts = new Map<string, Contact>();
-  /** When each member has reconnected without having announced a stop. */
+  /** When each member has returned without having announced a stop, unless this node was the absent one. */
   readonly #drops = new Map<string, number[]>();
   #freeze: { readonly forMs: number; readonly endMs: number } | undefined;
   #quorumDueMs = Infinity;
@@ -81,11 +81,12 @@ export class OutageEvents implements BackgroundTask {
   onLinkUp({ name }: PeerLink): void {
     const contact = this.#contacts.get(name);
     if (contact === undefined) return;
-    if (contact.isStopping !== true) {
-      const nowMs = this.#options.clock.monotonicMs();
-      const recent = (this.#drops.get(name) ?? []).filter((atMs) => nowMs - atMs < RECURRENCE_MS);
+    const nowMs = this.#options.clock.monotonicMs();
+    const recent = (this.#drops.get(name) ?? []).filter((atMs) => nowMs - atMs < RECURRENCE_MS);
+    // After a stall, a node accepts every connection that a peer has tried meanwhile. They all belong to one absence.
+    const isNew = contact.liveAtMs > (recent.at(-1) ?? -Infinity);
+    if (contact.isStopping !== true && isNew && !this.#isResuming(nowMs))
       this.#drops.set(name, [...recent, nowMs]);
-    }
     contact.isStopping = false;
   }
 
@@ -125,6 +126,12 @@ export class OutageEvents implements BackgroundTask {
 
   #onFreeze(nowMs: number, forMs: number): void {
     this.#freeze = { forMs, endMs: nowMs };
+    // Connections may have been accepted before this tick.
+    for (const [name, times] of this.#drops)
+      this.#drops.set(
+        name,
+        times.filter((atMs) => atMs < nowMs - forMs),
+      );
     this.#options.log.audit(
       `this node did not run for ${formatDuration(forMs)}: its process or its machine was paused, or starved of CPU or memory`,
       { event: 'condition', condition: 'frozen' },
