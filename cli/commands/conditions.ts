@@ -4,8 +4,7 @@ import { KvError } from '../../src/base/errors.js';
 import { SlotOwners } from '../../src/membership/config/slot-owners.js';
 import { brokenLinkReason } from '../../src/monitoring/broken-links.js';
 import { conditionsOf } from '../../src/monitoring/conditions/conditions.js';
-import type { Availability } from '../../src/monitoring/conditions/request-findings.js';
-import { toleranceOf, votersOf, worstTolerance } from '../../src/monitoring/failure-tolerance.js';
+import { type Availability, availabilityOf } from '../../src/monitoring/failure-tolerance.js';
 import type { NodeReport } from '../../src/monitoring/status-fields.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import type { Session } from '../session.js';
@@ -20,7 +19,7 @@ export async function clusterConditions(
   // Without any other condition, every member serves and has room.
   if (conditions.length === 0 || reports.every(({ status }) => status?.members === undefined))
     return conditions;
-  return conditionsOf(reports, { queried, availability: await availabilityOf(session, reports) });
+  return conditionsOf(reports, { queried, availability: await fetchAvailability(session, reports) });
 }
 
 /** The configuration, and the owners of its slots. @throws KvError */
@@ -31,7 +30,7 @@ export async function placementOf(session: Session) {
 }
 
 /** Undefined if no node gives its configuration. */
-async function availabilityOf(
+async function fetchAvailability(
   session: Session,
   reports: readonly NodeReport[],
 ): Promise<Availability | undefined> {
@@ -49,6 +48,5 @@ async function availabilityOf(
       views.some((view) => view.name === name && brokenLinkReason(view) === undefined);
     return { name, isLive, ...(status && { status }) };
   });
-  const linked = toleranceOf(config, slots, votersOf(config, members));
-  return { linked, worst: worstTolerance(config, slots, members, linked) };
+  return availabilityOf(config, slots, members);
 }

@@ -51,6 +51,7 @@ const MOVE = {
   bytesPerSecond: 0,
   etaMs: NUMBER_OR_NULL,
   problem: '',
+  isPaused: false,
 };
 
 /** Absent until the node has joined a cluster. */

@@ -6,13 +6,26 @@ import { type ClusterConfig, quorumOf } from '../membership/config/cluster-confi
 import type { SlotOwners } from '../membership/config/slot-owners.js';
 import { SLOT_COUNT } from '../ring/slot.js';
 import { brokenLinks } from './broken-links.js';
-import { isNumber, type NodeReport, numberOf } from './status-fields.js';
+import { compareNames, isNumber, type NodeReport, numberOf } from './status-fields.js';
 
 export interface Tolerance {
   readonly tolerates: number;
   readonly slotsUnavailable: number;
   /** Slots with too few voters that have room for a write that grows. */
   readonly slotsFull: number;
+}
+
+/** Any `count` of these absent members restore every quorum that they can. */
+export interface Shortfall {
+  readonly names: readonly string[];
+  readonly count: number;
+}
+
+/** The failure tolerance of a member whose links work, and of the member whose links are worst. */
+export interface Availability {
+  readonly linked: Tolerance;
+  readonly worst: Tolerance;
+  readonly shortfall: Shortfall;
 }
 
 export interface Voter {
@@ -23,18 +36,16 @@ export interface Voter {
   readonly status: ReportedStatus | undefined;
 }
 
+type Quorums = Pick<ClusterConfig, 'readQuorum' | 'writeQuorum'>;
 type Owners = Pick<SlotOwners, 'owners' | 'previous' | 'since'>;
 
 /**
  * The worst slot decides. Its voters are its current owners that are live and neither recover it nor catch up on it.
  * Members that still copy the slot, and its previous owners, count towards no quorum. A full member counts only for reads.
+ * A live member without a status makes no slot unavailable, but it is no spare either: it may be the next to fail.
  * @param voters in the order of the configuration's members.
  */
-export function toleranceOf(
-  { readQuorum, writeQuorum }: Pick<ClusterConfig, 'readQuorum' | 'writeQuorum'>,
-  slots: Owners,
-  voters: readonly Voter[],
-): Tolerance {
+export function toleranceOf(quorums: Quorums, slots: Owners, voters: readonly Voter[]): Tolerance {
   let fewestSpare = Number.POSITIVE_INFINITY;
   let [slotsUnavailable, slotsFull] = [0, 0];
   const isFull = voters.map(({ status }) =>
@@ -42,16 +53,18 @@ export function toleranceOf(
   );
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const owners = slots.owners(slot);
-    let spare = -Math.max(1, quorumOf(readQuorum, owners.length), quorumOf(writeQuorum, owners.length));
-    let spareWithRoom = -quorumOf(writeQuorum, owners.length);
+    let spare = -votesNeeded(quorums, owners.length);
+    let spareWithRoom = -quorumOf(quorums.writeQuorum, owners.length);
+    let silent = 0;
     for (const member of owners) {
       if (!votes(voters[member]!, member, slot, slots)) continue;
       spare++;
+      if (voters[member]!.status === undefined) silent++;
       if (!isFull[member]) spareWithRoom++;
     }
     if (spare < 0) slotsUnavailable++;
     else if (spareWithRoom < 0) slotsFull++;
-    fewestSpare = Math.min(fewestSpare, spare, spareWithRoom);
+    fewestSpare = Math.min(fewestSpare, spare - silent, spareWithRoom - silent);
   }
   return { tolerates: Math.max(0, fewestSpare), slotsUnavailable, slotsFull };
 }
@@ -94,6 +107,47 @@ export function worstTolerance(
     slotsUnavailable = view.slotsUnavailable;
   }
   return { tolerates, slotsUnavailable, slotsFull };
+}
+
+export function availabilityOf(
+  config: ClusterConfig,
+  slots: Owners,
+  reports: readonly LiveReport[],
+): Availability {
+  const voters = votersOf(config, reports);
+  const linked = toleranceOf(config, slots, voters);
+  const { members, count } =
+    linked.slotsUnavailable > 0 ? returnsNeeded(config, slots, voters) : { members: [], count: 0 };
+  const names = members.map((member) => reports[member]!.name).sort(compareNames);
+  return { linked, worst: worstTolerance(config, slots, reports, linked), shortfall: { names, count } };
+}
+
+/** The absent owners of the slots without a quorum, and how many of them must return if any may be the ones that stay away. */
+export function returnsNeeded(
+  quorums: Quorums,
+  slots: Owners,
+  voters: readonly Voter[],
+): { members: number[]; count: number } {
+  const members = new Set<number>();
+  let mayStayAway = Number.POSITIVE_INFINITY;
+  for (let slot = 0; slot < SLOT_COUNT; slot++) {
+    const owners = slots.owners(slot);
+    const others = owners.filter((member) => !votes(voters[member]!, member, slot, slots));
+    const lacking = votesNeeded(quorums, owners.length) - (owners.length - others.length);
+    const absent = others.filter((member) => isAbsent(voters[member]!));
+    if (lacking <= 0 || absent.length === 0) continue;
+    for (const member of absent) members.add(member);
+    mayStayAway = Math.min(mayStayAway, Math.max(0, absent.length - lacking));
+  }
+  return { members: [...members], count: Math.max(0, members.size - mayStayAway) };
+}
+
+function votesNeeded({ readQuorum, writeQuorum }: Quorums, replicas: number): number {
+  return Math.max(1, quorumOf(readQuorum, replicas), quorumOf(writeQuorum, replicas));
+}
+
+function isAbsent({ isLive, status }: Voter): boolean {
+  return !isLive || (status !== undefined && status.state !== 'serving' && status.state !== 'syncing');
 }
 
 function votes({ isLive, absence, status }: Voter, member: number, slot: number, slots: Owners): boolean {

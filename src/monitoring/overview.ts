@@ -15,7 +15,7 @@ import { absenceField } from './absence-state.js';
 import { checkHealth, healthLine } from './cluster-health.js';
 import type { ClusterTraffic } from './cluster-traffic.js';
 import { conditionsOf } from './conditions/conditions.js';
-import { type Tolerance, toleranceOf, votersOf, worstTolerance } from './failure-tolerance.js';
+import { availabilityOf, type Tolerance } from './failure-tolerance.js';
 import { outageOf } from './member-condition.js';
 import { reportedFields } from './overview-member.js';
 import { byName, isNumber, type NodeReport, numberOf } from './status-fields.js';
@@ -54,14 +54,14 @@ export function overviewOf({
   ...input
 }: OverviewInput): OverviewCore {
   const reports = input.reports.map(withoutUnreachable);
-  const tolerance = toleranceOf(config, slots, votersOf(config, reports));
+  const availability = availabilityOf(config, slots, reports);
+  const { linked: tolerance, worst } = availability;
   // This node comes first, so that its view of a member decides. The other statuses are older.
   const ordered = [
     ...reports.filter(({ name }) => name === node),
     ...byName(reports).filter(({ name }) => name !== node),
   ];
-  const worst = worstTolerance(config, slots, reports, tolerance);
-  const conditions = conditionsOf(ordered, { availability: { linked: tolerance, worst } });
+  const conditions = conditionsOf(ordered, { availability });
   const views = new Map(own.status?.members?.map((view) => [view.name, view]));
   const members = config.members.map((member, index): OverviewMember => {
     const { name, address, http, status } = reports[index]!;

@@ -53,3 +53,10 @@ t.test('each member with a pending change gets a description', async (t) => {
     'e zone east',
   ]);
 });
+
+t.test('the time is unknown until every member that copies has an estimate', async (t) => {
+  const first = said('a', { slotsLeft: 5, bytesLeft: 50, bytesPerSecond: 10, etaMs: 5000 });
+  const starting = { slotsLeft: 900, bytesLeft: 9000, bytesPerSecond: 0, etaMs: null };
+  t.equal(moveProgress([first, said('b', starting)])!.etaMs, null);
+  t.equal(moveProgress([first, said('b', { ...starting, slotsNonVoting: 900, bytesLeft: 0 })])!.etaMs, 5000);
+});

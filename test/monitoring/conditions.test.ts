@@ -54,6 +54,23 @@ t.test('a full node is advised to delete keys or add a node only if that helps',
   }
 });
 
+t.test('no advice is to wait for a paused rebalance', async (t) => {
+  const [memory, backlog] = [{ state: 'full' }, { members: ['c'], tombstones: 8000, outlook: 'move' }];
+  const joining = { state: 'alive', weight: 0, goal: { weight: 1, zone: '' } };
+  const cases: [ReportedMember, ReportedStatus, advice: RegExp][] = [
+    [joining, { underReplicated: true, replicas: 3, effectiveReplicas: 0 }, /wait while data is copied/],
+    [{ leaving: 'dead' }, {}, /wait for its removal/],
+    [{ leaving: 'dead' }, { memory, backlog }, /wait for the rebalance/],
+    [joining, { memory }, /add a node/],
+  ];
+  for (const [peer, more, advice] of cases) {
+    t.matchStrict(linesOf(withPeer(peer, { ...more, move: { isPaused: false } })), advice);
+    const lines = linesOf(withPeer(peer, { ...more, move: { isPaused: true } }));
+    t.notMatch(lines, advice);
+    t.matchStrict(lines, /^rebalancing is paused \(c is .*\): run "kvcli cluster resume"/m);
+  }
+});
+
 t.test('a resync is no loss of data, but the cluster is not healthy until it ends', async (t) => {
   const status = withPeer({ state: 'self', absence: 'resyncing' }, { state: 'serving' });
   t.matchStrict(linesOf({ ...status, state: 'syncing' }), /^resyncing;/);

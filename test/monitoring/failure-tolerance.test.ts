@@ -1,6 +1,6 @@
 /** The failures that a cluster tolerates, by quorum, member state and move. */
 import t from 'tap';
-import { toleranceOf, type Voter } from '../../src/monitoring/failure-tolerance.js';
+import { returnsNeeded, toleranceOf, type Voter } from '../../src/monitoring/failure-tolerance.js';
 
 const CUTOVER_EPOCH = 7;
 const serving = (fields: object = {}): Voter => ({
@@ -75,7 +75,8 @@ const CASES: readonly Case[] = [
   { name: 'R = N, one down', voters: [UP, UP, DOWN], r: 3, w: 1, expected: [0, 4096] },
   { name: 'W above the actual replicas', voters: [UP, UP], sets: [[0, 1]], w: 3, expected: [0, 0] },
   { name: 'failed storage', voters: [UP, UP, serving({ state: 'storage-failed' })], expected: [0, 0] },
-  { name: 'a live member without a status', voters: [UP, UP, SILENT], expected: [1, 0] },
+  { name: 'a live member without a status', voters: [UP, UP, SILENT], expected: [0, 0] },
+  { name: 'two live members without a status', voters: [UP, SILENT, SILENT], expected: [0, 0] },
   { name: 'one recovering', voters: [UP, UP, RECOVERING_ODD], expected: [0, 0] },
   { name: 'one recovering, one down', voters: [UP, DOWN, RECOVERING_ODD], expected: [0, 2] },
   { name: 'two recovering different slots', voters: [UP, RECOVERING_EVEN, RECOVERING_ODD], expected: [0, 0] },
@@ -122,5 +123,29 @@ t.test('the worst slot decides', async (t) => {
     };
     const { tolerates, slotsUnavailable } = toleranceOf({ readQuorum: r, writeQuorum: w }, slots, voters);
     t.strictSame([tolerates, slotsUnavailable], expected, name);
+  }
+});
+
+t.test('any such number of the absent members restores the quorums', async (t) => {
+  const everyThree = [0, 1, 2, 3, 4].flatMap((a) => [1, 2].map((gap) => [a, (a + 1) % 5, (a + 1 + gap) % 5]));
+  const FAILED = serving({ state: 'storage-failed' });
+  const cases: [name: string, Voter[], sets: number[][], members: number[], count: number][] = [
+    ['none lacks', [UP, UP, DOWN], [[0, 1, 2]], [], 0],
+    ['two of three', [UP, DOWN, FAILED], [[0, 1, 2]], [1, 2], 1],
+    ['two of five', [UP, UP, UP, DOWN, DOWN], everyThree, [3, 4], 1],
+    ['three of five', [UP, UP, DOWN, DOWN, DOWN], everyThree, [2, 3, 4], 2],
+    ['three of five replicas', [UP, UP, DOWN, DOWN, DOWN], FIVE, [2, 3, 4], 1],
+    ['one shares no slot with the others', [UP, DOWN, DOWN, UP, UP, DOWN], APART, [1, 2], 1],
+    ['two beside a recovery', [DOWN, DOWN, RECOVERING_ODD], [[0, 1, 2]], [0, 1], 2],
+    ['only recoveries', [UP, RECOVERING_ODD, RECOVERING_ODD], [[0, 1, 2]], [], 0],
+  ];
+  for (const [name, voters, sets, members, count] of cases) {
+    const slots = {
+      owners: (slot: number) => sets[slot % sets.length]!,
+      previous: () => undefined,
+      since: () => 0,
+    };
+    const needed = returnsNeeded({ readQuorum: 0, writeQuorum: 0 }, slots, voters);
+    t.strictSame([needed.members.sort(), needed.count], [members, count], name);
   }
 });

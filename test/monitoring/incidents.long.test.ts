@@ -37,7 +37,10 @@ async function metricNames(rig: HttpRig): Promise<Set<string>> {
 }
 
 async function doesAnyWriteFail(cluster: Cluster): Promise<boolean> {
-  const writes = running(cluster).map((name) => cluster.client(name).set(`probe-${name}`, 'v'));
+  // With more members than replicas, only some keys fail.
+  const writes = running(cluster).flatMap((name) =>
+    [...'0123'].map((i) => cluster.client(name).set(`probe-${name}${i}`, 'v')),
+  );
   return (await cluster.until(Promise.all(writes))).some(({ kind }) => kind === 'error');
 }
 
@@ -82,7 +85,7 @@ for (const { title, options, cause, conditions: expected, advice, remedy } of IN
       // No single node knows these.
       if (name !== 'no-room' && name !== 'link-broken') t.ok(metrics.has(name), `a metric for ${name}`);
       // A node without a majority may be cut off itself, so it calls no member down.
-      const isInMinority = name === 'member-down' && running(cluster).length === 1;
+      const isInMinority = name === 'member-down' && 2 * running(cluster).length < cluster.names.length;
       const kind = isInMinority ? 'quorum' : (KINDS[name].event ?? 'condition');
       t.ok(
         events.some((event) => event.kind === kind),
@@ -108,7 +111,10 @@ for (const { title, options, cause, conditions: expected, advice, remedy } of IN
     t.strictSame(await metricNames(rig), new Set());
     const ends = (await eventsSince(cluster, remedyMs)).map(({ text }) => text).join('\n');
     for (const name of expected.filter((each) => KINDS[each].event === undefined))
-      t.matchStrict(ends, new RegExp(`the condition ${name} of c has ended`));
+      t.matchStrict(
+        ends,
+        new RegExp(`the condition ${name}${name === 'rebalance-paused' ? '' : ' of c'} has ended`),
+      );
   });
 }
 

@@ -28,6 +28,25 @@ export const INCIDENTS: readonly Incident[] = [
     remedy: (cluster) => cluster.until(Promise.all([cluster.start('b'), cluster.start('c')])),
   },
   {
+    title: 'three of five nodes are down',
+    options: { nodes: ['a', 'b', 'c', 'd', 'e'] },
+    cause: (cluster) => ['c', 'd', 'e'].map((name) => cluster.crash(name)),
+    conditions: ['no-quorum', 'member-down', 'member-down', 'member-down'],
+    advice: /bring back at least 2 of c, d, e/,
+    remedy: (cluster) => cluster.until(Promise.all(['c', 'd', 'e'].map((name) => cluster.start(name)))),
+  },
+  {
+    title: 'a change waits for a paused rebalance',
+    options: { nodes: ['a', 'b', 'c', 'd'] },
+    cause: async (cluster) => {
+      await cluster.change('a', 'pause');
+      await cluster.change('a', 'weight', { name: 'd', weight: 2 });
+    },
+    conditions: ['rebalance-paused'],
+    advice: /rebalancing is paused \(d weight 2\): run "kvcli cluster resume"/,
+    remedy: (cluster) => cluster.settled(),
+  },
+  {
     title: 'a node stops while another recovers from it',
     cause: async (cluster) => {
       await write(cluster, 'k');

@@ -11,15 +11,15 @@ function copy(clock: VirtualClock, pace: CopyPace, slots: number, bytes: number)
   }
 }
 
-t.test('the remaining bytes and time are estimated from the first slot on', async (t) => {
+t.test('the remaining bytes are estimated from the first slot on, and the time after a second', async (t) => {
   const clock = new VirtualClock();
   const pace = new CopyPace(clock);
   const nothing = { bytesCopied: 0, bytesLeft: null, bytesPerSecond: 0, etaMs: null };
   t.strictSame(pace.view(100), nothing, 'no estimate yet');
   t.strictSame(pace.view(0), { ...nothing, bytesLeft: 0, etaMs: 0 });
   copy(clock, pace, 1, 2000);
-  t.matchStrict(pace.view(99), { bytesCopied: 2000, bytesLeft: 198_000 });
-  for (const slots of [0, 20, 300]) {
+  t.matchStrict(pace.view(99), { bytesCopied: 2000, bytesLeft: 198_000, etaMs: null });
+  for (const slots of [9, 20, 300]) {
     copy(clock, pace, slots, 2000);
     const { bytesPerSecond, etaMs } = pace.view(50);
     t.ok(Math.abs(bytesPerSecond / 20_000 - 1) < 0.02, `${bytesPerSecond} B/s after ${slots} more`);
@@ -36,8 +36,22 @@ t.test('the estimate follows a change of rate, and excludes pauses', async (t) =
   t.ok(bytesPerSecond < 4000, `${bytesPerSecond} B/s when it has gone a tenth as fast for half a minute`);
   clock.advance(600_000);
   t.matchStrict(pace.view(1), { bytesPerSecond: 0, etaMs: null }, 'it rests');
-  copy(clock, pace, 1, 200);
+  copy(clock, pace, 10, 200);
   t.ok(pace.view(1).bytesPerSecond > 1900, 'the rest does not count when it goes on');
+});
+
+t.test('the first batch, whose one slot takes as long as hundreds, gives no estimate', async (t) => {
+  const clock = new VirtualClock();
+  const pace = new CopyPace(clock);
+  const batch = (slots: number) => {
+    pace.begin();
+    clock.advance(1000);
+    const before = pace.view(3000).etaMs;
+    pace.add(slots, slots * 10_000);
+    return before;
+  };
+  t.strictSame([batch(1), batch(256)], [null, null]);
+  t.ok(batch(256)! < 40_000, 'for a copy of 12 s');
 });
 
 t.test('a new move resets the progress, and keeps the size estimate', async (t) => {

@@ -17,7 +17,7 @@ export function moveProgress(reports: readonly MoveReport[]): MoveProgress | und
   const moving = reports.flatMap(({ name, move }) => (move ? [{ name, move }] : []));
   if (moving.length === 0) return undefined;
   const moves = moving.map(({ move }) => move);
-  const sum = (field: Exclude<keyof MoveStatus, 'waitsFor' | 'problem'>): number =>
+  const sum = (field: Exclude<keyof MoveStatus, 'waitsFor' | 'problem' | 'isPaused'>): number =>
     moves.reduce((all, move) => all + (move[field] ?? 0), 0);
   const bytesLeft = bytesLeftOf(moves);
   const bytesPerSecond = sum('bytesPerSecond');
@@ -57,7 +57,7 @@ function bytesLeftOf(moves: readonly ReportedPart<'move'>[]): number | null {
 
 /**
  * The slowest member's estimate, or the total bytes at the total rate if that is longer, since other members may copy
- * later.
+ * later. It is unknown while a member that has slots to copy now has no estimate.
  */
 function etaOf(
   moves: readonly ReportedPart<'move'>[],
@@ -65,6 +65,10 @@ function etaOf(
   bytesPerSecond: number,
 ): number | null {
   if (bytesLeft === null || (bytesLeft > 0 && bytesPerSecond === 0)) return null;
+  if (
+    moves.some(({ slotsLeft = 0, slotsNonVoting = 0, etaMs }) => slotsLeft > slotsNonVoting && etaMs === null)
+  )
+    return null;
   const totalMs = bytesLeft === 0 ? 0 : Math.round((MS_PER_S * bytesLeft) / bytesPerSecond);
   return Math.max(totalMs, ...moves.map((move) => move.etaMs ?? 0));
 }

@@ -1,6 +1,7 @@
 /** The conditions of the other members and of the whole cluster, as one node's status shows them. */
 import { reasonIn } from '../../base/network-errors.js';
 import type { ReportedStatus } from '../../base/node-status.js';
+import { describePendingChanges } from '../../membership/changes/move-progress.js';
 import { STORED_ACCEPTORS_LEVEL } from '../../membership/config/feature-level.js';
 import { DOWN_STATES } from '../broken-links.js';
 import { targetReplicas } from '../cluster-health.js';
@@ -8,6 +9,7 @@ import { conditionOf } from '../member-condition.js';
 import { describeMember, type MemberCondition } from '../member-words.js';
 import { count, duration, isNumber, type NodeReport, numberOf, text } from '../status-fields.js';
 import { type ConditionName, type Finding, finding } from './kinds.js';
+import { RESUME, rebalanceAdvice } from './rebalance-advice.js';
 
 /** The offset from the cluster time at which a member's clock needs attention. */
 const CLOCK_OFFSET_WARNING_MS = 1000;
@@ -27,6 +29,7 @@ export function clusterFindings(status: ReportedStatus, reports: readonly NodeRe
     ),
     ...flappingFindings(status),
     ...clockFindings(status),
+    ...pauseFindings(status),
     ...replicationFindings(status),
     ...zoneFindings(status),
   ];
@@ -58,7 +61,7 @@ function downAdvice(
   viewer: ReportedStatus,
   reports: readonly NodeReport[],
 ): string {
-  if (isGivenUp) return 'wait for its removal to finish';
+  if (isGivenUp) return rebalanceAdvice(viewer, 'wait for its removal to finish');
   const start = outage?.isPlanned ? 'start it' : 'start it or reconnect it';
   const others = (viewer.members ?? []).filter(
     (member) => member.name !== name && member.leaving === undefined,
@@ -95,11 +98,21 @@ function clockFindings({ clock, members = [] }: ReportedStatus): Finding[] {
   });
 }
 
+/** A pause matters only while a change is pending. */
+function pauseFindings({ move, members = [] }: ReportedStatus): Finding[] {
+  if (move?.isPaused !== true) return [];
+  const changes = describePendingChanges(members);
+  const problem = `rebalancing is paused${changes.length === 0 ? '' : ` (${changes.join('; ')})`}`;
+  return [{ ...finding('rebalance-paused', problem, `${RESUME} to continue`), member: null }];
+}
+
 function replicationFindings(status: ReportedStatus): Finding[] {
   if (status.underReplicated !== true) return [];
   const problem = `under-replicated, with ${count(status.effectiveReplicas)} of ${count(status.replicas)} replicas for each key`;
   const isCopying = targetReplicas(status) > numberOf(status.effectiveReplicas);
-  const advice = isCopying ? 'wait while data is copied to the new members' : 'add nodes';
+  const advice = isCopying
+    ? rebalanceAdvice(status, 'wait while data is copied to the new members')
+    : 'add nodes';
   return [{ ...finding('under-replicated', problem, advice), member: null }];
 }
 

@@ -2,12 +2,13 @@
 import { CONDITION_SEVERITIES, type Condition } from '../../base/condition.js';
 import type { ReportedStatus } from '../../base/node-status.js';
 import { brokenLinks } from '../broken-links.js';
+import type { Availability } from '../failure-tolerance.js';
 import { reportedCondition } from '../member-condition.js';
 import { byName, type NodeReport, numberOf, text } from '../status-fields.js';
 import { absenceFinding, clusterFindings } from './cluster-findings.js';
 import { CONDITION_NAMES, type ConditionName, type Finding, KINDS, lineOf } from './kinds.js';
 import { nodeFindings } from './node-findings.js';
-import { type Availability, linkFindings, requestFindings } from './request-findings.js';
+import { linkFindings, requestFindings } from './request-findings.js';
 import { roomFindings } from './room-findings.js';
 import { setupFindings } from './setup-findings.js';
 

@@ -122,6 +122,10 @@ const TABLE = {
   'no-authentication': { severity: 'warning', effect: NO_EFFECT, event: 'options' },
   'wildcard-address': { severity: 'warning', effect: NO_EFFECT, event: 'options' },
   'bootstrap-enabled': { severity: 'warning', effect: NOT_YET },
+  'rebalance-paused': {
+    severity: 'warning',
+    effect: 'new members get no data, and members that leave or are removed are not replaced',
+  },
   'under-replicated': { severity: 'warning', effect: 'keys survive fewer failures' },
   'repair-failing': { severity: 'notice', effect: 'quorum reads are still correct' },
   'taking-over': { severity: 'notice', effect: 'the other replicas serve those slots', event: 'config' },

@@ -1,15 +1,9 @@
 /** The conditions that only several statuses show together: which requests fail, and which links are broken. */
 import { SLOT_COUNT } from '../../ring/slot.js';
 import { type BrokenLink, brokenLinkGroups, type LinkReason } from '../broken-links.js';
-import type { Tolerance } from '../failure-tolerance.js';
+import type { Availability, Shortfall } from '../failure-tolerance.js';
 import { byName, type NodeReport } from '../status-fields.js';
 import { type Finding, finding } from './kinds.js';
-
-/** The failure tolerance of a member whose links work, and of the member whose links are worst. */
-export interface Availability {
-  readonly linked: Tolerance;
-  readonly worst: Tolerance;
-}
 
 const LINK_ADVICE: Readonly<Record<LinkReason, string>> = {
   network: 'they are running, so repair the network between them',
@@ -36,15 +30,10 @@ function quorumFinding(
     // Unless the reports come from the overview, they do not say on which slots a recovering member votes.
     const isCertain = !reports.some(({ status }) => status?.state === 'syncing');
     const keys = !isCertain ? 'some or all' : linked.slotsUnavailable === SLOT_COUNT ? 'all' : 'some';
-    const absent = namesOf(reports, isAbsent);
-    const advice =
-      absent === ''
-        ? 'wait for the recovery, the resync or the rebalance'
-        : `bring back ${absent.includes(',') ? 'at least one of ' : ''}${absent}`;
     return finding(
       'no-quorum',
       `requests fail for ${keys} keys, because too few of their replicas can serve`,
-      advice,
+      returnAdvice(availability!.shortfall),
     );
   }
   const cutOff = namesOf(reports, ({ status }) => status?.hasQuorums === false);
@@ -54,6 +43,14 @@ function quorumFinding(
     `requests through ${cutOff || 'some nodes'} fail, because too few replicas can be reached from there`,
     'correct the problems below; until then, send requests to other nodes',
   );
+}
+
+function returnAdvice({ names, count }: Shortfall): string {
+  // A pause does not stop the catch-up of slots that have moved.
+  if (count === 0) return 'wait for the recovery, the resync or the rebalance';
+  const share =
+    count < names.length ? `at least ${count === 1 ? 'one' : count} of ` : count > 1 ? 'all of ' : '';
+  return `bring back ${share}${names.join(', ')}`;
 }
 
 function roomFinding(

@@ -5,6 +5,7 @@ import { ABSENCE_LEVEL } from '../../membership/config/feature-level.js';
 import { DOWN_STATES } from '../broken-links.js';
 import { bytes, isNumber, numberOf, text } from '../status-fields.js';
 import { type Finding, finding } from './kinds.js';
+import { RESUME, rebalanceAdvice } from './rebalance-advice.js';
 
 const OUTLOOKS: ReadonlyMap<unknown, string> = new Map(
   Object.entries({
@@ -43,11 +44,12 @@ export function roomAdvice(status: ReportedStatus, resource: 'disk' | 'memory', 
     // Nodes tend to fill up together, and then a small backlog is not the cause.
     if (backlog?.isLarge === true) return `make room on ${full.join(', ')}, or ${otherwise}`;
   } else if (backlog !== undefined && (resource === 'memory' || backlog.isLarge === true)) {
-    if (absent === '') return `wait for the rebalance, or ${otherwise}`;
+    if (absent === '') return `${rebalanceAdvice(status, 'wait for the rebalance')}, or ${otherwise}`;
     const step = backlog.outlook === 'link' ? 'repair the link to' : 'restart or remove';
     return `${step} ${down?.join(', ') ?? absent}, or ${otherwise}`;
   }
   const step = ownStep(status, resource);
+  if (absent === '' && status.move?.isPaused === true) return `${step}, ${otherwise}, or ${RESUME}`;
   if (absent === '') return `${step}, ${otherwise}, or add a node`;
   return `${step}, or ${otherwise}; a new node would wait for ${absent}`;
 }

@@ -100,6 +100,7 @@ export class SlotMoves implements BackgroundTask {
       slotsLater: later,
       ...this.intake.pace.view(toCopy + later),
       problem: toCopy > 0 && space.refusesCopies ? space.message : this.intake.problem,
+      isPaused: config.isPaused === true,
     };
   }
 

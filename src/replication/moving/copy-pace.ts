@@ -9,13 +9,16 @@ import type { Clock } from '../../ports/clock.js';
 /** The time constant of the average: bytes copied this long ago weigh 1/e. */
 const DECAY_MS = 10_000;
 const MS_PER_S = 1000;
+/** The first batch has a single slot, so its time is mostly latency. And a throttle pauses only after a batch. */
+const BATCHES_MIN = 2;
+const MEASURED_MS_MIN = 1000;
 
 export interface PaceView {
   /** Since the current move began, or since the node restarted during it. */
   readonly bytesCopied: number;
   /** Estimated from the slots copied so far; null before the first. */
   readonly bytesLeft: number | null;
-  /** 0 while idle. */
+  /** 0 while idle, and until enough has been copied to tell. */
   readonly bytesPerSecond: number;
   /** Null if unknown. */
   readonly etaMs: number | null;
@@ -27,6 +30,8 @@ export class CopyPace {
   readonly total = newCounters(COPY_COUNTERS);
   #slots = 0;
   #bytes = 0;
+  /** Since the node started. */
+  #batches = 0;
   /** The average of this move, or of the previous one until a slot has been copied. */
   #bytesPerSlot: number | undefined;
   /** The exponentially decayed sum of copied bytes. */
@@ -58,7 +63,10 @@ export class CopyPace {
     this.total.bytes += bytes;
     this.#slots += slots;
     this.#bytes += bytes;
-    if (slots > 0) this.#bytesPerSlot = this.#bytes / this.#slots;
+    if (slots > 0) {
+      this.#batches++;
+      this.#bytesPerSlot = this.#bytes / this.#slots;
+    }
     this.#recent = this.#recentNow() + bytes;
     this.#recentAtMs = this.#clock.monotonicMs();
   }
@@ -83,7 +91,8 @@ export class CopyPace {
 
   /** Solves for the constant rate that would have produced the current `#recent`. */
   #rate(): number {
-    const elapsedMs = Math.max(1, this.#clock.monotonicMs() - this.#beganMs);
+    const elapsedMs = this.#clock.monotonicMs() - this.#beganMs;
+    if (this.#batches < BATCHES_MIN || elapsedMs < MEASURED_MS_MIN) return 0;
     return (MS_PER_S * this.#recentNow()) / (DECAY_MS * (1 - Math.exp(-elapsedMs / DECAY_MS)));
   }
 }
