@@ -4,7 +4,9 @@ import { EventParser } from '../../cli/console/live/event-parser.js';
 import { formatLatency, formatRate } from '../../cli/console/live/figures.js';
 import { matrixOf } from '../../cli/console/views/members/link-matrix.js';
 import { marksOf } from '../../cli/console/views/overview/marks.js';
-import { toleranceSentence } from '../../cli/console/views/overview/summary.js';
+import { adviceLinks, toleranceSentence } from '../../cli/console/views/overview/summary.js';
+import type { ReportedStatus } from '../../src/base/node-status.js';
+import { conditionsOf } from '../../src/monitoring/conditions/conditions.js';
 
 t.test('events are found wherever the stream is split', async (t) => {
   const text = 'event: overview\ndata: {"a":"data: \u2028"}\n\n:\n\nevent: overview\ndata: 2\n\ndata: 3';
@@ -100,3 +102,24 @@ t.test(
     );
   },
 );
+
+t.test('advice links to the views that can follow it', async (t) => {
+  const members = [
+    { name: 'a', state: 'self' },
+    { name: 'b', state: 'faulty' },
+  ];
+  const cases: [ReportedStatus, labels: string[]][] = [
+    [{ members, replicas: 1 }, ['If it is lost, remove it in Operations']],
+    [{ members, replicas: 3 }, []],
+    [{ move: { isPaused: true } }, ['Resume in Operations']],
+    [{ crashes: { count: 5, sinceMs: 60_000 } }, ['See Events']],
+  ];
+  for (const [status, labels] of cases) {
+    const [condition] = conditionsOf([{ name: 'a', address: '', status: { state: 'serving', ...status } }]);
+    t.strictSame(
+      adviceLinks(condition!).map(({ label }) => label),
+      labels,
+      condition!.text,
+    );
+  }
+});

@@ -1,9 +1,11 @@
 /** The root component: the console for a signed-in user, and otherwise what leads there. */
 import './shell.css';
 import type { ComponentChildren } from 'preact';
-import { outage, session } from '../session/session.js';
+import { authorization } from '../api/client.js';
+import { outage, session, signOut } from '../session/session.js';
 import { useStore } from '../store.js';
 import { Announcements } from '../ui/announce.js';
+import { Button } from '../ui/button.js';
 import { ErrorState, Loading } from '../ui/states.js';
 import { Brand } from './brand.js';
 import { Frame } from './frame.js';
@@ -36,6 +38,7 @@ function Entrance({ children }: { children: ComponentChildren }) {
 
 function Connecting() {
   const error = useStore(outage);
+  const hasSignedIn = useStore(authorization) !== undefined;
   return (
     <>
       <h1 class="visually-hidden">Connecting</h1>
@@ -44,6 +47,7 @@ function Connecting() {
       ) : (
         <ErrorState title="Waiting for this node. The console keeps trying." error={error} />
       )}
+      {hasSignedIn && <Button onClick={signOut}>Sign out</Button>}
     </>
   );
 }

@@ -2,6 +2,7 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import { equalBytes, hasPrefix } from '../../../../src/base/bytes.js';
 import { hasCode } from '../../api/api-error.js';
+import { poll } from '../../api/poll.js';
 import { useIdentity } from '../../session/session.js';
 import { Store } from '../../store.js';
 import { parseEscaped } from './escapes.js';
@@ -23,12 +24,14 @@ const START = { pages: [emptyPage()], index: 0, isSearching: true, error: undefi
 
 /** A scan may still work: the user may read only a part of the range, a node is too old, or indexes are being built. */
 const SORTING_REFUSALS = ['PERMISSION_DENIED', 'BAD_REQUEST', 'UNKNOWN_ROUTE', 'QUORUM_UNAVAILABLE'];
+const SORTING_CHECK_MS = 3000;
 
 export class Listing {
   readonly state: Store<ListingState>;
   readonly query: KeyQuery;
   readonly #maySort: boolean;
   #search: AbortController | undefined;
+  #sortingCheck: AbortController | undefined;
 
   constructor(query: KeyQuery, readsAllKeys: boolean) {
     this.query = query;
@@ -46,6 +49,7 @@ export class Listing {
   }
 
   restart(isSorted = this.#maySort): void {
+    this.#sortingCheck?.abort();
     this.state.set({ ...START, isSorted });
     void this.fill();
   }
@@ -76,9 +80,38 @@ export class Listing {
       this.#update({ isSearching: false });
     } catch (error) {
       if (signal.aborted) return;
-      if (isSorted && hasCode(error, ...SORTING_REFUSALS)) this.restart(false);
-      else this.#update({ isSearching: false, error });
+      if (!isSorted || !hasCode(error, ...SORTING_REFUSALS))
+        return this.#update({ isSearching: false, error });
+      this.restart(false);
+      if (error.code === 'QUORUM_UNAVAILABLE') this.#sortOncePossible();
     }
+  }
+
+  /** An outage ends, and so does the building of an index. A user who has turned the page is not taken back to the first. */
+  #sortOncePossible(): void {
+    this.#sortingCheck = new AbortController();
+    const { signal } = this.#sortingCheck;
+    // `poll` makes its first call at once, when the refusal is still fresh.
+    let isDue = false;
+    const check = async (): Promise<void> => {
+      const canSort = isDue && this.state.value.index === 0 && (await this.#canSort(signal));
+      isDue = true;
+      if (canSort && !signal.aborted && this.state.value.index === 0) this.restart();
+    };
+    poll(check, SORTING_CHECK_MS, signal);
+  }
+
+  #canSort(signal: AbortSignal): Promise<boolean> {
+    return listKeys(this.query, { isSorted: true, cursor: undefined, limit: 1 }, signal).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /** The list is no longer shown. */
+  close(): void {
+    this.#sortingCheck?.abort();
+    this.stop();
   }
 
   stop(): void {
@@ -131,7 +164,7 @@ export function useListing(place: Place, isShown: boolean): Listing | undefined 
   }, [isShown, db, place.prefix, place.after, isReverse, readsAllKeys]);
   useEffect(() => {
     void listing?.fill();
-    return () => listing?.stop();
+    return () => listing?.close();
   }, [listing]);
   return listing;
 }

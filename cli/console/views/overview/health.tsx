@@ -1,4 +1,5 @@
 /** The verdict, with the conditions and the pending changes that explain it. */
+import { Fragment } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { conditionDetail } from '../../../../src/base/condition.js';
 import type { Overview, OverviewMoves } from '../../../../src/base/overview.js';
@@ -8,7 +9,7 @@ import { hrefOf } from '../../route.js';
 import { announce } from '../../ui/announce.js';
 import { Button } from '../../ui/button.js';
 import { Icon } from '../../ui/icon.js';
-import { toleranceSentence, VERDICT_TITLES } from './summary.js';
+import { adviceLinks, toleranceSentence, VERDICT_TITLES } from './summary.js';
 
 const TONES = { healthy: 'ok', warning: 'warn', degraded: 'warn', unavailable: 'bad' } as const;
 const SEVERITY_TONES = { critical: 'bad', warning: 'warn', notice: 'info' } as const;
@@ -51,7 +52,7 @@ function Details({ conditions, moves }: { conditions: Overview['conditions']; mo
   const [isExpanded, setExpanded] = useState(false);
   return (
     <ul class="health-details" aria-label="Warnings and changes">
-      {moves.wishes.length > 0 && (
+      {moves.wishes.length > 0 && !conditions.some(({ name }) => name === 'rebalance-paused') && (
         <li class="tone-info">
           <Icon name="info" />
           <span>
@@ -64,6 +65,12 @@ function Details({ conditions, moves }: { conditions: Overview['conditions']; mo
           <Icon name={SEVERITY_TONES[condition.severity]} />
           <span>
             {escapeText(condition.text)} <span class="muted">({escapeText(conditionDetail(condition))})</span>
+            {adviceLinks(condition).map(({ view, label }) => (
+              <Fragment key={label}>
+                {' '}
+                <a href={hrefOf(view)}>{label}</a>
+              </Fragment>
+            ))}
           </span>
         </li>
       ))}

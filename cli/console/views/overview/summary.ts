@@ -1,4 +1,5 @@
 /** The words and figures that summarize an overview. */
+import type { Condition } from '../../../../src/base/condition.js';
 import type { Overview, OverviewMember, Verdict } from '../../../../src/base/overview.js';
 import { formatBytes, formatCount, plural } from '../../../../src/base/quantity.js';
 import { formatLatency, formatRate, NO_VALUE } from '../../live/figures.js';
@@ -20,6 +21,26 @@ export function toleranceSentence({
     return `${formatCount(slotsUnavailable)} of ${formatCount(SLOT_COUNT)} slots ${slotsUnavailable === 1 ? 'has' : 'have'} too few replicas for reads or writes.`;
   if (tolerates === 0) return 'Every key is available, but one more failure can make keys unavailable.';
   return `Every key stays available if any ${tolerates === 1 ? 'one member fails' : `${tolerates} members fail`}.`;
+}
+
+export interface AdviceLink {
+  readonly view: 'operations' | 'events';
+  readonly label: string;
+}
+
+/** The advice is worded for kvcli too. These are its steps that the console can take. */
+const ADVICE_LINKS: readonly (AdviceLink & { readonly step: RegExp })[] = [
+  { step: /"kvcli cluster resume"/, view: 'operations', label: 'Resume in Operations' },
+  {
+    step: /"kvcli cluster remove |\brestart or remove /,
+    view: 'operations',
+    label: 'If it is lost, remove it in Operations',
+  },
+  { step: /"kvcli events"/, view: 'events', label: 'See Events' },
+];
+
+export function adviceLinks({ advice }: Pick<Condition, 'advice'>): readonly AdviceLink[] {
+  return ADVICE_LINKS.filter(({ step }) => step.test(advice));
 }
 
 export interface Figure {
