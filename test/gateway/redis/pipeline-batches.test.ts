@@ -262,10 +262,12 @@ t.test('batches are not refused because of their own load', async (t) => {
 t.test('held commands do not run once their connection is killed', async (t) => {
   const { cluster, client } = await formed();
   const admin = await RespClient.connect(cluster, 'a');
+  const id = (await client.run('CLIENT', 'ID')).slice(1);
+  client.replies.length = 0;
   for (const name of ['b', 'c']) cluster.pause(name);
   send(client, ['SET k 1', 'INCR k', 'INCR k']);
   await cluster.run(20);
-  t.equal(await admin.run('CLIENT', 'KILL', 'SKIPME', 'yes'), ':1');
+  t.equal(await admin.run('CLIENT', 'KILL', 'ID', id), ':1');
   for (const name of ['b', 'c']) cluster.resume(name);
   await cluster.run(200);
   t.equal(await admin.run('GET', 'k'), '"1"');
