@@ -11,6 +11,7 @@ import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.js
 import { assert, type KvError, overloadedError } from '../base/errors.js';
 import { FROM_FRAME, FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { requireMembership } from '../membership/availability.js';
+import { majority, quorumOf } from '../membership/config/cluster-config.js';
 import { LARGE_TRANSACTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
@@ -24,6 +25,7 @@ import type { MemoryAccount } from '../scheduling/memory/account.js';
 import { type Payer, RequestTerms } from '../scheduling/request-terms.js';
 import { ResultMemory } from '../scheduling/result-memory.js';
 import type { Claims } from '../transactions/contention/claims.js';
+import type { ListingQuery } from '../transactions/listings/listing.js';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.js';
 import type { Transactions } from '../transactions/transactions.js';
 import type { Version } from '../version/version.js';
@@ -94,7 +96,7 @@ export interface Backend extends ClusterBackend {
   readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping' | 'countKeys' | 'barriers'>;
   readonly clusterReads: Pick<
     ClusterReads,
-    'scan' | 'list' | 'recordsPerSlot' | 'divisibleRecordsIn' | 'owners'
+    'scan' | 'list' | 'recordsPerSlot' | 'divisibleRecordsIn' | 'owners' | 'listRecords' | 'scanRecords'
   >;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
   readonly scanHandles: Pick<ScanHandles, 'fetch'>;
@@ -172,6 +174,13 @@ export class ServiceSession extends ClusterSession {
   /** Whether the cluster's feature level allows large transactions. */
   get hasLargeTransactions(): boolean {
     return this.#coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL;
+  }
+
+  /** Whether its R, or else the cluster's, is exactly a majority. */
+  get readsMajority(): boolean {
+    const { placement } = this.#coordinator;
+    const replicas = placement.owners(0).length;
+    return (this.r || quorumOf(placement.readQuorum, replicas)) === majority(replicas);
   }
 
   /** The session's timeout, or else the cluster's default. */
@@ -417,7 +426,7 @@ export class ServiceSession extends ClusterSession {
         terms,
         access: this.#checks,
         memory,
-        lister: () => this.#lister({ ...context, database: 0 }),
+        lister: () => this.#lister(),
         client: this,
       };
       if (this.observer === undefined) return transactions.run(stored, caller);
@@ -425,9 +434,12 @@ export class ServiceSession extends ClusterSession {
     });
   }
 
-  #lister(context: CallContext): KeyLister {
-    const scan = (request: ScanRequest) => this.scan(request, context);
-    return new KeyLister({ ...this.#backend, access: this.access, scan });
+  #lister(): KeyLister {
+    const authorize = ({ kind, database }: ListingQuery): void => {
+      this.require(kind === 'size' ? permissions.COUNT_KEYS : permissions.SCAN);
+      this.requireDatabase(database);
+    };
+    return new KeyLister({ ...this.#backend, access: this.access, authorize });
   }
 
   /**

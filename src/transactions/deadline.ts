@@ -11,6 +11,8 @@ const COSTLY_SHARE = 3 / 4;
 export class Deadline {
   /** Monotonic. */
   atMs: number;
+  /** Called when a wait for another transaction becomes long. */
+  onLongWait: (() => void) | undefined;
   readonly #startMs: number;
   readonly #clock: Clock;
   readonly #message: string;

@@ -15,7 +15,15 @@ import type { Job } from './job.js';
 import { mayExceed } from './job-state.js';
 import type { TransactionLimits } from './limits.js';
 import type { ListingQuery } from './listings/listing.js';
-import { type JobStep, type LastStep, mustLockSingleKey, nextRun, RUN, type StartOver } from './next-run.js';
+import {
+  type JobStep,
+  type LastStep,
+  LIST_AGAIN,
+  mustLockSingleKey,
+  nextRun,
+  RUN,
+  type StartOver,
+} from './next-run.js';
 import { heldBytesOf } from './pages/sizes.js';
 import { ReadingScripts } from './reading-scripts.js';
 import { type NoSnapshot, OVERTAKES_WAITERS, publishes, type RunEnd, WATCH_CHANGED } from './run-end.js';
@@ -62,19 +70,21 @@ export class JobLoop {
     const yieldsFirst = job.isReadOnly || job.attemptKind === 'large';
     const served = yieldsFirst && job.yielding?.waitFor(job.keys.keys(), job.isReadOnly ? 'read' : 'write');
     if (served) await served;
-    let step: JobStep = RUN;
+    let step: JobStep = job.attemptKind === 'large' && job.listings !== undefined ? LIST_AGAIN : RUN;
     for (;;) {
       try {
         if (step.kind === 'run') step = await this.#runOnce(job);
         else if (step.kind === 'start over') step = await this.#startOver(job, step);
-        else if (step.kind === 'load listings')
-          step = await definitely(this.#loadListings(job, step.queries));
-        else return step;
+        else if (step.kind === 'load listings') step = await this.#list(job, step.queries);
+        else if (step.kind === 'list again') step = await this.#list(job);
+        else break;
       } catch (error) {
         crashOnAssertion(this.#parts.clock, error);
         step = nextRun(job, 'at start', { kind: 'interrupted', error });
       }
     }
+    job.endPatternClaim();
+    return step;
   }
 
   async #startOver(job: Job<unknown>, { change, waitsForBudget }: StartOver): Promise<JobStep> {
@@ -85,18 +95,12 @@ export class JobLoop {
     return RUN;
   }
 
-  /** The job holds no key meanwhile. Unless its client has chosen a timeout, only the limit on a large transaction's time applies. */
-  async #loadListings(job: Job<unknown>, wanted: readonly ListingQuery[]): Promise<JobStep> {
+  /** The job holds no key meanwhile. @param wanted without it, the job's listings are loaded again. */
+  async #list(job: Job<unknown>, wanted?: readonly ListingQuery[]): Promise<JobStep> {
     // It runs alone, because in a shared attempt it could use the keys of others, which would not correct its listings.
     job.startOver('run alone');
-    const { deadline } = job;
     const listings = job.listingSource();
-    const checkTime = (): void => {
-      if (deadline.remainingMs <= 0 || deadline.elapsedMs > this.#parts.limits.totalMs) throw deadline.error;
-    };
-    const resume = job.terms.counts('long work') ? undefined : deadline.suspend();
-    // It waits for the release of its own intents, which would each cost a read, and would count as keys.
-    await deadline.wait(job.released().then(() => listings.load(wanted, checkTime))).finally(resume);
+    await definitely(wanted === undefined ? listings.reload() : listings.load(wanted));
     return nextRun(job, 'at start', { kind: 'listed', keyCount: listings.keyCount });
   }
 
@@ -105,7 +109,8 @@ export class JobLoop {
     if (job.isForwarded) return this.#parts.writer.run(job);
     if (job.alwaysLocks && job.keys.size > 0) return this.#write(job);
     if (job.isReadOnly || job.keys.size === 0) return definitely(this.#read(job));
-    if (job.keys.size === 1) return this.#updateOneKey(job);
+    // An atomic operation cannot validate listings.
+    if (job.keys.size === 1 && job.listings === undefined) return this.#updateOneKey(job);
     if (this.#isEnabled && this.#readingScripts.suits(job)) return this.#readOrWrite(job);
     // A node that is no member goes ahead. It has no feature level, and its first step reports the real cause.
     if (this.#isEnabled || this.#parts.coordinator.placement.epoch === 0) return this.#write(job);
@@ -159,11 +164,14 @@ export class JobLoop {
     this.#excuseWait(job, startMs);
     if (areUnchanged.includes(false)) return { kind: 'reply', run: WATCH_CHANGED };
     const byName = new Map(names.map((name, i) => [name, states[i]!]));
+    job.listings?.expire(wallMs);
     const step = await this.#runOnSnapshot(job, byName, wallMs);
     if (step.kind !== 'reply') return step;
     if (job.room === 'refused') registers.requireRoom(byName, step.run.writes);
     assert(isTrial || step.run.writes.size === 0, 'only a trial run writes on a snapshot');
-    return step;
+    // A run that writes is repeated in an attempt, which validates for itself.
+    if (job.listings === undefined || step.run.writes.size > 0) return step;
+    return (await job.listings.validate()) ? step : LIST_AGAIN;
   }
 
   async #runOnSnapshot(
@@ -186,12 +194,13 @@ export class JobLoop {
     }
   }
 
-  /** Waits for the holders of any keys. It gives up only if the job may lock them instead. */
+  /** Waits for the holders of any keys. It gives up only where it cannot hold writers back. */
   async #snapshotOf(job: Job<unknown>): Promise<TimedStates | NoSnapshot> {
     const keys = [...job.keys.values()];
     const timed = (states: FoundKey[]): TimedStates => ({ states, wallMs: this.#parts.clock.wallMs() });
     if (keys.length === 0) return timed([]);
-    if (keys.length === 1) {
+    // Only a snapshot gives up the claim of a pattern during a long wait.
+    if (keys.length === 1 && job.listings?.hasClaim !== true) {
       const copy = (found: FoundKey): TimedStates => {
         job.memory?.cover(heldBytesOf(found.value));
         const read = timed([copyOf(found)]);
@@ -216,7 +225,7 @@ export class JobLoop {
     const states = await snapshot.atOneInstant(mayGiveUp);
     if (states !== undefined) return states;
     if (!mayGiveUp) return { kind: 'fields keep expiring' };
-    return mayLock ? { kind: 'keys keep changing' } : snapshot.together(undefined);
+    return this.#isEnabled ? { kind: 'keys keep changing' } : snapshot.together(undefined);
   }
 
   /** The job's deadline starts afresh after a long single-key step, which has waited for a holder under a deadline of its own. */

@@ -10,9 +10,9 @@ import type { ResultMemory } from '../scheduling/result-memory.js';
 import type { TransactionClient } from './contention/wait-graph.js';
 import type { Deadline } from './deadline.js';
 import { type JobKeys, NamedKeys } from './job-keys.js';
-import { JobListings } from './job-listings.js';
+import { JobListings, type ListingParts } from './job-listings.js';
 import type { AttemptKind, JobChange, JobState, Room } from './job-state.js';
-import type { SizeLimits, TransactionLimits } from './limits.js';
+import type { SizeLimits } from './limits.js';
 import type { Lister } from './listings/listing.js';
 import type { InputSize, Program, Publisher, Sender, TransactionRequest } from './request.js';
 import { type Finished, isRun, type RunEnd } from './run-end.js';
@@ -28,8 +28,7 @@ const MISPREDICTIONS_MAX = 3;
 /** Each script counts as this many steps in advance. A trial run of many would hold the event loop in vain. */
 const SCRIPT_STEPS = 4000;
 
-export interface JobParts extends RunnerParts {
-  readonly limits: TransactionLimits;
+export interface JobParts extends RunnerParts, ListingParts {
   readonly publishEvents: (events: readonly EventOnKey[], id?: PublicationId) => Promise<unknown> | undefined;
 }
 
@@ -88,6 +87,7 @@ export class Job<R> implements JobState {
   #pageLosses = 0;
   #mispredictions = 0;
   #hasDroppedKeys = false;
+  #hasAwaitedPattern = false;
   #alwaysLocks: boolean;
   #hasPublished = false;
   #delivered: Promise<unknown> | undefined;
@@ -229,6 +229,16 @@ export class Job<R> implements JobState {
     return this.#keys.size > this.#declaredCount;
   }
 
+  /** Undefined unless its runs have listed keys. Its result then counts only once these are validated. */
+  get listings(): JobListings | undefined {
+    return this.#listings?.hasRanges === true ? this.#listings : undefined;
+  }
+
+  /** It waits for one claim of a pattern at most, so that it cannot starve, and for none if it has its own. */
+  get yieldsToPatterns(): boolean {
+    return !this.#hasAwaitedPattern && this.#listings?.hasClaim !== true;
+  }
+
   get listedBytes(): number {
     return this.#listings?.bytes ?? 0;
   }
@@ -258,8 +268,16 @@ export class Job<R> implements JobState {
   }
 
   listingSource(): JobListings {
-    this.#listings ??= new JobListings(this, this.#lister!(), this.#parts.random);
+    this.#listings ??= new JobListings(this, this.#lister!(), this.#parts);
     return this.#listings;
+  }
+
+  endPatternClaim(): void {
+    this.#listings?.endClaim();
+  }
+
+  onAwaitedPattern(): void {
+    this.#hasAwaitedPattern = true;
   }
 
   yieldTo(waiters: Waiters): void {

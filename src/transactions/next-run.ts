@@ -43,6 +43,8 @@ import {
 export const RUN = { kind: 'run' } as const;
 /** Waits until the node admits the job as its one large transaction, and starts over with higher limits (`admission.ts`). */
 const BECOME_LARGE = { kind: 'become large' } as const;
+/** Claims the patterns that the job has listed, and loads those listings anew (`job-listings.ts`). */
+export const LIST_AGAIN = { kind: 'list again' } as const;
 const LOAD_PAGES = { kind: 'load pages' } as const;
 const RUN_ON_WORKER = { kind: 'run on worker' } as const;
 const WAIT_FOR_BUDGET = { kind: 'wait for budget' } as const;
@@ -65,6 +67,7 @@ export type JobStep =
   | LastStep
   | StartOver
   | typeof RUN
+  | typeof LIST_AGAIN
   | { readonly kind: 'load listings'; readonly queries: readonly ListingQuery[] };
 
 /** The job keeps its states and locks during these steps. */
@@ -152,8 +155,7 @@ export function hasRepeatedTooOften(pageLoads: number, poorRuns: number): boolea
 
 function atStart(job: JobState, reason: Reasons['at start']): JobStep {
   if (reason.kind === 'interrupted') return afterError(job, reason.error);
-  // A reader that gets no snapshot becomes large, because it then claims all its keys.
-  if (reason.kind === 'keys keep changing') return BECOME_LARGE;
+  if (reason.kind === 'keys keep changing') return withoutSnapshot(job);
   if (reason.kind === 'fields keep expiring') return startOver(job, 'always lock');
   if (job.isReadOnly) return RUN;
   // A writer becomes large at once if its listings or its request show that a small attempt would be in vain.
@@ -162,6 +164,13 @@ function atStart(job: JobState, reason: Reasons['at start']): JobStep {
   const isTooMuch =
     outgrows(job, 'keysMax', scripts * KEYS_PER_SCRIPT) || outgrows(job, 'writtenBytesMax', bytes);
   return isTooMuch && job.keys.size > 1 ? BECOME_LARGE : RUN;
+}
+
+/** A reader that gets no snapshot becomes large, because it then claims all its keys. If it cannot, it locks them within its limit. */
+function withoutSnapshot(job: JobState): JobStep {
+  if (mayExceed(job, 'keysMax') && job.keys.size <= job.largeLimits.keysMax) return BECOME_LARGE;
+  if (job.keys.size <= job.limits.keysMax) return startOver(job, 'always lock');
+  return fail(new LimitError('keysMax', job.mayBecomeLarge ? job.largeLimits : job.limits));
 }
 
 /** A job keeps its snapshot while it loads pages or uses the worker, because those states stay valid. */
@@ -247,6 +256,8 @@ function betweenAttempts(job: JobState, end: Reasons['between attempts']): JobSt
         : afterRun(job, end);
     case 'conflict':
       return { kind: 'wait for holders', blockers: end.blockers };
+    case 'listing changed':
+      return LIST_AGAIN;
     case 'deferred':
       return { kind: 'new attempt' };
     case 'alone':

@@ -76,6 +76,9 @@ export type RunEnd =
   | typeof OVERTAKES_WAITERS
   | typeof READY;
 
+/** A range that the run has listed is no longer the same, or another attempt holds a key in it. */
+export const LISTING_CHANGED = { kind: 'listing changed' } as const;
+
 /** No two passes of a snapshot have agreed. */
 export type NoSnapshot = { readonly kind: 'keys keep changing' } | { readonly kind: 'fields keep expiring' };
 
@@ -100,6 +103,7 @@ export type Setback =
   | { readonly kind: 'failed'; readonly error: KvError }
   | OverLimit
   | Postponed
+  | typeof LISTING_CHANGED
   | typeof OVERTAKES_WAITERS;
 
 /** The transaction may have committed. */

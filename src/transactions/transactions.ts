@@ -129,6 +129,9 @@ export class Transactions {
     this.longQueue = new LongQueue(options.worker, clock, coordinator.memory);
     this.deleteReleases = new DeleteReleases(clock);
     this.#jobParts = {
+      clock,
+      resolver,
+      contention,
       queue: this.longQueue,
       random,
       registers,

@@ -86,8 +86,8 @@ export class Writer {
     const { contention, forwarder } = this.#parts;
     let blockers: readonly Blocker[] | undefined;
     for (;;) {
-      if (job.attemptKind !== 'large' && !contention.claims.large.isEmpty)
-        await this.#passLargeClaims(job, claimant);
+      if (job.attemptKind !== 'large' && contention.claims.holdsTransactions)
+        await this.#passClaims(job, claimant);
       // A large attempt has a claim of its own, and takes no turn.
       const hashes = job.attemptKind === 'large' ? [] : Array.from(job.keys.values(), contention.hashOf);
       const target = forwarder.targetOf(job, hashes);
@@ -134,12 +134,15 @@ export class Writer {
     return run;
   }
 
-  /** Waits for the large attempts that have claimed one of the keys. @throws KvError, definite. */
-  async #passLargeClaims(job: Job<unknown>, claimant: Precedence): Promise<void> {
-    const { large } = this.#parts.contention.claims;
+  /** Waits for the large attempts that have claimed one of the keys, and for the claim of a pattern. @throws KvError, definite. */
+  async #passClaims(job: Job<unknown>, claimant: Precedence): Promise<void> {
+    const { claims } = this.#parts.contention;
     for (const key of job.keys.values()) {
-      const ended = large.endOf(this.#parts.steps.registers.keyRef(key));
+      const ref = this.#parts.steps.registers.keyRef(key);
+      const large = claims.large.endOf(ref);
+      const ended = large ?? (job.yieldsToPatterns ? claims.patternEndOf(ref) : undefined);
       if (ended === undefined) continue;
+      if (large === undefined) job.onAwaitedPattern();
       claimant.end();
       await this.#parts.contention.waits.behind(ended, job.deadline, job.terms);
     }

@@ -130,7 +130,8 @@ t.test('the records read do not depend on the size of the store', async (t) => {
       Object.assign(meter, { indexed: 0, scanned: 0 });
       t.equal(await run(), 10, name);
       t.ok(
-        meter.indexed + meter.scanned <= 60,
+        // A flush is checked with two KEYS, each of which reads its range twice.
+        meter.indexed + meter.scanned <= (name.startsWith('FLUSHDB') ? 100 : 60),
         `${name} reads ${meter.indexed} + ${meter.scanned} of ${size}`,
       );
     }

@@ -155,7 +155,7 @@ export function createBackgroundTasks(
     log,
     hasher,
     graceMs,
-    isDeferred: () => parts.transactions.claims.large.defersCollection,
+    isDeferred: () => parts.transactions.claims.defersCollection,
     peer: (member) => peers.get(member),
   });
   const detection = new FailureDetection(parts, ports, name);

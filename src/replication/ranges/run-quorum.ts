@@ -18,6 +18,8 @@ export interface RangePlacement<Member = RangeMember> {
 export interface VotingRun {
   /** The slots on which the run does not count. */
   readonly nonVoting: ReadonlySet<number>;
+  /** The member's count of tombstone collections, after the run. Older nodes omit it. */
+  readonly collections?: number | undefined;
 }
 
 export interface RunPlan<Member> {

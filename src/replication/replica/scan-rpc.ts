@@ -67,6 +67,8 @@ export const REPLICA_SCAN = peerRpc('REPLICA_SCAN', 0x52, {
       voteless: s.optional(s.array(s.number)),
       /** Engine keys in the run whose records are corrupt. The replica does not vote on them. */
       damaged: s.optional(s.array(engineKey)),
+      /** See `SlotWatermarks.collections`. Older nodes omit it. */
+      collections: s.optional(s.count),
     }),
   ),
 });

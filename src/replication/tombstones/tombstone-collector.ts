@@ -172,6 +172,7 @@ export class TombstoneCollector {
         const count = await expiryRound(round, this.#expiry, expiring, this.#expiredUntilMs());
         this.#expired += count;
       }
+      if (this.#options.isDeferred()) toCollect.length = 0;
       const slots = takeRound(toCollect, this.#work).filter(
         (slot) => awaitedOwner(placement, slot) === undefined,
       );

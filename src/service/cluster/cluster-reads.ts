@@ -11,6 +11,7 @@ import { pause } from '../../ports/pause.js';
 import { PagesGone } from '../../replication/pages/page-scope.js';
 import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
 import {
+  type ListedRecords,
   type ListedVersions,
   Listings,
   type RangeRequest,
@@ -19,15 +20,19 @@ import type { RangePage } from '../../replication/ranges/by-key/page.js';
 import { type PackedRun, REPLICA_LIST, type RunRequest } from '../../replication/ranges/by-key/rpc.js';
 import { RunReader } from '../../replication/ranges/by-key/run-reader.js';
 import {
+  type RecordsRequest,
   type ScanContext,
+  type ScannedRecords,
   type ScanPage,
   type ScanPageRequest,
   scanPage,
+  scanRecords,
   scanVersions,
   type VersionPage,
   type VersionsRequest,
 } from '../../replication/ranges/by-slot/scan-page.js';
 import { obstacleOf } from '../../replication/ranges/errors.js';
+import type { RecordPage } from '../../replication/ranges/record-page.js';
 import type { RangeMember } from '../../replication/ranges/run-quorum.js';
 import { fetchRange } from '../../replication/remote-range.js';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
@@ -112,6 +117,19 @@ export class ClusterReads {
   /** {@link scanVersions} in key order. @throws KvError, for which `isIndexUnavailable` may hold. */
   listVersions(ranges: readonly KeyRange[]): Promise<ListedVersions> {
     return this.#retryWhileMoving(() => this.#listings.versions(ranges));
+  }
+
+  /** A page for a transaction, in key order. It waits for no index. @throws KvError */
+  listRecords(ranges: readonly KeyRange[]): Promise<ListedRecords> {
+    return this.#retryWhileMoving(() => this.#listings.records(ranges));
+  }
+
+  /** The same in slot order. @throws KvError `NOT_A_MEMBER` or `QUORUM_UNAVAILABLE`. */
+  scanRecords(request: RecordsRequest): Promise<ScannedRecords & RecordPage> {
+    return this.#retryWhileMoving(async () => {
+      const { epoch } = this.#parts.coordinator.placement;
+      return { ...(await scanRecords(request, this.#scanContext({ ...request, values: false }))), epoch };
+    });
   }
 
   #ownRun(request: RunRequest): Promise<PackedRun> {

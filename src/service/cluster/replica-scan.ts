@@ -55,7 +55,8 @@ export class ReplicaScan {
     const result = await scanRange(store, request, isSound, deadline);
     const unreadable = result.voteless ?? [];
     if (coordinator.placement !== placement) throw epochMismatch(coordinator.placement.epoch);
-    return { ...result, voteless: slotsInRun([...nonVoting, ...unreadable], request.from, result.upTo) };
+    const voteless = slotsInRun([...nonVoting, ...unreadable], request.from, result.upTo);
+    return { ...result, voteless, collections: this.#parts.gcWatermarks.collections };
   }
 
   async onScan(request: RequestOf<typeof REPLICA_SCAN>): Promise<ScanRangeResult> {

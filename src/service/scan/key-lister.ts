@@ -1,18 +1,36 @@
-/** Lists keys for a transaction (`transactions/listings/`), with ordinary scans under its caller's access. */
+/**
+ * Reads the records of the matching keys for a transaction (`transactions/listings/`), under its caller's access. Key order reads only the
+ * prefix, but must read all of it. Slot order can stop after a part, and needs no index.
+ */
 
 import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { storedKey, userKey } from '../../base/databases.js';
+import { isUnderPrefix, storedKey, userKey } from '../../base/databases.js';
+import { requireKvError } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
+import { type KeyRange, prefixRange, rangesPast } from '../../base/key-range.js';
+import { isSystemKey } from '../../base/system-keys.js';
 import { spend } from '../../base/work-meter.js';
+import type { Log } from '../../ports/log.js';
 import { AT_LEAST_MAJORITY } from '../../replication/coordinator/blocked-requests.js';
-import { keyPosition, partAt, positionAfter, slotAt, slotPosition } from '../../ring/scan-position.js';
-import type { Lister, Listing, ListingQuery } from '../../transactions/listings/listing.js';
+import type { RecordPage } from '../../replication/ranges/record-page.js';
+import {
+  keyPosition,
+  partAt,
+  positionAfter,
+  type SlotPart,
+  slotAt,
+  slotPosition,
+} from '../../ring/scan-position.js';
+import { slotOfEngineKey } from '../../storage/keyspace.js';
+import type { Lister, ListingQuery, Match, Pass, Source } from '../../transactions/listings/listing.js';
 import type { CallerAccess } from '../access/caller-access.js';
 import type { ClusterReads } from '../cluster/cluster-reads.js';
-import type { KeyCounts } from '../cluster/key-counts.js';
 import type { Executor } from '../execution/executor.js';
 import type { ScanHandles } from '../execution/scan-handles.js';
-import { keysOf, type Page, type PageSource, type ScanOptions, scanPages } from './pages.js';
+import { mayReadRange } from '../listing/session-listing.js';
+import { slotCursor } from './cursor.js';
+import { PAGE_KEYS_MIN } from './pages.js';
+import { mayUseKeyOrder, orderedKeysMax } from './scan-order.js';
 
 const PAGE_KEYS = 1000;
 /** For a part, at the usual effort. */
@@ -22,137 +40,170 @@ const PART_KEYS_MAX = 128_000;
 const KEY_STEPS = 100;
 const END = Number.POSITIVE_INFINITY;
 
-type OnPage = Parameters<Lister['list']>[2];
-
-interface Found {
-  readonly name: string;
-  readonly position: number;
-}
-
-export interface ListerParts extends PageSource {
+export interface ListerParts {
   readonly executor: Executor;
-  readonly clusterReads: Pick<ClusterReads, 'divisibleRecordsIn'>;
-  readonly keyCounts: Pick<KeyCounts, 'count'>;
+  readonly log: Log;
+  readonly clusterReads: Pick<
+    ClusterReads,
+    'divisibleRecordsIn' | 'recordsPerSlot' | 'listRecords' | 'scanRecords'
+  >;
   readonly scanHandles: Pick<ScanHandles, 'fetch'>;
   readonly access: CallerAccess;
+  /** Called before each page, because the caller's rules may change. @throws KvError */
+  readonly authorize: (query: ListingQuery) => void;
+}
+
+/** What a pass reads in slot order. */
+interface SlotRead {
+  readonly to: number;
+  readonly limit: number;
+  readonly part?: SlotPart;
 }
 
 export class KeyLister implements Lister {
   readonly #parts: ListerParts;
 
-  /** @param parts its scan takes and returns stored keys. */
   constructor(parts: ListerParts) {
     this.#parts = parts;
   }
 
-  async list(query: ListingQuery, effort: number, onPage: OnPage): Promise<Listing> {
-    if (query.kind === 'size') {
-      const { keys } = await this.#parts.keyCounts.count(query.database);
-      return { from: 0, to: END, names: [], positions: [], size: keys };
+  async list(query: ListingQuery, effort: number, pass: Pass): Promise<Source> {
+    const readRest = (next: Pass) => this.#readRest(query, next);
+    if (query.kind !== 'part') {
+      await readRest(pass);
+      return { to: END, readAgain: readRest };
     }
-    if (query.kind === 'cursor') {
-      const cursor = await this.#parts.scanHandles.fetch(query.from);
-      return { from: query.from, to: query.from + 1, names: [], positions: [], cursor: cursor ?? null };
-    }
-    const isNarrow = query.kind === 'all' || query.database !== 0 || query.prefix !== '';
-    const rest = isNarrow ? await this.#readRest(query, effort, onPage) : undefined;
-    return rest ?? this.#readSlots(query, effort, onPage);
+    const isNarrow = (query.database !== 0 || query.prefix !== '') && this.#mayRevealSize(query);
+    const keysMax = Math.min(PAGES_MAX * PAGE_KEYS * effort, PART_KEYS_MAX);
+    if (isNarrow && (await this.#readByKey(query, pass, keysMax))) return { to: END, readAgain: readRest };
+    const read = await this.#readPart(query, effort, pass);
+    return { to: read.to, readAgain: async (next) => void (await this.#readSlots(query, read, next)) };
   }
 
-  positionOf(name: string): number | undefined {
-    const key = latin1Bytes(name);
-    return this.#parts.access.maySee(key) ? this.#positionOf(key) : undefined;
+  async cursorOf(handle: number): Promise<string | null> {
+    return (await this.#parts.scanHandles.fetch(handle)) ?? null;
   }
 
-  /** Key order reads only the prefix, but must read all of it. @returns undefined if that is too much for a part. */
-  async #readRest(query: ListingQuery, effort: number, onPage: OnPage): Promise<Listing | undefined> {
-    const pagesMax = Math.min(PAGES_MAX * effort, PART_KEYS_MAX / PAGE_KEYS);
-    const pages: Found[][] = [];
-    for await (const page of this.#pages(query, { prefersKeyOrder: true })) {
-      pages.push(await this.#matches(page, query, onPage));
-      const isTooLong =
-        page.nextSlot !== undefined || (page.cursor !== undefined && pages.length >= pagesMax);
-      if (isTooLong && query.kind === 'part') return undefined;
+  maySee(name: string): boolean {
+    return this.#parts.access.maySee(latin1Bytes(name));
+  }
+
+  positionOf(name: string): number {
+    return this.#positionOf(latin1Bytes(name));
+  }
+
+  async #readRest(query: ListingQuery, pass: Pass): Promise<void> {
+    if (await this.#readByKey(query, pass, END)) return;
+    await this.#readSlots(query, { to: END, limit: PAGE_KEYS }, pass);
+  }
+
+  /** @returns false if the prefix has more keys than this, or cannot be read in key order. The pass has then restarted. */
+  async #readByKey(query: ListingQuery, pass: Pass, keysMax: number): Promise<boolean> {
+    const { clusterReads, executor, log, authorize } = this.#parts;
+    if (!mayUseKeyOrder(executor.coordinator.placement, AT_LEAST_MAJORITY)) return false;
+    let left = Math.min(keysMax, orderedKeysMax(clusterReads));
+    for (let ranges = [rangeOf(query)]; left > 0;) {
+      authorize(query);
+      const page = await clusterReads.listRecords(ranges).catch((error: unknown) => {
+        log.debug('a transaction lists in slot order', { code: requireKvError(error).code });
+        return undefined;
+      });
+      if (page === undefined) break;
+      const wantsMore = await pass.add({ ...page, matches: await this.#matches(page, query) });
+      ranges = page.boundary === undefined ? [] : rangesPast(ranges, page.boundary, false);
+      if (!wantsMore || ranges.length === 0) return true;
+      left -= page.records.filter((each) => mayHaveValue(each)).length;
     }
-    return this.#listingOf(pages, query.from, END);
+    pass.restart();
+    return false;
   }
 
-  async #readSlots(query: ListingQuery, effort: number, onPage: OnPage): Promise<Listing> {
-    const { from } = query;
-    let left = Math.min(query.count * effort, PART_KEYS_MAX);
+  async #readPart(query: ListingQuery, effort: number, pass: Pass): Promise<SlotRead> {
+    const { from, count } = query;
+    let left = Math.min(count * effort, PART_KEYS_MAX);
     const share =
       Math.max(left, PAGE_KEYS * effort) / this.#parts.clusterReads.divisibleRecordsIn(slotAt(from));
-    if (share < 1) return this.#readPartOfSlot(query, share, onPage);
-    const pages: Found[][] = [];
-    for await (const page of this.#pages(query, { from: slotAt(from), limit: Math.min(left, PAGE_KEYS) })) {
-      pages.push(await this.#matches(page, query, onPage));
-      left -= pages.at(-1)!.length;
-      const to = slotPosition(page.nextSlot ?? END);
-      if (to > from && (left <= 0 || pages.length >= PAGES_MAX * effort))
-        return this.#listingOf(pages, from, to);
+    if (share < 1) {
+      const part = partAt(from, share);
+      return this.#readSlots(query, { to: positionAfter(part) || END, limit: PAGE_KEYS, part }, pass);
     }
-    return this.#listingOf(pages, from, END);
-  }
-
-  async #readPartOfSlot(query: ListingQuery, share: number, onPage: OnPage): Promise<Listing> {
-    const part = partAt(query.from, share);
-    const pages: Found[][] = [];
-    for await (const page of this.#pages(query, { from: part.slot, part })) {
-      pages.push(await this.#matches(page, query, onPage));
-      if (page.nextSlot !== part.slot) break;
-    }
-    return this.#listingOf(pages, query.from, positionAfter(part) || END);
-  }
-
-  #pages({ database, prefix }: ListingQuery, options: Partial<ScanOptions>): AsyncIterable<Page> {
-    return scanPages(this.#parts, {
-      prefix: storedKey(database, latin1Bytes(prefix)),
-      limit: PAGE_KEYS,
-      values: false,
-      r: AT_LEAST_MAJORITY,
-      takesUnreadable: true,
-      finishesSlot: true,
-      ...options,
+    let pagesLeft = PAGES_MAX * effort;
+    const limit = Math.max(PAGE_KEYS_MIN, Math.min(left, PAGE_KEYS));
+    return this.#readSlots(query, { to: END, limit }, pass, (matches) => {
+      left -= matches.filter((match) => mayHaveValue(match, query.type)).length;
+      return --pagesLeft <= 0 || left <= 0;
     });
   }
 
-  async #matches(page: Page, { pattern, type, from }: ListingQuery, onPage: OnPage): Promise<Found[]> {
-    const glob = new Glob(latin1Bytes(pattern));
-    const found: Found[] = [];
-    await this.#parts.executor.coordinator.work.forEach(keysOf(page, type), (key) => {
+  /** @param isEnough sees each page, and may end the read with the slots that are complete. @returns what it has read. */
+  async #readSlots(
+    query: ListingQuery,
+    read: SlotRead,
+    pass: Pass,
+    isEnough = (_matches: readonly Match[]) => false,
+  ): Promise<SlotRead> {
+    const { clusterReads, authorize } = this.#parts;
+    const { limit, part } = read;
+    const hidesPrefix = query.kind === 'part' && !this.#mayRevealSize(query);
+    const prefix = storedKey(query.database, latin1Bytes(hidesPrefix ? '' : query.prefix));
+    const isWanted = this.#filterOf(query);
+    const isHidden = (key: Uint8Array) => !isWanted(key);
+    let inLastSlot: Match[] = [];
+    for (let cursor: Uint8Array | undefined = slotCursor(slotAt(query.from)); ;) {
+      authorize(query);
+      const request = { cursor, prefix, limit, part, finishesSlot: true, isHidden };
+      const page = await clusterReads.scanRecords(request);
+      cursor = page.cursor;
+      const found = await this.#matches(page, query);
+      const reached = Math.min(read.to, slotPosition(cursor === undefined ? END : slotOfEngineKey(cursor)));
+      const isLast = (isEnough(found) && reached > query.from) || reached === read.to;
+      const matches = inLastSlot.concat(found);
+      inLastSlot = matches.filter(({ position }) => position >= reached);
+      const wantsMore = await pass.add({
+        ...page,
+        matches: matches.filter(({ position }) => position < reached),
+      });
+      if (isLast || !wantsMore) return { ...read, to: reached };
+    }
+  }
+
+  /** The end of a part tells the caller about how many keys have its prefix. */
+  #mayRevealSize(query: ListingQuery): boolean {
+    return mayReadRange(this.#parts.access, rangeOf(query));
+  }
+
+  async #matches({ records }: RecordPage, query: ListingQuery): Promise<Match[]> {
+    const isWanted = this.#filterOf(query);
+    const matches: Match[] = [];
+    await this.#parts.executor.coordinator.work.forEach(records, ({ key, record }) => {
       spend(KEY_STEPS);
       const position = this.#positionOf(key);
-      if (position >= from && glob.matches(userKey(key))) found.push({ name: latin1(key), position });
+      if (position >= query.from && isWanted(key)) matches.push({ name: latin1(key), position, record });
     });
-    onPage(found.map(({ name }) => name));
-    return found;
+    return matches;
   }
 
-  /** Sorts slot by slot, so that it can yield. */
-  async #listingOf(pages: readonly Found[][], from: number, to: number): Promise<Listing> {
-    const { work } = this.#parts.executor.coordinator;
-    const bySlot: Record<number, Found[]> = {};
-    await work.forEach(pages, (page) => {
-      spend(page.length * KEY_STEPS);
-      for (const found of page.filter(({ position }) => position < to)) {
-        const slot = slotAt(found.position);
-        bySlot[slot] ??= [];
-        bySlot[slot].push(found);
-      }
-    });
-    const listing = { from, to, names: [] as string[], positions: [] as number[] };
-    await work.forEach(Object.values(bySlot), (slot) => {
-      spend(slot.length * KEY_STEPS);
-      for (const { name, position } of slot.sort((a, b) => a.position - b.position)) {
-        listing.names.push(name);
-        listing.positions.push(position);
-      }
-    });
-    return listing;
+  /** As outside a transaction, a count includes the keys that the caller may not see. */
+  #filterOf({ kind, database, pattern, prefix }: ListingQuery): (key: Uint8Array) => boolean {
+    const glob = new Glob(latin1Bytes(pattern));
+    const storedPrefix = storedKey(database, latin1Bytes(prefix));
+    return (key) =>
+      isUnderPrefix(key, storedPrefix) &&
+      !isSystemKey(key) &&
+      glob.matches(userKey(key)) &&
+      (kind === 'size' || this.#parts.access.maySee(key));
   }
 
   #positionOf(key: Uint8Array): number {
     const { hashHi, hashLo } = this.#parts.executor.keyRef(key);
     return keyPosition(hashHi >>> 0, hashLo);
   }
+}
+
+function rangeOf({ database, prefix }: ListingQuery): KeyRange {
+  return prefixRange(String.fromCharCode(database) + prefix);
+}
+
+function mayHaveValue({ record }: Pick<Match, 'record'>, type?: string): boolean {
+  return typeof record === 'string' || (record.type !== undefined && record.type === (type ?? record.type));
 }

@@ -8,7 +8,7 @@ import type { ScanRequest } from './scan-order.js';
 export type { ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
 
 /** A smaller page is not worth a round trip, since most of the scanned records may be tombstones. */
-const PAGE_KEYS_MIN = 64;
+export const PAGE_KEYS_MIN = 64;
 
 export interface ScanOptions extends Omit<ScanRequest, 'cursor' | 'isHidden'> {
   /** A cursor, or the slot at which to start a scan in slot order. */

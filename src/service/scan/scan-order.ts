@@ -9,6 +9,7 @@ import { definite, requireKvError } from '../../base/errors.js';
 import { type KeyRange, positionOf, prefixRange, rangesPast } from '../../base/key-range.js';
 import { ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Log } from '../../ports/log.js';
+import type { Placement } from '../../replication/peer.js';
 import type { ScanPage, ScanPageRequest } from '../../replication/ranges/by-slot/scan-page.js';
 import { exceedsDefaultQuorum } from '../../replication/ranges/by-slot/scan-quorum.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
@@ -62,22 +63,25 @@ interface Step {
 }
 
 /** In key order, a scan could follow a writer of ascending keys forever. It therefore gets only twice the store's present size. */
+export function orderedKeysMax(reads: Pick<ClusterReads, 'recordsPerSlot'>): number {
+  return ORDERED_KEYS_MIN + Math.ceil(2 * SLOT_COUNT * reads.recordsPerSlot(undefined));
+}
+
+export function mayUseKeyOrder(placement: Placement, r: number): boolean {
+  return placement.featureLevel >= ORDERED_KEYS_LEVEL && !exceedsDefaultQuorum(placement, r);
+}
+
 function startOf(
   { prefix, inAnyDatabase, prefersKeyOrder }: ScanRequest,
   backend: ScanBackend,
 ): ScanProgress {
   const isPartial = prefix.length > 0 || (prefersKeyOrder === true && inAnyDatabase !== true);
-  const keysLeft = isPartial
-    ? ORDERED_KEYS_MIN + Math.ceil(2 * SLOT_COUNT * backend.clusterReads.recordsPerSlot(undefined))
-    : 0;
-  return { boundary: '', keysLeft, slots: undefined };
+  return { boundary: '', keysLeft: isPartial ? orderedKeysMax(backend.clusterReads) : 0, slots: undefined };
 }
 
 /** Undefined if the page must be read by slot. */
 async function readByKey({ request, progress, backend, view }: Step): Promise<ScanPage | undefined> {
-  const { placement } = backend.executor.coordinator;
-  if (placement.featureLevel < ORDERED_KEYS_LEVEL || exceedsDefaultQuorum(placement, request.r))
-    return undefined;
+  if (!mayUseKeyOrder(backend.executor.coordinator.placement, request.r)) return undefined;
   const whole = rangesOf(request);
   if (!whole.every(view.mayList)) return undefined;
   const { values, limit, keysMax = limit } = request;

@@ -49,6 +49,8 @@ export const NO_EXCLUSION: Exclusion = { epoch: 0, horizon: 0 };
 export class SlotWatermarks {
   /** The slots with a stored time that the last load could not read. They must recover, after a start or a reopen alike. */
   unreadable: readonly Slot[] = [];
+  /** Grows whenever a watermark may have changed. While it stays the same, no newer tombstone is removed. Not persisted. */
+  collections = 0;
   readonly #engine: StorageEngine;
   readonly #committer: CommitWriter;
   readonly #proposed = new Float64Array(SLOT_COUNT);
@@ -151,6 +153,7 @@ export class SlotWatermarks {
       this.propose(slot, Math.max(this.watermark(slot), horizon));
     }
     this.unreadable = [...unreadable];
+    this.collections++;
   }
 
   /** Deletes the unreadable times. By now, the loss marker has their slots. */
@@ -166,12 +169,14 @@ export class SlotWatermarks {
     assert(watermark >= this.watermark(slot), 'the GC watermark never decreases');
     this.propose(slot, watermark);
     this.#retained[slot] = watermark;
+    this.collections++;
     this.#committer.put(watermarkKey(slot), encodeU64(watermark));
   }
 
   #raise(slot: number, time: number): void {
     this.propose(slot, time);
     this.#collected[slot] = Math.max(this.#collected[slot]!, time);
+    this.collections++;
   }
 }
 

@@ -1,6 +1,7 @@
 /**
  * The claims in force on this node. A transaction that keeps losing to other writes *claims* its keys on all members,
- * which then hold back their clients' single-key writes to those keys for a moment.
+ * which then hold back their clients' single-key writes to those keys for a moment. One that lists keys claims their patterns,
+ * which holds back other transactions too.
  */
 
 import { copyBytes } from '../../base/bytes.js';
@@ -12,6 +13,7 @@ import type { RequestTerms } from '../../scheduling/request-terms.js';
 import { Deadline } from '../deadline.js';
 import type { HolderWaits } from './holder-waits.js';
 import { LargeClaims } from './large-claims.js';
+import { matcherOf, type Pattern } from './patterns.js';
 
 /** A claim ends by itself this long after its last renewal, in case its transaction has died. */
 const CLAIM_MS = 1000;
@@ -35,6 +37,8 @@ export class Claims {
   readonly #waits: HolderWaits;
   readonly #byName = new Map<string, Claim>();
   readonly #byHash = new Map<number, Set<Claim>>();
+  /** The claims that have patterns. */
+  readonly #matchers = new Map<Claim, (key: Uint8Array) => boolean>();
   #heldBytes = 0;
 
   constructor({ clock, roundTrips }: { clock: Clock; roundTrips: RoundTrips }, waits: HolderWaits) {
@@ -45,20 +49,37 @@ export class Claims {
   }
 
   get isEmpty(): boolean {
-    return this.#byHash.size === 0 && this.large.isEmpty;
+    return this.#byHash.size === 0 && !this.holdsTransactions;
+  }
+
+  /** Whether any claim may hold back a transaction. */
+  get holdsTransactions(): boolean {
+    return this.#matchers.size > 0 || !this.large.isEmpty;
+  }
+
+  /** Whether tombstone GC should wait. It would make the validation of a listing fail. */
+  get defersCollection(): boolean {
+    return this.large.defersCollection || this.#matchers.size > 0;
+  }
+
+  /** Resolves when a present claim whose patterns match the key has ended. Undefined if there is none. */
+  patternEndOf(key: KeyRef): Promise<void> | undefined {
+    for (const [{ ended }, matches] of this.#matchers) if (matches(key.key())) return ended;
+    return undefined;
   }
 
   /** Whether a write of this size must wait for {@link released}. */
   holdsWrite(key: KeyRef, bytes: number): boolean {
     if (this.isEmpty || this.#heldBytes + bytes >= HELD_BYTES_MAX) return false;
-    return this.#byHash.has(key.hashLo >>> 0) || this.large.endOf(key) !== undefined;
+    return (
+      this.#byHash.has(key.hashLo >>> 0) || (this.large.endOf(key) ?? this.patternEndOf(key)) !== undefined
+    );
   }
 
   /** The ends of the key's present claims. */
   #endsOf(key: KeyRef): Promise<void>[] {
     const ends = [...(this.#byHash.get(key.hashLo >>> 0) ?? [])].map(({ ended }) => ended);
-    const large = this.large.endOf(key);
-    return large === undefined ? ends : [...ends, large];
+    return [...ends, this.large.endOf(key), this.patternEndOf(key)].filter((end) => end !== undefined);
   }
 
   /**
@@ -79,12 +100,13 @@ export class Claims {
     }
   }
 
-  /** Starts a claim, or renews it and adds these keys. */
-  add(name: string, hashes: readonly number[]): void {
+  /** Starts a claim, or renews it and adds these keys. @param patterns replace any earlier ones. */
+  add(name: string, hashes: readonly number[], patterns?: readonly Pattern[]): void {
     const claim = this.#byName.get(name) ?? newClaim();
     this.#byName.set(name, claim);
     if (claim.timer !== undefined) this.#clock.clearTimer(claim.timer);
     claim.timer = this.#clock.setTimer(CLAIM_MS, () => this.remove(name));
+    if (patterns !== undefined) this.#matchers.set(claim, matcherOf(patterns));
     for (const hash of hashes) {
       claim.hashes.add(hash);
       this.#byHash.set(hash, (this.#byHash.get(hash) ?? new Set()).add(claim));
@@ -95,6 +117,7 @@ export class Claims {
     const claim = this.#byName.get(name);
     if (claim === undefined) return;
     this.#byName.delete(name);
+    this.#matchers.delete(claim);
     this.#clock.clearTimer(claim.timer!);
     for (const hash of claim.hashes) {
       const claims = this.#byHash.get(hash)!;

@@ -11,6 +11,7 @@ import type { TransactionId } from '../protocol/intent.js';
 import { Claims, RENEW_MS } from './claims.js';
 import { HolderWaits, type HolderWaitsOptions } from './holder-waits.js';
 import { Members, type MembersOptions } from './members.js';
+import type { Pattern } from './patterns.js';
 import { CONTEND } from './rpcs.js';
 import { Running } from './running.js';
 import { Turns } from './turns.js';
@@ -82,9 +83,15 @@ export class Contention {
     this.noteContended(hashes.filter((hash) => this.#contended.get(hash) !== undefined));
   }
 
-  onClaim(member: string, id: string, hashes: readonly number[], holdsWrites: boolean): void {
+  onClaim(
+    member: string,
+    id: string,
+    hashes: readonly number[],
+    holdsWrites: boolean,
+    patterns?: readonly Pattern[],
+  ): void {
     this.noteContended(hashes);
-    if (holdsWrites) this.claims.add(`${member} ${id}`, hashes);
+    if (holdsWrites) this.claims.add(`${member} ${id}`, hashes, patterns);
   }
 
   onUnclaim(member: string, id: string): void {
@@ -99,7 +106,7 @@ export class Contention {
     const { step, id, hashes = [] } = request;
     if (step === 'turn') return this.turns.onTurn(member, { id, hashes, isBrief: request.brief === true });
     if (step === 'release') this.turns.onRelease(member, id);
-    else if (step === 'claim') this.onClaim(member, id, hashes, request.hold === true);
+    else if (step === 'claim') this.onClaim(member, id, hashes, request.hold === true, request.patterns);
     else this.onUnclaim(member, id);
     return {};
   }

@@ -81,6 +81,7 @@ export class HolderWaits {
           if (this.#isClosed) return reject(stoppingError());
           if (terms.timeout === 'forwarded' || deadline.remainingMs <= 0) return reject(heldError());
           onLong?.();
+          deadline.onLongWait?.();
           undo.push(...this.#lengthen(wait, deadline, terms));
         };
         // After a stall of this node, the holder's reply may be waiting in a socket.

@@ -1,10 +1,12 @@
 /** The turn and the claim of one request. It keeps them across its retries, and renews their leases until it ends. */
+import { storedKey } from '../../base/databases.js';
 import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
 import type { Timer } from '../../ports/clock.js';
 import type { RemotePeer } from '../../replication/peer.js';
 import type { Deadline } from '../deadline.js';
 import { RENEW_MS } from './claims.js';
 import type { Contention } from './contention.js';
+import { type Filter, type Pattern, patternsOf } from './patterns.js';
 import type { TakenTurn } from './turns.js';
 
 /** A claim that has not helped in this many tries is replaced, so that the writes that it holds back get through. */
@@ -12,6 +14,8 @@ const TRIES_PER_CLAIM = 3;
 
 /** Added to a key's hash, so that a publishing turn never waits for an ordinary one, whose holder may be waiting for its intents. */
 const PUBLISHING_OFFSET = 2 ** 32;
+/** The same for the hash of a pattern. Its holder takes ordinary turns later. */
+const PATTERN_OFFSET = 2 * PUBLISHING_OFFSET;
 
 interface OwnClaim {
   readonly id: string;
@@ -64,12 +68,32 @@ export class Precedence {
   }
 
   /** Replaces any present turn with a publishing turn (`../sharing/publishing.ts`). @throws KvError at the deadline. */
-  async takePublishingTurn(keys: readonly Uint8Array[]): Promise<void> {
+  takePublishingTurn(keys: readonly Uint8Array[]): Promise<void> {
+    return this.#takeOwnTurn(keys, PUBLISHING_OFFSET, 'steady');
+  }
+
+  /**
+   * Waits for the other transactions that have claimed the same patterns, and then holds back all writes to the keys that they match. Call it
+   * before each try.
+   * @throws KvError at the deadline.
+   */
+  async claimPatterns(filters: readonly Filter[]): Promise<void> {
+    const patterns = patternsOf(filters);
+    const names = patterns.map(([database, glob]) => storedKey(database, glob));
+    if (this.#turn?.keyCount !== names.length) await this.#takeOwnTurn(names, PATTERN_OFFSET);
+    // Its owner may have failed meanwhile, and would not end it again.
+    if (this.#deadline.remainingMs <= 0) this.end();
+    this.#deadline.check();
+    await this.claim([], true, patterns);
+  }
+
+  /** Replaces any present turn with one that no ordinary turn is in the way of. */
+  async #takeOwnTurn(keys: readonly Uint8Array[], offset: number, choice?: 'steady'): Promise<void> {
     const contention = this.#contention;
-    const hashes = this.#hashesOf(keys).map((hash) => hash + PUBLISHING_OFFSET);
+    const hashes = this.#hashesOf(keys).map((hash) => hash + offset);
     this.end();
     const request = { id: contention.nextId(), hashes, isBrief: false };
-    const turn = await contention.turns.takeInCluster(request, this.#deadline, 'steady');
+    const turn = await contention.turns.takeInCluster(request, this.#deadline, choice);
     this.#turn = { ...turn, isInCluster: true, keyCount: hashes.length };
     if (turn.renew !== undefined) this.#renewLater();
   }
@@ -78,7 +102,7 @@ export class Precedence {
    * Makes the transactions of all members take turns for these keys. Call it before each try.
    * @param holdsWrites also holds back single-key writes.
    */
-  async claim(keys: readonly Uint8Array[], holdsWrites: boolean): Promise<void> {
+  async claim(keys: readonly Uint8Array[], holdsWrites: boolean, patterns?: Pattern[]): Promise<void> {
     const contention = this.#contention;
     const { members } = contention;
     const [hashes, peers] = [this.#hashesOf(keys), members.live];
@@ -90,8 +114,14 @@ export class Precedence {
       this.#claim = claim;
       this.#renewLater();
     }
-    contention.onClaim(members.ownName, claim.id, hashes, holdsWrites);
-    const body = { step: 'claim', id: claim.id, hashes, hold: holdsWrites } as const;
+    contention.onClaim(members.ownName, claim.id, hashes, holdsWrites, patterns);
+    const body = {
+      step: 'claim',
+      id: claim.id,
+      hashes,
+      hold: holdsWrites,
+      ...(patterns && { patterns }),
+    } as const;
     await Promise.all(
       peers.map((peer) => (peer.replyTimes.isSlow ? members.tell(peer, body) : members.ask(peer, body))),
     );

@@ -1,10 +1,12 @@
 /** The advisory peer RPC with which contending transactions decide who goes first. */
 
+import { DATABASE_COUNT } from '../../base/databases.js';
 import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
 import { TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import { KEY_NUMBER_BYTES } from './large-claims.js';
+import { PATTERN_BYTES_MAX, PATTERNS_MAX } from './patterns.js';
 
 /** The name of a turn or a claim, and the hashes of its keys. */
 const named = {
@@ -12,13 +14,18 @@ const named = {
   hashes: s.where(s.lenient(s.array(s.count)), (hashes = []) => hashes.length <= CLAIMED_KEYS_MAX),
 };
 
+const pattern = s.tuple(
+  s.integer(0, DATABASE_COUNT - 1),
+  s.where(s.bytes, ({ length }) => length <= PATTERN_BYTES_MAX),
+);
+
 export const CONTEND = peerRpc('CONTEND', 0x75, {
   level: TRANSACTIONS_LEVEL,
   request: s.steps({
     await: { id: s.bytes },
     turn: { ...named, brief: s.flag },
     release: named,
-    claim: { ...named, hold: s.flag },
+    claim: { ...named, hold: s.flag, patterns: s.optional(s.array(pattern, PATTERNS_MAX)) },
     unclaim: named,
     hold: {
       id: s.string,

@@ -127,6 +127,8 @@ export class LargeLocks extends Locks {
   async expireAll(nowMs: number): Promise<void> {
     if (!this.#hasNewStates) return;
     this.#hasNewStates = false;
+    // No lock keeps a listed key from expiring, so the real time counts.
+    if (this.#job.listings?.expire(this.clock.wallMs())) this.hasChanged = true;
     if (nowMs < this.#firstExpiryMs) return;
     for await (const slice of slicesOf(this.states, this.#parts.clock)) {
       if (this.#participant.hasLeft) return;

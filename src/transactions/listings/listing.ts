@@ -1,4 +1,5 @@
 /** What a run may ask about the keys of a database, and the answers. Both are plain data (`ports/worker.ts`). */
+import type { PageRecord, RecordPage } from '../../replication/ranges/record-page.js';
 
 /** Texts are Latin-1. */
 export interface KeyFilter {
@@ -26,24 +27,48 @@ export interface Span {
 }
 
 export interface Listing extends Span {
-  /** Stored keys in Latin-1, ordered by position. */
+  /** Stored keys in Latin-1. Those of a part are ordered by position. */
   readonly names: readonly string[];
   readonly positions: readonly number[];
-  /** Only for a query of the size. */
+  /** Only for a query of the size. It omits the transaction's own keys. */
   readonly size?: number;
   /** Only for a query of a cursor; null if no member knows the handle. */
   readonly cursor?: string | null;
 }
 
-/** Reads the keys that one caller may see. */
+export interface Match extends Pick<PageRecord, 'record'> {
+  /** A stored key in Latin-1. */
+  readonly name: string;
+  readonly position: number;
+}
+
+export interface MatchPage extends Omit<RecordPage, 'records'> {
+  /** Of any type, and including tombstones. */
+  readonly matches: readonly Match[];
+}
+
+/** Receives the pages of one pass over a range. */
+export interface Pass {
+  /** @returns whether it wants the next page. @throws KvError */
+  add(page: MatchPage): Promise<boolean>;
+  /** The pages so far do not count, and the range will be read in another order. */
+  restart(): void;
+}
+
+/** The range that a first pass has covered, from the position of its query. */
+export interface Source extends Pick<Span, 'to'> {
+  readAgain(pass: Pass): Promise<void>;
+}
+
+/** Reads keys for one caller. */
 export interface Lister {
-  /**
-   * @param effort how many times more than usual it may read for a part.
-   * @param onPage receives the keys that each page adds, and may throw a KvError.
-   */
-  list(query: ListingQuery, effort: number, onPage: (names: readonly string[]) => void): Promise<Listing>;
-  /** Undefined if the caller may not see the stored key. */
-  positionOf(name: string): number | undefined;
+  /** @param effort how many times more than usual it may read for a part. @throws KvError */
+  list(query: ListingQuery, effort: number, pass: Pass): Promise<Source>;
+  /** Null if no member knows the scan handle. */
+  cursorOf(handle: number): Promise<string | null>;
+  /** These two take a stored key. */
+  maySee(name: string): boolean;
+  positionOf(name: string): number;
 }
 
 /** What a run needs from its transaction. */
@@ -52,7 +77,7 @@ export interface ListingSource {
   find(query: ListingQuery): Listing | undefined;
   /** The transaction's own keys. */
   keys(): Iterable<string>;
-  /** See {@link Lister.positionOf}. */
+  /** Undefined for a key that the caller may not see. */
   positionsOf(names: readonly string[]): readonly (number | undefined)[];
   /** The same in all runs. */
   randomPosition(): number;

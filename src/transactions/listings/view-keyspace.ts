@@ -1,6 +1,6 @@
 /**
  * The keys of a database as one run sees them: a listing from before the attempt, corrected by the states of the transaction's own keys and
- * by the run's writes. It therefore agrees with every key that the run reads or writes (`src/docs/scripting.md`).
+ * by the run's writes. The transaction validates the listing afterwards (`src/docs/transactions.md`).
  */
 import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { databaseOf, storedKey, userKey } from '../../base/databases.js';
@@ -104,13 +104,16 @@ export class ViewKeyspace {
     // A cursor cannot point between keys with the same position.
     while (end < names.length && positions[end] === positions[end - 1]) end++;
     spend((1 + end - start) * KEY_STEPS);
-    const shown = names.slice(start, end).filter((name) => {
-      const state = this.#options.written.get(name);
+    const { written } = this.#options;
+    const isShown = (name: string): boolean => {
+      const state = written.get(name);
       return state === undefined ? !excluded.has(name) : hasType(state, query);
-    });
+    };
+    const listed = names.slice(start, end);
+    const shown = written.size + excluded.size === 0 ? listed : listed.filter(isShown);
     const skipped = storedKey(query.database, new Uint8Array(0)).length;
     return {
-      keys: shown.map((name) => name.slice(skipped)),
+      keys: skipped === 0 ? shown : shown.map((name) => name.slice(skipped)),
       next: positions[end] ?? (Number.isFinite(to) ? to : 0),
     };
   }
@@ -137,12 +140,13 @@ export class ViewKeyspace {
   #merge(listing: Listing, query: ListingQuery): Candidates {
     const own = new Set<string>();
     const excluded = new Set<string>();
-    for (const [name, state] of query.kind === 'all' || query.kind === 'part'
-      ? this.#ownMatches(query)
-      : []) {
+    for (const [name, state] of query.kind === 'cursor' ? [] : this.#ownMatches(query)) {
       own.add(name);
       if (!hasType(state, query)) excluded.add(name);
     }
+    if (own.size === 0) return { ...listing, excluded };
+    if (query.kind === 'size')
+      return { ...listing, size: listing.size! + own.size - excluded.size, excluded };
     spend(listing.names.length * KEY_STEPS);
     for (const name of listing.names) own.delete(name);
     return { ...(own.size === 0 ? listing : this.#withKeys(listing, [...own])), excluded };

@@ -10,7 +10,7 @@ import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.
 import type { Holder, Steps } from '../protocol/steps.js';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
 import { RunClock } from '../run-clock.js';
-import { ALONE, CONFLICT, type Setback, type Unknown, WATCH_CHANGED } from '../run-end.js';
+import { ALONE, CONFLICT, LISTING_CHANGED, type Setback, type Unknown, WATCH_CHANGED } from '../run-end.js';
 import type { Batch } from './batch.js';
 import { type LockParts, Locks } from './locks.js';
 import { Publishing } from './publishing.js';
@@ -133,7 +133,9 @@ export class Attempt {
     const dueHashes = locks.expire(wallMs);
     if (dueHashes.length > 0) await locks.expireFields(dueHashes, wallMs);
     const nowMs = this.#runClock.next(wallMs);
-    if (this.#speculation?.isIntact && this.#speculation.holdsAt(nowMs)) return this.#speculation;
+    const hasListedExpiry = batch.first.job.listings?.expire(wallMs) === true;
+    if (!hasListedExpiry && this.#speculation?.isIntact && this.#speculation.holdsAt(nowMs))
+      return this.#speculation;
     this.#speculation?.end();
     const mayDiscover = !batch.isShared || this.round <= DISCOVERY_ROUNDS_MAX;
     this.#speculation = mayDiscover ? new SpeculativeSeries(locks, nowMs, this.#parts.speculator) : undefined;
@@ -142,7 +144,7 @@ export class Attempt {
     return series;
   }
 
-  /** Validates the keys, while the senders of forwarded transactions accept their results. @throws KvError */
+  /** Validates the keys and any listings, while the senders of forwarded transactions accept their results. @throws KvError */
   async confirm(series: Series): Promise<boolean> {
     const { locks } = this;
     this.#publishing = Publishing.of(series.runs, this.#parts.contention, this.batch.deadline);
@@ -153,11 +155,29 @@ export class Attempt {
       assert(!this.batch.isShared, 'a job that locks on full replicas is alone');
       this.steps.registers.requireRoom(locks.states, writes);
     }
-    const [isValid] = await Promise.all([locks.validate(), this.offer(series)]);
+    const [isValid] = await Promise.all([
+      locks.validate(),
+      this.offer(series),
+      this.validateListings(series),
+    ]);
     if (isValid && series.isIntact) return true;
     // The next round may wait for keys whose holder needs this turn.
     this.#publishing?.end();
     return false;
+  }
+
+  /** A participant leaves unless its listings still hold. Only a finished run has a result that depends on them. Never rejects. */
+  async validateListings({ runs }: Series): Promise<void> {
+    const participant = this.batch.first;
+    const { listings } = participant.job;
+    const run = runs.get(participant);
+    if (listings === undefined || run?.kind !== 'finished' || run === WATCH_CHANGED) return;
+    assert(!this.batch.isShared, 'a job with listings is alone');
+    try {
+      if (!(await listings.validate())) participant.leave(LISTING_CHANGED);
+    } catch (error) {
+      participant.leave({ kind: 'failed', error: asKvErrorOrCrash(this.#parts.clock, error) });
+    }
   }
 
   /** A participant leaves unless its sender accepts. One that writes nothing needs no offer, because it may run twice. */

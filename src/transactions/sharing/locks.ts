@@ -250,9 +250,7 @@ export class Locks {
     if (this.#lost.has(name)) return;
     assert(!this.#isReleased, 'no lock follows the releases');
     assert(!this.#touched.has(name), 'a small attempt never repeats a lock that may have taken effect');
-    const { large } = this.#parts.contention.claims;
-    if (!large.isEmpty && large.endOf(this.steps.registers.keyRef(key)) !== undefined)
-      return this.#lose(name, CONFLICT);
+    if (this.#isClaimed(key, payer.job)) return this.#lose(name, CONFLICT);
     const { timeoutMs } = this.batch.deadline.step();
     this.#touched.set(name, key);
     const skipsRoomCheck = payer.job.room === 'unneeded';
@@ -260,6 +258,16 @@ export class Locks {
     if (result.kind === 'locked') return this.#keep(name, result.previous, payer);
     this.#touched.delete(name);
     this.#lose(name, { kind: 'conflict', blockers: [{ key, holder: result.holder }] });
+  }
+
+  #isClaimed(key: Uint8Array, job: Job<unknown>): boolean {
+    const { claims } = this.#parts.contention;
+    if (!claims.holdsTransactions) return false;
+    const ref = this.steps.registers.keyRef(key);
+    return (
+      claims.large.endOf(ref) !== undefined ||
+      (job.yieldsToPatterns && claims.patternEndOf(ref) !== undefined)
+    );
   }
 
   #keep(name: string, previous: FoundKey, payer: Participant): void {

@@ -307,6 +307,19 @@ export class Rig {
       clusterReads: {
         scan: (request) => this.scan(request),
         list: () => Promise.reject(definite('SYNCING', 'not in this test')),
+        listRecords: () => Promise.reject(definite('SYNCING', 'not in this test')),
+        scanRecords: async (request) => {
+          const { entries, unreadable, cursor } = await this.scan({ ...request, values: false, r: 0 });
+          const version = { time: 1, node: 0 };
+          const records = [
+            ...entries.map(({ key, type }) => ({
+              key,
+              record: { version, type, expiryMs: 0, hasFieldTtls: false },
+            })),
+            ...unreadable.map((key) => ({ key, record: 'unreadable' as const })),
+          ];
+          return { records, cursor, epoch: 1, stamps: new Map() };
+        },
         recordsPerSlot: () => 0,
         divisibleRecordsIn: () => 0,
         owners: async () => ({ slot: 0, hash: '', owners: [] }),
@@ -326,7 +339,7 @@ export class Rig {
     const coordinator = {
       admission: { admits: () => true, leave() {}, onStarted() {}, cache: { isPaced: false } },
       // Below the level of the system keyspace, so there are no users to load.
-      placement: { epoch: 1, featureLevel: 1 },
+      placement: { epoch: 1, featureLevel: 1, readQuorum: 0, owners: () => [{}] },
       work: new WorkBudget(this.clock),
       memory: new MemoryBudget(this.clock, this.log, 128 * 1024 * 1024),
       pages: { remoteTrees: new RemoteTrees() },

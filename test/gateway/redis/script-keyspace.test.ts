@@ -98,19 +98,16 @@ for (const isLong of inLong([false, true], [false]))
       t.equal((await rig.pipeline(admin, ...lines)).at(-1), '[["q"], +OK, ["0", ["q2"]], +OK, :0, +OK]');
     });
 
-    await t.test(
-      'a listing agrees with the keys that the script uses, although they have changed since',
-      async (t) => {
-        afterListing(t, () =>
-          other.pipeline([
-            ['DEL', 'p:1'],
-            ['MSET', 'p:used', '10', 'p:phantom', '100'],
-          ]),
-        );
-        const sum = "local n = 0 for _, key in ipairs(call('keys', 'p:*')) do n = n + call('get', key) end";
-        t.equal(await run(`${sum} return {n, call('exists', 'p:used')}`, 'q', 's'), '[:12, :1]');
-      },
-    );
+    await t.test('a script runs again if its listing has changed since', async (t) => {
+      afterListing(t, () =>
+        other.pipeline([
+          ['DEL', 'p:1'],
+          ['MSET', 'p:used', '10', 'p:phantom', '100'],
+        ]),
+      );
+      const sum = "local n = 0 for _, key in ipairs(call('keys', 'p:*')) do n = n + call('get', key) end";
+      t.equal(await run(`${sum} return {n, call('exists', 'p:used')}`, 'q', 's'), '[:112, :1]');
+    });
 
     await t.test('a pattern that follows from a made-up value is not listed', async (t) => {
       const calls = t.capture(KeyLister.prototype, 'list', KeyLister.prototype.list);

@@ -2,8 +2,8 @@
  * EXEC. The commands on keys take effect together: as one sequence if they are plain commands on one key, which can be
  * forwarded while the key is contended. Otherwise, or if the sequence reaches a limit, they run on the view of a transaction.
  *
- * The other commands run once, outside the transaction. Those that read the whole keyspace, such as KEYS, run before
- * it, or on its view if it writes. The rest run after the commit. Beside a write or a script, PUBLISH runs on the view too, so
+ * Commands that read the whole keyspace, such as KEYS, run on the view too. The other commands run once, after the commit.
+ * Beside a write or a script, PUBLISH runs on the view, so
  * that its message keeps its place among the script's, and follows the order of commits (`transactions/sharing/publishing.ts`).
  *
  * A limit of the whole transaction discards it before the commit. After the commit, no limit keeps a command from running.
@@ -13,8 +13,7 @@
 
 import { ARENA_BYTES_MAX } from '../../../base/byte-arena.js';
 import { latin1Bytes } from '../../../base/bytes.js';
-import { definite, KvError, requireKvError } from '../../../base/errors.js';
-import { allOf } from '../../../base/key-window.js';
+import { KvError, requireKvError } from '../../../base/errors.js';
 import { SCANNED_BYTES_PER_STEP, spend } from '../../../base/work-meter.js';
 import { pairOf } from '../../../ops/keys.js';
 import { SEQUENCE_BYTES_MAX, type Watch } from '../../../ops/sequence.js';
@@ -25,9 +24,7 @@ import { SELECT } from '../../../service/access/permission.js';
 import type { CallContext } from '../../../service/call-context.js';
 import { MESSAGE_OVERHEAD_BYTES } from '../../../service/pubsub/topics.js';
 import type { ServiceSession } from '../../../service/session.js';
-import { LimitError } from '../../../transactions/limits.js';
 import type { InputSize } from '../../../transactions/request.js';
-import type { TransactionView } from '../../../transactions/view.js';
 import { refusalOf } from '../catalog/authorization.js';
 import { keyIndexes } from '../catalog/command.js';
 import {
@@ -118,17 +115,15 @@ async function executeInto(
     (queued) =>
       queued.command.keys !== undefined ||
       (publishesOnView && queued.command.order === 'publish') ||
-      (writes && readsAllKeys(queued)),
+      readsAllKeys(queued),
   );
-  const scans = writes ? [] : commands.filter(readsAllKeys);
   // A watched key that could not be read counts as changed.
   if (!areAllRead(watched)) return CHANGED;
   if (commands.some(({ command }) => command.order === 'publish')) requireRoomForMessages(session);
 
-  if (scans.length > 0) await readEachAlone(session, scans, replies);
   // A sequence does not report the version that it has read.
   const key = session.tracker?.wantsReads === true ? undefined : onlyKey(onKeys, watched);
-  const onView = () => runTransaction(session, onKeys, watched, replies, { ...input, scripts });
+  const onView = () => runTransaction(session, onKeys, watched, { ...input, scripts });
   const committed = await (key === undefined
     ? onView()
     : runSequence(session, onKeys, key, watched.get(key), input).catch((error: unknown) => {
@@ -329,24 +324,6 @@ function run(
   return replied;
 }
 
-/** Runs read-only commands outside the transaction, and adds their replies. */
-async function readEachAlone(
-  session: Session,
-  commands: readonly PlacedCommand[],
-  replies: Replies,
-): Promise<void> {
-  for (const database of new Set(commands.map((queued) => queued.database))) {
-    const own = commands.filter((queued) => queued.database === database);
-    await allOf(own, (queued) => readAlone(session, queued, replies));
-  }
-}
-
-async function readAlone(session: Session, queued: PlacedCommand, replies: Replies): Promise<void> {
-  if (!replies.hold()) throw definite('TOO_LARGE', replies.excess);
-  const runner = new OperationRunner(session, session.store, { database: queued.database });
-  replies.set(queued, await run(session, queued, runner, refusalNow(session, queued)));
-}
-
 /** Runs the commands as one atomic operation on their key. Returns undefined if the key was watched and has changed. */
 async function runSequence(
   session: Session,
@@ -365,19 +342,12 @@ async function runSequence(
   return isCommitted ? Promise.all(replies) : undefined;
 }
 
-/**
- * Runs the commands on a view of their keys. Returns undefined if a watched key has changed.
- *
- * A snapshot holds the whole values of its keys, even for STRLEN. If they are too large, the commands read independently,
- * and the watched keys are checked afterwards.
- * @param earlier the replies that EXEC already holds.
- */
+/** Runs the commands on a view of their keys. Returns undefined if a watched key has changed. */
 async function runTransaction(
   session: Session,
   commands: readonly PlacedCommand[],
   watched: Watches,
-  earlier: Replies,
-  inputSize?: InputSize,
+  inputSize: InputSize,
 ): Promise<readonly BufferedReply[] | undefined> {
   if (commands.length === 0 && watched.size === 0) return [];
   const checked: PlacedCommand[] = [];
@@ -396,11 +366,6 @@ async function runTransaction(
   });
   const areMany = names.size > session.host.service.transactionLimits.small.keysMax;
   const list = { commands: checked, isPipelined: false };
-  let hasRun = false;
-  const runAll = (view: TransactionView): readonly BufferedReply[] => {
-    hasRun = true;
-    return runList(session, view, list, earlier.bytes);
-  };
   const context = commitContext(session);
   try {
     return await transactCounted(
@@ -413,25 +378,14 @@ async function runTransaction(
         publishes,
         inputSize,
         script,
-        run: runAll,
+        run: (view) => runList(session, view, list),
         program: listProgram(session, list, context.database),
       },
       context,
     );
   } catch (error) {
-    if (!(error instanceof KvError && error.definite)) throw error;
-    // The memory budget's limit depends on the node, and so must not decide which guarantee a transaction has.
-    const areValuesTooLarge =
-      error instanceof LimitError &&
-      error.limit === 'copiedBytesMax' &&
-      isReadOnly &&
-      !hasRun &&
-      commands.length > 0;
-    if (!areValuesTooLarge || commands.some(({ command }) => command.needsView)) throw discarded(error);
+    throw error instanceof KvError && error.definite ? discarded(error) : error;
   }
-  await readEachAlone(session, commands, earlier);
-  const isUnchanged = (await runTransaction(session, [], watched, earlier)) !== undefined;
-  return isUnchanged ? commands.map((queued) => earlier.get(queued)!) : undefined;
 }
 
 /**

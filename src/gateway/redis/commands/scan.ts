@@ -26,6 +26,7 @@ import { SLOT_COUNT } from '../../../ring/slot.js';
 import { ResultMemory } from '../../../scheduling/result-memory.js';
 import { keysOf, type Page, type ScanOptions } from '../../../service/scan/pages.js';
 import type { KeyFilter } from '../../../transactions/listings/listing.js';
+import { resultOf } from '../../../transactions/request.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { integerAt, keywordAt } from '../arguments.js';
@@ -49,6 +50,7 @@ const PAGE_KEYS = 1000;
 const PAGES_MAX = 8;
 /** The maximum total size of the keys in one KEYS reply. */
 const KEYS_BYTES_MAX = 64 * 1024 * 1024;
+const TOO_MANY_KEYS = 'ERR too many keys for one reply; use SCAN';
 const KEY_OVERHEAD_BYTES = 64;
 /** The work of sorting, for each key. */
 const SORT_STEPS = 30;
@@ -138,6 +140,10 @@ function replyNames(view: TransactionView, names: readonly string[]): Reply {
   const bytes = names.reduce((sum, name) => sum + name.length + KEY_OVERHEAD_BYTES, 0);
   spendOnScan(bytes);
   view.keepResult(bytes);
+  return replyLatin1(names);
+}
+
+function replyLatin1(names: readonly string[]): Reply {
   return (reply) => {
     reply.array(names.length);
     for (const name of names) reply.latin1(name);
@@ -313,8 +319,16 @@ function truncatePart(found: Found[], from: number, next: number, count: number)
   };
 }
 
-function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply> {
-  return new ResultMemory(context.callContext().terms).run((memory) => collectKeys(context, pattern, memory));
+/** A transaction that only lists, so that it shows no other transaction in part. That takes majorities, so any other R gets a scan. */
+async function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply> {
+  const { store } = context.session;
+  const call = context.callContext();
+  if (!store.readsMajority)
+    return new ResultMemory(call.terms).run((memory) => collectKeys(context, pattern, memory));
+  const run = (view: TransactionView) => view.keyspace.all(filterOf(view, pattern));
+  const names = resultOf(await store.transact({ keys: [], isReadOnly: true, run }, call));
+  if (names.reduce((sum, name) => sum + name.length, 0) > KEYS_BYTES_MAX) throw new ReplyError(TOO_MANY_KEYS);
+  return replyLatin1(names);
 }
 
 async function collectKeys(
@@ -329,7 +343,7 @@ async function collectKeys(
     for (const key of await context.host.service.work.filter(page, (each) => glob.matches(each))) {
       matching.push(key);
       bytes += key.length;
-      if (bytes > KEYS_BYTES_MAX) throw new ReplyError('ERR too many keys for one reply; use SCAN');
+      if (bytes > KEYS_BYTES_MAX) throw new ReplyError(TOO_MANY_KEYS);
     }
     memory.cover(bytes + matching.length * KEY_OVERHEAD_BYTES);
   }

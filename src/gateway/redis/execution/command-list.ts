@@ -39,17 +39,16 @@ export interface CommandList<Commands = readonly ListedCommand[]> {
   readonly isPipelined: boolean;
 }
 
-/** @param heldBytes the size of the replies that the request already holds. @throws KvError */
+/** @throws KvError */
 export function runList(
   session: Session,
   view: TransactionView,
   { commands, isPipelined }: CommandList<Iterable<ListedCommand>>,
-  heldBytes = 0,
 ): readonly BufferedReply[] {
   const replies: BufferedReply[] = [];
   const meter = currentMeter()!;
   const stepsMax = meter.steps + session.host.service.work.limits.turnSteps;
-  let bytes = heldBytes;
+  let bytes = 0;
   for (const { command, args, database, refusal, lendsArguments } of commands) {
     if (view.hasExceededLimit) break;
     view.database = database;

@@ -19,6 +19,7 @@ import type { Coordinator } from '../../coordinator.js';
 import type { RemotePeer, ReplicaPeer } from '../../peer.js';
 import type { VersionPage } from '../by-slot/scan-page.js';
 import { corruptKeyError, ListingError, type Obstacle } from '../errors.js';
+import { type PageRecord, type RecordPage, stampsOf, unanimousRecord } from '../record-page.js';
 import { type Failure, lackOfQuorum, RunCollector } from '../run-collector.js';
 import { ListQuorum, type Runs } from './list-quorum.js';
 import { type KeyVotes, Merge } from './merge.js';
@@ -43,6 +44,11 @@ export interface RangeRequest {
 }
 
 export interface ListedVersions extends Pick<VersionPage, 'keys'> {
+  /** Undefined after the last page. */
+  readonly boundary: string | undefined;
+}
+
+export interface ListedRecords extends RecordPage {
   /** Undefined after the last page. */
   readonly boundary: string | undefined;
 }
@@ -108,15 +114,39 @@ export class Listings {
     return { keys, boundary: merged.boundary };
   }
 
-  /** Collects runs from a quorum of every slot, under one epoch. It drops the keys with committed tombstones. */
-  async merge({
-    acceptsMajority = false,
-    ...query
-  }: Query): Promise<{ keys: KeyVotes[]; boundary: string | undefined }> {
-    const { coordinator } = this.#options;
-    const { placement } = coordinator;
+  /** A page for a transaction. @param ranges at least one. @throws KvError if a slot lacks a quorum. */
+  async records(ranges: readonly KeyRange[]): Promise<ListedRecords> {
+    const query = { ranges, isReverse: false, limit: RUN_KEYS_MAX, values: false, tombstones: true };
+    const { keys, boundary, epoch, stamps } = await this.#votes(this.#currentQuorum(), query);
+    const nowMs = this.#options.clock.wallMs();
+    const stored = storedKeysAt(keys.map(({ position }) => position));
+    const records: PageRecord[] = [];
+    for (const [i, votes] of keys.entries()) {
+      const { newest } = votes;
+      let record: PageRecord['record'] = 'unsettled';
+      if (votes.isUnanimous()) record = unanimousRecord(newest!.bytes, newest!.start, newest!.length, nowMs);
+      else if (votes.isCorrupt && (await this.#isUnreadable(votes))) record = 'unreadable';
+      records.push({ key: stored[i]!, record });
+    }
+    return { records, boundary, epoch, stamps };
+  }
+
+  /** The keys of one page, without those that have committed tombstones. */
+  async merge(query: Query): Promise<{ keys: KeyVotes[]; boundary: string | undefined }> {
     const quorum = this.#currentQuorum();
     if (query.ranges.length === 0) return { keys: [], boundary: undefined };
+    const { keys, boundary, runs } = await this.#votes(quorum, query);
+    // If a member has omitted its tombstones, those of the others would all look uncommitted.
+    const hasTombstones = query.tombstones || [...runs.values()].every((run) => run.hasTombstones === true);
+    const isKept = (key: KeyVotes) =>
+      !key.hasOnlyTombstones || (hasTombstones && !key.isCommittedTombstone());
+    return { keys: keys.filter(isKept), boundary };
+  }
+
+  /** Collects runs from a quorum of every slot, under one epoch, and merges them. */
+  async #votes(quorum: ListQuorum, { acceptsMajority = false, ...query }: Query) {
+    const { coordinator, generationOf } = this.#options;
+    const { placement } = coordinator;
     const limit = Math.min(query.limit, RUN_KEYS_MAX, Math.ceil(MERGED_KEYS_MAX / quorum.members.length));
     const request = { epoch: placement.epoch, ...query, limit };
     const runs = await this.#collect(quorum, request, acceptsMajority);
@@ -126,13 +156,10 @@ export class Listings {
         'the cluster changed during the listing; try again',
         'configuration',
       );
+    const stamps = stampsOf(runs, generationOf);
     const merge = new Merge(quorum, runs, query.isReverse);
     const keys = await coordinator.work.inSlices({ next: () => ({ done: true, value: merge.keys() }) });
-    // If a member has omitted its tombstones, those of the others would all look uncommitted.
-    const hasTombstones = query.tombstones || [...runs.values()].every((run) => run.hasTombstones === true);
-    const isKept = (key: KeyVotes) =>
-      !key.hasOnlyTombstones || (hasTombstones && !key.isCommittedTombstone());
-    return { keys: keys.filter(isKept), boundary: merge.boundary() };
+    return { keys, boundary: merge.boundary(), runs, epoch: placement.epoch, stamps };
   }
 
   /** @param acceptsMajority a majority suffices if a higher R cannot be reached. @throws KvError `QUORUM_UNAVAILABLE` */

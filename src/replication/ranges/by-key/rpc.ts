@@ -43,6 +43,8 @@ export const REPLICA_LIST = peerRpc('REPLICA_LIST', 0x56, {
     crc: s.count,
     /** The run has granted `fewTombstones`. */
     hasTombstones: s.flag,
+    /** See `SlotWatermarks.collections`. Older nodes omit it. */
+    collections: s.optional(s.count),
   }),
 });
 

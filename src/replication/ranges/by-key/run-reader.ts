@@ -73,7 +73,8 @@ export class RunReader {
     const run = this.#writer.finish(this.#boundary, [
       ...new Set([...before, ...this.#incompleteSlots, ...this.nonVotingSlots()]),
     ]);
-    return this.#hasTombstones ? { ...run, hasTombstones: true } : run;
+    const { collections } = this.#parts.gcWatermarks;
+    return { ...run, collections, ...(this.#hasTombstones && { hasTombstones: true }) };
   }
 
   requireEpoch(): void {

@@ -39,6 +39,7 @@ export interface Run {
   readonly nonVoting: ReadonlySet<number>;
   /** Whether it has granted `fewTombstones`. */
   readonly hasTombstones?: boolean | undefined;
+  readonly collections?: number | undefined;
 }
 
 /** Whether a listing in this direction reaches `a` before `b`. Both are positions, or both are boundaries. */
@@ -96,7 +97,7 @@ export class RunWriter {
 
 /** Undefined if the run is corrupt, out of order, outside the request's bounds, or makes no progress. */
 export function unpackRun(packed: PackedRun, { ranges, isReverse }: RunRequest): Run | undefined {
-  const { entries: bytes, boundary, nonVoting, hasTombstones } = packed;
+  const { entries: bytes, boundary, nonVoting, hasTombstones, collections } = packed;
   const [from, to] = [ranges[0]!.from, ranges.at(-1)!.to];
   if (packed.crc !== checksumOf(bytes, boundary)) return undefined;
   if (boundary !== undefined && !precedes(isReverse ? to : from, boundary, isReverse)) return undefined;
@@ -113,6 +114,7 @@ export function unpackRun(packed: PackedRun, { ranges, isReverse }: RunRequest):
     boundary,
     nonVoting: nonVoting.length === 0 ? NO_SLOTS : new Set(nonVoting),
     hasTombstones,
+    collections,
   };
 }
 

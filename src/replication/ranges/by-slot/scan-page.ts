@@ -45,6 +45,7 @@ import {
   type ScanRangeResult,
 } from '../../replica/scan-range.js';
 import { corruptKeyError } from '../errors.js';
+import { type PageRecord, type RecordPage, stampsOf, unanimousRecord } from '../record-page.js';
 import { lackOfQuorum, RunCollector } from '../run-collector.js';
 import type { RangeMember } from '../run-quorum.js';
 import { isBefore, type ScanPlacement, ScanQuorum, type ScanRun, type ScanRuns } from './scan-quorum.js';
@@ -187,6 +188,30 @@ export async function scanVersions(
   return { keys: keys.map(({ key, version }) => ({ key: keyOfEngineKey(key), version })), cursor: end };
 }
 
+export type RecordsRequest = Omit<ScanPageRequest, 'r' | 'values' | 'takesUnreadable'>;
+export type ScannedRecords = Omit<RecordPage, 'epoch'> & Pick<ScanPage, 'cursor'>;
+
+/** A page for a transaction. It may have keys that the request hides. @throws KvError `QUORUM_UNAVAILABLE` */
+export async function scanRecords(wanted: RecordsRequest, context: ScanContext): Promise<ScannedRecords> {
+  const request = { ...wanted, r: AT_LEAST_MAJORITY, values: false, takesUnreadable: true };
+  const collected = await collectRuns(request, context);
+  const { runs, end } = collected;
+  const { undecided, unreadable } = findUndecided(request, collected);
+  const merged = merge(collected).filter(
+    ([key]) => undecided.size === 0 || !undecided.has(idOfEngineKey(key)),
+  );
+  const disputed = disputedAmong(merged, collected);
+  const nowMs = context.clock.wallMs();
+  const records = merged.map((entry): PageRecord => {
+    const [engineKey, bytes] = entry;
+    const record = disputed.has(entry) ? 'unsettled' : unanimousRecord(bytes, 0, bytes.length, nowMs);
+    return { key: keyOfEngineKey(engineKey), record };
+  });
+  for (const key of unreadable)
+    if (isBefore(key, end)) records.push({ key: keyOfEngineKey(key), record: 'unreadable' });
+  return { records, cursor: end, stamps: stampsOf(runs, context.generationOf) };
+}
+
 /**
  * Those of the newest records that some voting responder lacks. Such a record may be uncommitted, and hide a committed value.
  * @param newest in key order.
@@ -258,8 +283,8 @@ async function collectRuns(
   return { quorum, runs, end: quorum.endOf(runs) };
 }
 
-function runOf({ entries, upTo, voteless, damaged = [] }: ScanRangeResult): ScanRun {
-  return { entries, upTo, nonVoting: new Set(voteless), damaged };
+function runOf({ entries, upTo, voteless, damaged = [], collections }: ScanRangeResult): ScanRun {
+  return { entries, upTo, nonVoting: new Set(voteless), damaged, collections };
 }
 
 /**

@@ -1,0 +1,37 @@
+/** The patterns by which a transaction claims the keys that it lists, including those that do not exist yet. */
+import { copyBytes, latin1Bytes } from '../../base/bytes.js';
+import { databaseOf, userKey } from '../../base/databases.js';
+import { Glob } from '../../base/glob.js';
+import { isSystemKey } from '../../base/system-keys.js';
+
+/** Every write is matched against the claimed patterns. Beyond these limits, a claim covers whole databases instead. */
+export const PATTERNS_MAX = 64;
+export const PATTERN_BYTES_MAX = 256;
+
+export type Pattern = readonly [database: number, glob: Uint8Array];
+
+export interface Filter {
+  readonly database: number;
+  /** A glob on user keys, in Latin-1. */
+  readonly pattern: string;
+}
+
+/** Distinct patterns that cover the filters. */
+export function patternsOf(filters: readonly Filter[]): Pattern[] {
+  const distinct = (globOf: (pattern: string) => string): Pattern[] => {
+    const names = new Set(
+      filters.map(({ database, pattern }) => String.fromCharCode(database) + globOf(pattern)),
+    );
+    return Array.from(names, (name) => [name.charCodeAt(0), latin1Bytes(name.slice(1))]);
+  };
+  const patterns = distinct((pattern) => (pattern.length > PATTERN_BYTES_MAX ? '*' : pattern));
+  return patterns.length > PATTERNS_MAX ? distinct(() => '*') : patterns;
+}
+
+/** @returns a test of stored keys. */
+export function matcherOf(patterns: readonly Pattern[]): (key: Uint8Array) => boolean {
+  const globs = patterns.map(([database, glob]) => ({ database, glob: new Glob(copyBytes(glob)) }));
+  return (key) =>
+    !isSystemKey(key) &&
+    globs.some(({ database, glob }) => databaseOf(key) === database && glob.matches(userKey(key)));
+}
