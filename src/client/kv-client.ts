@@ -247,8 +247,9 @@ export class KvClient extends MessagingClient {
   }
 
   /**
-   * Deletes a key. Resolves once W replicas have logged the delete, with true if the newest record among them had a
-   * value. To decide which of several concurrent callers removed a value, use {@link getAndDelete}.
+   * Deletes a key. Resolves with whether it existed: of several concurrent callers, exactly one gets true.
+   * With the option `w`, or if the cluster's W is below a majority, it is a plain write instead. That saves a round trip
+   * and an fsync, but concurrent callers may all get true.
    */
   delete(key: BytesLike, options: WriteOptions = NONE): Promise<boolean> {
     return this.#run(() => deleteRequest(key, options, this.timeoutMs));

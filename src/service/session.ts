@@ -46,6 +46,7 @@ import type { ClusterReads } from './cluster/cluster-reads.js';
 import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-counts.js';
 import { type ClusterBackend, ClusterSession } from './cluster-session.js';
 import { putAtomically } from './execution/atomic-put.js';
+import { isUnreadable, mayDeleteExactly } from './execution/exact-delete.js';
 import type { Executed, Execution } from './execution/executor.js';
 import type { Forwarding } from './execution/forwarding.js';
 import type { ScanHandles } from './execution/scan-handles.js';
@@ -335,6 +336,46 @@ export class ServiceSession extends ClusterSession {
         responder,
         0,
       );
+    });
+  }
+
+  /**
+   * Deletes a key. Of concurrent deletes, exactly one reports that it existed, unless they must be plain writes (`exact-delete.ts`).
+   * An exact one has no version of its own, because it may share its record with other operations. The key is copied.
+   */
+  delete(given: KeyRef, w: number, timeoutMs: number, unguarded: CallResponder, token: number): void {
+    if (!mayDeleteExactly(w, this.#coordinator.placement))
+      return this.put(given, undefined, 0, 0, 0, w, timeoutMs, unguarded, token);
+    assert(this.observer === undefined, 'a caller that caches keys executes its deletes as operations');
+    const responder = this.#backend.guards.guard(unguarded, this.faults);
+    const key = this.#storedRef(given, unguarded.database ?? this.database).copy();
+    const problem = this.#checks.problemWith(permissions.DEL, WRITE, key.bytes, key.start, key.length);
+    if (problem !== undefined) return responder.onError(token, problem.code, problem.message, true);
+    const { clock } = this.#backend.executor;
+    const startMs = clock.monotonicMs();
+    const execution = { terms: responder.terms, timeoutMs, reservesNothing: true };
+    const elapsedMs = () => Math.round(clock.monotonicMs() - startMs);
+    const onDone = ({ result }: Executed): void => {
+      responder.onElapsed(elapsedMs(), 'delete', key);
+      responder.onWritten(token, 0, 0, result.done === true);
+    };
+    const onFailed = (error: KvError): void => {
+      responder.heldMs = elapsedMs();
+      if (isUnreadable(error)) return this.#put(key, undefined, 0, 0, 0, 0, timeoutMs, responder, token, 0);
+      responder.onElapsed(0, 'delete', key);
+      responder.onError(token, error.code, error.message, error.definite);
+    };
+    this.#gate.delete(key, timeoutMs, () =>
+      this.#dispatch(key.key(), { op: 'delete' }, 0, execution).then(onDone, onFailed),
+    );
+  }
+
+  /** {@link delete} as a promise. @returns whether the key existed. */
+  remove(key: Uint8Array, context = this.context()): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      const responder = Object.assign(new PromiseResponder(context.terms, reject), context);
+      responder.onWritten = (_token, _time, _node, existed) => resolve(existed);
+      this.delete(this.#backend.executor.keyRef(key), this.w, this.timeoutMs, responder, 0);
     });
   }
 

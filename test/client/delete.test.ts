@@ -1,6 +1,7 @@
-/** What `delete` reports when the replicas of a key differ, on a virtual cluster. */
+/** What `delete` reports when the replicas of a key differ, or other calls overlap it, on a virtual cluster. */
 import t from 'tap';
 import type { KvClient } from '../../src/client/kv-client.js';
+import { mayDeleteExactly } from '../../src/service/execution/exact-delete.js';
 import { Cluster } from '../support/cluster.js';
 import { connected } from './on-cluster.js';
 
@@ -43,3 +44,51 @@ for (const [name, [shared, missed, exists]] of Object.entries(CASES))
       t.equal(await cluster.until(kv.delete('k', { w: 3 })), exists);
       t.equal(await cluster.until(kv.delete('k')), false);
     });
+
+t.test('of concurrent deletes, exactly one returns true', async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster);
+  const other = await connected(cluster, 'other');
+  for (let round = 0; round < 20; round++) {
+    await cluster.until(kv.set('k', '1'));
+    const viaNodes = cluster.names.map((name) => cluster.client(name).delete('k'));
+    const existed = viaNodes.map((answer) => answer.then((done) => done.kind === 'done' && done.existed));
+    const results = await cluster.until(Promise.all([...existed, kv.delete('k'), other.delete('k')]));
+    t.equal(results.filter(Boolean).length, 1, `round ${round}`);
+  }
+});
+
+t.test("a client's later calls on a key follow its delete, also if it does not await that", async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster);
+  const all = (...calls: Write[]) => cluster.until(Promise.all(calls.map((call) => call(kv))));
+  const get: Write = () => kv.get('k');
+  t.strictSame((await all(set, remove, remove, get)).slice(1), [true, false, null]);
+  const [, first, , second, , sum] = await all(set, remove, set, remove, set, increment);
+  t.strictSame([first, second, sum], [true, true, 2]);
+});
+
+t.test('a delete removes a key that is corrupt on all replicas', async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster);
+  await cluster.until(set(kv));
+  await cluster.run(10);
+  for (const name of cluster.names) {
+    const record = Uint8Array.from(cluster.storedBytes(name, 'k')!);
+    record[record.length - 1]! ^= 1;
+    await rewind(cluster, name, record);
+  }
+  await t.rejects(cluster.until(kv.get('k')));
+  await cluster.until(remove(kv));
+  t.equal(await cluster.until(kv.get('k')), null);
+});
+
+t.test(
+  'a delete stays plain with its own W, or where the quorums do not suit an atomic operation',
+  async (t) => {
+    const isExact = (w: number, readQuorum: number, writeQuorum: number) =>
+      mayDeleteExactly(w, { readQuorum, writeQuorum, owners: () => ['a', 'b', 'c'] } as never);
+    t.strictSame([isExact(0, 0, 0), isExact(0, 1, 2), isExact(0, 2, 3)], [true, true, true]);
+    t.strictSame([isExact(2, 0, 0), isExact(0, 3, 1), isExact(0, 1, 3)], [false, false, false]);
+  },
+);

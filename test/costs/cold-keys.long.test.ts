@@ -41,9 +41,9 @@ t.test('gets from the page cache share one message and one reply', async (t) => 
   t.equal(peerMessages, 2);
 });
 
-t.test('a set of a deleted key reads no file', async (t) => {
+t.test('a set after a plain delete reads no file', async (t) => {
   const client = cluster.client('a');
-  await cluster.until(Promise.all(KEYS.map((key) => client.delete(key))));
+  await cluster.until(Promise.all(KEYS.map((key) => client.delete(key, { quorum: 2 }))));
   await cold.evict();
   t.strictSame(await readsOf('OK', 'SET', VALUE), NO_READS);
 });

@@ -82,6 +82,8 @@ const REQUESTS: Record<string, readonly Send[]> = {
   'redis incr again': [reset, increment, increment],
   'native get': [set, native('value', (key) => nativeClient.get(key))],
   'native set': [native('done', (key) => nativeClient.set(key, VALUE))],
+  'native delete': [set, native('done', (key) => nativeClient.delete(key))],
+  'native plain delete': [set, native('done', (key) => nativeClient.delete(key, { quorum: 2 }))],
   'native incr': [reset, native('result', (key) => nativeClient.call(CHANGE, { op: 'increment' }, key))],
 };
 
@@ -140,7 +142,14 @@ const TRANSACTIONS: Record<string, () => Promise<() => Promise<void>>> = {
 };
 
 /** Their allocations vary by up to a fifth with the seed. */
-const UNSTABLE_HEAP = ['redis incr', 'native incr', 'one hash, redis hget', 'one hash, native hget'];
+const UNSTABLE_HEAP = [
+  'redis incr',
+  'native incr',
+  'native delete',
+  'native plain delete',
+  'one hash, redis hget',
+  'one hash, native hget',
+];
 
 /** Repeats the request, so that heartbeats and other periodic work can be left out. */
 async function measure(steps: readonly Send[], keys: readonly string[], withHeap: boolean): Promise<Row> {

@@ -31,7 +31,9 @@ async function formed({ options, ...more }: ClusterOptions = {}) {
   const start = (name: string) => cluster.until(cluster.start(name));
   const write = async (via: string, value: string | undefined, keys = KEYS) => {
     const client = cluster.client(via);
-    const answers = keys.map((key) => (value === undefined ? client.delete(key) : client.set(key, value)));
+    const answers = keys.map((key) =>
+      value === undefined ? client.delete(key, cluster.plainWrite(via)) : client.set(key, value),
+    );
     for (const answer of await cluster.until(Promise.all(answers)))
       if (answer.kind !== 'done') throw new Error(JSON.stringify(answer));
   };

@@ -130,7 +130,7 @@ const CASES: [
     'tombstone GC',
     SlotCollection.prototype,
     'collect',
-    (cluster) => cluster.until(cluster.client('a').delete('k')),
+    (cluster) => cluster.until(cluster.client('a').delete('k', { quorum: 1 })),
     ['a'],
   ],
 ];

@@ -30,7 +30,9 @@ async function started({ options, ...more }: ClusterOptions = {}) {
   /** Without a value, it deletes the keys. */
   const write = async (value?: string, keys = KEYS) => {
     const client = cluster.client('a');
-    const sent = keys.map((key) => (value === undefined ? client.delete(key) : client.set(key, value)));
+    const sent = keys.map((key) =>
+      value === undefined ? client.delete(key, cluster.plainWrite('a')) : client.set(key, value),
+    );
     for (const answer of await cluster.until(Promise.all(sent)))
       if (answer.kind !== 'done') throw new Error(JSON.stringify(answer));
     client.close();

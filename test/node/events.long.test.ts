@@ -80,7 +80,7 @@ t.test('an excusal appears once, although the member learns of it later', async 
   const { cluster, news } = await formed({ options });
   await cluster.stop('c');
   await cluster.run(3000);
-  await cluster.until(cluster.client('a').delete('k'));
+  await cluster.until(cluster.client('a').delete('k', { quorum: 2 }));
   await cluster.run(60_000);
   await cluster.restart('c');
   await cluster.run(60_000);

@@ -100,7 +100,7 @@ t.test('plain deletes beside one full replica', async (t) => {
   cluster.cut('a', 'c');
   const writing = cluster.client('c').set('minority', 'v', { quorum: 1 });
   await cluster.run(5);
-  await cluster.until(Promise.all([writing, cluster.client('b').delete('minority')]));
+  await cluster.until(Promise.all([writing, cluster.client('b').delete('minority', { quorum: 2 })]));
   await cluster.run(100);
   t.equal(cluster.stored('c', 'minority')?.tombstone, true, 'a record on one replica is deleted');
 });

@@ -25,7 +25,9 @@ async function started({ options, ...more }: ClusterOptions = {}) {
   const write = async (keys: string[], value?: string) => {
     const client = cluster.client('a');
     for (const key of keys) {
-      const answer = await cluster.until(value === undefined ? client.delete(key) : client.set(key, value));
+      const answer = await cluster.until(
+        value === undefined ? client.delete(key, cluster.plainWrite('a')) : client.set(key, value),
+      );
       if (answer.kind !== 'done') throw new Error(JSON.stringify(answer));
     }
     await cluster.run(1500);

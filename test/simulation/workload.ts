@@ -2,7 +2,9 @@
  * Clients that use a store as programs do: few hot keys and many cold ones, pipelined batches, scans, time-outs and
  * retries, quorums of their own. What they saw is kept in a {@link History}; writes whose outcome is unknown as open ones.
  */
+
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { majority } from '../../src/membership/config/cluster-config.js';
 import { NO_VERSION } from '../../src/version/version.js';
 import { markOf } from '../support/appends.js';
 import type { Cluster } from '../support/cluster.js';
@@ -62,6 +64,7 @@ export class Client {
   readonly #random: SeededRandom;
   readonly #values: Values;
   #port!: Port;
+  #deletes = 0;
 
   constructor(number: number, context: WorkloadContext, values: Values) {
     this.name = `c${number}`;
@@ -270,7 +273,9 @@ export class Client {
   }
 
   delete(key: string): Promise<Answer> {
-    return this.#write(key, '', {}, (asked) => this.#port.delete(key, asked));
+    // Every other one names its quorum, and so is a plain write.
+    const quorum = this.#deletes++ % 2 === 0 ? 0 : majority(this.#context.options.replicas);
+    return this.#write(key, '', { quorum }, (asked) => this.#port.delete(key, asked));
   }
 
   async #write(

@@ -3,8 +3,10 @@
  * crashed and come back with their disks, cut off, and given wall clocks of their own; what each of them has stored can
  * be looked at. Everything follows from the seed.
  */
+
 import { KvError } from '../../src/base/errors.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { majority } from '../../src/membership/config/cluster-config.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { defaultOptions } from '../../src/options/table.js';
 import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.js';
@@ -336,6 +338,12 @@ export class Cluster {
   client(name: string): FrameClient {
     const host = `${CLIENT_HOST}${this.#clients++}`;
     return new FrameClient(this.clock, this.network.host(host), this.machine(name).options.listen);
+  }
+
+  /** The default W as a request's own. A delete through this node is then a plain write, which always leaves a tombstone. */
+  plainWrite(name: string): { readonly quorum: number } {
+    const { replicas, members } = this.machine(name).node!.config!;
+    return { quorum: majority(Math.min(replicas, members.length)) };
   }
 
   /** What a node says of itself. */

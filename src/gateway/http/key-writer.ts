@@ -53,7 +53,7 @@ export class KeyWriter {
   /** @returns whether the key existed. */
   async delete(): Promise<boolean> {
     const precondition = this.#precondition;
-    if (precondition === undefined) return (await this.#store.write(this.#key, undefined)).existed;
+    if (precondition === undefined) return this.#store.remove(this.#key);
     const attempt = async (condition: Condition): Promise<boolean | undefined> => {
       if (condition === 'absent') return false;
       const { result } = await this.#store.execute(this.#key, { op: 'delete', if: condition });

@@ -500,7 +500,7 @@ export class NativeSession implements FrameConsumer, Results {
     if (!this.#parseKey(frame, REQUEST_BODY_BYTES, false)) return;
     const w = readQuorumField(frame);
     this.#inFlight++;
-    this.#store.put(this.#key, undefined, 0, 0, 0, w, readTimeoutField(frame), deletes, frame.id);
+    this.#store.delete(this.#key, w, readTimeoutField(frame), deletes, frame.id);
   }
 
   /** The expiry of a SET as Unix time in ms, or 0 for none. */

@@ -1,4 +1,7 @@
-/** Puts one session's single-key requests behind the waiters of their keys, and keeps its writes to such a key in order. */
+/**
+ * Puts one session's single-key requests behind the waiters of their keys, and keeps its writes to such a key in order.
+ * It also keeps its requests behind a delete, which takes a round more than they may.
+ */
 import { copyBytes } from '../../base/bytes.js';
 import { isSparing } from '../../ops/sparing-writes.js';
 import { accessOf, type Operation } from '../../ops/table.js';
@@ -11,10 +14,14 @@ import { NO_INTEREST, TAKING, tagOf } from './rpcs.js';
 /** The session's writes to one key that have not ended. */
 interface Writes {
   count: number;
-  /** The last of them starts when this resolves. */
-  start?: Promise<unknown>;
+  /** The next one starts when this resolves. */
+  start?: Promise<unknown> | undefined;
   /** The end of the last one that may add to the key. */
   added?: Promise<unknown>;
+  /** One of them is a delete, which reads follow too. */
+  hasDelete?: boolean;
+  /** Set if the last of them is a delete. */
+  lastDelete?: { readonly start: Promise<unknown> | undefined } | undefined;
 }
 
 export class WaiterGate {
@@ -35,7 +42,7 @@ export class WaiterGate {
   }
 
   holdsRead(key: KeyRef): boolean {
-    return !this.#barriers.isEmpty && this.#barriers.interestIn(tagOf(key.hashLo)) === TAKING;
+    return !this.isOpen && this.#holdsRead(tagOf(key.hashLo));
   }
 
   holdsWrite(key: KeyRef): boolean {
@@ -43,13 +50,32 @@ export class WaiterGate {
   }
 
   beforeRead(key: KeyRef, timeoutMs: number): Promise<unknown> {
-    return this.#barriers.serve(tagOf(key.hashLo), timeoutMs);
+    return this.#beforeRead(tagOf(key.hashLo), timeoutMs);
+  }
+
+  /**
+   * Calls `start` when a delete may start. The later requests on its key start when it has ended, except for the deletes that follow it
+   * directly, so that a busy key's deletes still share their rounds.
+   * @param start must not reject.
+   */
+  delete(key: KeyRef, timeoutMs: number, start: () => Promise<void>): void {
+    const tag = tagOf(key.hashLo);
+    const follows = this.#followsWaiters(tag);
+    const earlier = this.#writes?.get(tag);
+    const earlierEnd = earlier?.start;
+    if (earlier?.lastDelete !== undefined) earlier.start = earlier.lastDelete.start;
+    const ended = this.#write(tag, { follows, adds: false, timeoutMs }, start);
+    const writes = this.#writes!.get(tag)!;
+    writes.hasDelete = true;
+    writes.lastDelete = { start: writes.start };
+    writes.start = earlierEnd?.then(() => ended) ?? ended;
   }
 
   /** Calls `start` when a plain write may start. */
   put(key: KeyRef, timeoutMs: number, start: () => Promise<void>): Promise<void> {
     if (!this.holdsWrite(key)) return start();
-    return this.#write(tagOf(key.hashLo), { follows: true, adds: false, timeoutMs }, start);
+    const tag = tagOf(key.hashLo);
+    return this.#write(tag, { follows: this.#followsWaiters(tag), adds: false, timeoutMs }, start);
   }
 
   /** Calls `start` when the operation may start. A pipeline's batch may be cut short. @param given it is copied. */
@@ -62,12 +88,14 @@ export class WaiterGate {
     const tag = this.#barriers.tagOf(given);
     const isRead = accessOf(whole) === 'read';
     const isTaken = this.#barriers.interestIn(tag) === TAKING;
-    if (!(isRead ? isTaken : this.#holdsWrite(tag))) return start(given, whole);
+    if (!(isRead ? this.#holdsRead(tag) : this.#holdsWrite(tag))) return start(given, whole);
     const key = copyBytes(given);
-    if (isRead) return this.#barriers.serve(tag, timeoutMs).then(() => start(key, whole));
+    if (isRead) return this.#beforeRead(tag, timeoutMs).then(() => start(key, whole));
     const { operation, follows, adds } = planOf(whole, isTaken, this.#clock.wallMs());
     if (adds) this.#lastAddedTag = tag;
-    return this.#write(tag, { follows, adds, timeoutMs }, () => start(key, operation as O));
+    return this.#write(tag, { follows: follows && this.#followsWaiters(tag), adds, timeoutMs }, () =>
+      start(key, operation as O),
+    );
   }
 
   /** A client that adds to a key and then blocks on it must not get its own element ahead of the waiters of other nodes. */
@@ -78,8 +106,30 @@ export class WaiterGate {
     return this.#barriers.serveOnPeers(tag);
   }
 
+  #holdsRead(tag: number): boolean {
+    return this.#barriers.interestIn(tag) === TAKING || this.#writes?.get(tag)?.hasDelete === true;
+  }
+
   #holdsWrite(tag: number): boolean {
-    return this.#barriers.interestIn(tag) !== NO_INTEREST || this.#writes?.has(tag) === true;
+    return this.#hasWaiters(tag) || this.#writes?.has(tag) === true;
+  }
+
+  #hasWaiters(tag: number): boolean {
+    return this.#barriers.interestIn(tag) !== NO_INTEREST;
+  }
+
+  /** A write that is held only by a delete needs no barrier. */
+  #followsWaiters(tag: number): boolean {
+    const writes = this.#writes?.get(tag);
+    return this.#hasWaiters(tag) || (writes !== undefined && writes.hasDelete !== true);
+  }
+
+  #beforeRead(tag: number, timeoutMs: number): Promise<unknown> {
+    const writes = this.#writes?.get(tag);
+    const deleted = writes?.hasDelete === true ? writes.start : undefined;
+    if (this.#barriers.interestIn(tag) !== TAKING) return deleted!;
+    const served = this.#barriers.serve(tag, timeoutMs);
+    return deleted?.then(() => served) ?? served;
   }
 
   #write<R>(
@@ -92,6 +142,7 @@ export class WaiterGate {
     const writes = all.get(tag) ?? { count: 0 };
     all.set(tag, writes);
     writes.count++;
+    writes.lastDelete = undefined;
     if (follows) {
       const served = this.#barriers.serve(tag, timeoutMs, writes.added);
       writes.start = writes.start?.then(() => served) ?? served;

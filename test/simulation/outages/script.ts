@@ -92,7 +92,7 @@ export class Script {
   async write(key: string, value?: string): Promise<void> {
     const client = this.cluster.client('a');
     const answer = await this.cluster.until(
-      value === undefined ? client.delete(key) : client.set(key, value),
+      value === undefined ? client.delete(key, this.cluster.plainWrite('a')) : client.set(key, value),
     );
     if (answer.kind !== 'done') throw new Error(`cannot write ${key}: ${brief(answer)}`);
   }

@@ -9,7 +9,7 @@ export const hintOutlivesItsTombstone: Scenario = {
     world.crash('c');
     await world.quiet();
     world.equal(await world.set('a', 'k', 'v'), 'done', 'a write that one replica misses');
-    world.equal(await world.delete('a', 'k'), 'done', 'its deletion');
+    world.equal(await world.delete('a', 'k', { quorum: 2 }), 'done', 'its deletion');
     await world.quiet();
     world.equal(await hintsAt('a'), 1, 'hints for both');
     for (const name of ['a', 'b']) {

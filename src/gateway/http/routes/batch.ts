@@ -125,8 +125,7 @@ async function run(
   const { op, key, value, ttlMs, expiresAtMs } = item;
   if (op === 'get')
     return { status: 200, ...entryJson(key, await readEntry(store, key, undefined, context)) };
-  if (op === 'delete')
-    return { status: 204, existed: (await store.write(key, undefined, 0, context)).existed };
+  if (op === 'delete') return { status: 204, existed: await store.remove(key, context) };
   const expiryMs = expiryMsOf(host.clock, ttlMs, expiresAtMs);
   if (!isCollection(value))
     return { status: 204, version: versionText(await store.write(key, value, expiryMs, context)) };

@@ -3,6 +3,7 @@ import { KvError } from '../../../base/errors.js';
 import { forEachKey, PARALLEL } from '../../../base/key-window.js';
 import type { Operation, ResultOf } from '../../../ops/table.js';
 import type { CallContext } from '../../../service/call-context.js';
+import { isUnreadable } from '../../../service/execution/exact-delete.js';
 import type { Executed } from '../../../service/execution/executor.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import type { Reply } from '../replies.js';
@@ -89,16 +90,4 @@ export function asTransaction({ writes, replyOf }: KeyWrites) {
 export function writeOperation(value: Uint8Array | undefined, expiryMs: number) {
   if (value === undefined) return { op: 'delete' } as const;
   return { op: 'set', value, expiry: expiryMs || undefined } as const;
-}
-
-/**
- * Whether the key may be unreadable: it is corrupt on most replicas, or they have no room for its write-back. A plain write
- * can still delete it.
- */
-function isUnreadable(error: unknown): boolean {
-  return (
-    error instanceof KvError &&
-    error.definite &&
-    (error.code === 'STORAGE_FAILED' || error.code === 'QUORUM_UNAVAILABLE' || error.code === 'NO_SPACE')
-  );
 }
