@@ -15,7 +15,10 @@ import { RESULT } from './results.js';
 testWith(t, ['redis-server'], 'both directions are measured, and lose no write', async (t) => {
   const run = await Run.start(t, 'migration --keys 500 --rate 200 --busy-list 600 --follow 1'.split(' '));
   t.equal(await run.exited, 0, run.stderr + run.stdout);
-  t.matchStrict(run.stdout, /\nimport +50\d +[\d,]+ +[\d.]+ s .* ok\nexport +\d+ +[\d,]+ +[\d.]+ s .* ok\n$/);
+  t.matchStrict(
+    run.stdout,
+    /\nimport +50\d +[\d,]+ +[\d.]+ s .* ok\nexport +[\d,]+ +[\d,]+ +[\d.]+ s .* ok\n$/,
+  );
 });
 
 testWith(t, ['redis-server'], 'the check finds every write that the target lacks', async (t) => {

@@ -13,7 +13,8 @@ t.test('the events outlast a stop of all nodes, and one node shows them without 
   await cluster.restart('n2');
   await shows('n2 is up');
   await cluster.kill('n3');
-  await shows('n3 is down');
+  // The final text has only n1's events, and n2 may notice first.
+  await until('n1 has seen that n3 is down', async () => /n3 is down.*seen by n1/.test(await events()));
   await cluster.node('n1').end('SIGTERM');
   await cluster.node('n2').end('SIGTERM');
   await cluster.restart('n1');
