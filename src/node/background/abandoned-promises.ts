@@ -9,12 +9,11 @@ import type { BackgroundTask } from './background-task.js';
 
 const INTERVAL_MS = 5000;
 
-export function abandonedPromises({ promises, votes, coordinator, replica }: NodeParts): BackgroundTask {
+export function abandonedPromises({ promises, coordinator, replica }: NodeParts): BackgroundTask {
   let nextMs = 0;
   return {
     onTick(nowMs) {
       for (const key of promises.nonVotingKeys()) coordinator.rewrite(key);
-      votes.markFullVote(coordinator.placement.featureLevel);
       if (nowMs < nextMs) return;
       nextMs = nowMs + INTERVAL_MS;
       for (const key of promises.overdueKeys()) coordinator.rewrite(key);

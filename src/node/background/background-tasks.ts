@@ -252,6 +252,7 @@ export function createBackgroundTasks(
       parts.diskWatch,
       parts.backupViews,
       abandonedPromises(parts),
+      { onTick: () => parts.votes.markFullVote(parts.coordinator.placement.featureLevel) },
       sweeper,
       watchLinks,
       new MemberSearch({ ...parts, log, address, seeds: options.join }),
