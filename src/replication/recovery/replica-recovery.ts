@@ -243,8 +243,9 @@ export class ReplicaRecovery {
     const left = votes.unsynced.count;
     if (left === 0) return undefined;
     const done = this.#total - left;
-    const elapsedMs = this.#options.clock.monotonicMs() - this.#startedMs;
-    const etaMs = done === 0 ? null : Math.round((elapsedMs / done) * left);
+    // The wait before the first copy says nothing about the pace.
+    const elapsedMs = this.#options.clock.monotonicMs() - this.#notBeforeMs;
+    const etaMs = done === 0 || elapsedMs <= 0 ? null : Math.round((elapsedMs / done) * left);
     const error = this.#lastProblem === '' ? '' : `; last error: ${this.#lastProblem}`;
     return { slotsLeft: left, slots: this.#total, etaMs, problem: this.#waitsFor() + error };
   }
