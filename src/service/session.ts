@@ -353,7 +353,12 @@ export class ServiceSession extends ClusterSession {
     if (problem !== undefined) return responder.onError(token, problem.code, problem.message, true);
     const { clock } = this.#backend.executor;
     const startMs = clock.monotonicMs();
-    const execution = { terms: responder.terms, timeoutMs, reservesNothing: true };
+    const execution = {
+      terms: responder.terms,
+      timeoutMs,
+      reservesNothing: true,
+      countsAs: 'delete',
+    } as const;
     const elapsedMs = () => Math.round(clock.monotonicMs() - startMs);
     const onDone = ({ result }: Executed): void => {
       responder.onElapsed(elapsedMs(), 'delete', key);

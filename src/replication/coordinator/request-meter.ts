@@ -85,11 +85,16 @@ export class RequestMeter {
    * An atomic operation has finished. A batch is one request, so each operation's caller reports it here.
    * @param startMs the value of {@link nowMs} when it began.
    */
-  onAtomic(origin: Origin, startMs: number, error?: { code: ErrorCode; definite: boolean }): void {
-    const { atomic } = this.operations;
-    if (error === undefined) atomic.ok[origin]!++;
-    else this.onError(atomic, origin, error.code, error.definite);
-    atomic.durations.record(this.nowMs() - startMs);
+  onAtomic(
+    origin: Origin,
+    startMs: number,
+    error?: { code: ErrorCode; definite: boolean },
+    kind: Operation = 'atomic',
+  ): void {
+    const counts = this.operations[kind];
+    if (error === undefined) counts.ok[origin]!++;
+    else this.onError(counts, origin, error.code, error.definite);
+    counts.durations.record(this.nowMs() - startMs);
   }
 }
 

@@ -66,6 +66,8 @@ export interface Execution {
   readonly givesUp?: GiveUp | undefined;
   /** The write stands in for a plain one, which never waits for memory. */
   readonly reservesNothing?: boolean;
+  /** The metrics count it as this kind of request, instead of as atomic. */
+  readonly countsAs?: 'delete';
   /** Called once the write has committed, unless another node or an earlier attempt has run it. */
   readonly onApplied?: ((hasChanged: boolean) => void) | undefined;
 }
@@ -387,6 +389,6 @@ class AtomicStep implements AtomicOperation {
   }
 
   #count(error?: KvError): void {
-    this.#callbacks.meter.onAtomic(this.terms.origin, this.#startMs, error);
+    this.#callbacks.meter.onAtomic(this.terms.origin, this.#startMs, error, this.#execution.countsAs);
   }
 }
