@@ -17,6 +17,11 @@ import type { Site } from './site.js';
 const known = new Map<string, SlotOwners>();
 const KNOWN_MAX = 200;
 
+/** Call it when `SlotOwners` is patched or restored, because each instance remembers its results. */
+export function forgetOwners(): void {
+  known.clear();
+}
+
 export class Ownership {
   readonly #sites: ReadonlyMap<string, Site>;
   /** What the disk of each node held when it was looked at last. */

@@ -3,11 +3,12 @@ import { ClusterState } from '../../../src/membership/cluster-state.js';
 import { SlotOwners } from '../../../src/membership/config/slot-owners.js';
 import { Coordinator } from '../../../src/replication/coordinator.js';
 import { ORDER_ONLY } from '../../explorer/exploration.js';
+import { forgetOwners } from '../../explorer/ownership.js';
 import type { GivenOptions } from '../options.js';
 import { readReachesOnlyPreviousOwners } from '../scenarios/read-reaches-only-previous-owners.js';
 import { SHORT } from './checked-bugs.js';
 import { explored, playing, simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { type PlantedBug, patch, undoAll } from './planted-bug.js';
 import { FORKED_CONFIG, NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
 
 /** The cluster changes continuously. */
@@ -41,11 +42,13 @@ const notFencedFromLost: PlantedBug = {
 /** No slot has previous owners, so nobody catches up from them. */
 export function withoutPreviousOwners() {
   const { listsOf } = SlotOwners.prototype;
-  return patch(SlotOwners.prototype, {
+  const undo = patch(SlotOwners.prototype, {
     listsOf(this: SlotOwners, part: number) {
       return { ...listsOf.call(this, part), previous: undefined };
     },
   });
+  forgetOwners();
+  return undoAll(undo, forgetOwners);
 }
 
 const votesAtOnce: PlantedBug = {
