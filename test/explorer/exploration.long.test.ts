@@ -59,7 +59,7 @@ t.test('a write is not resent when the one replica that accepted it becomes the 
     'until alone:b:k1',
     'request 6 b k1 get',
     'message a b',
-    'request 5 b k1 delete',
+    'request 5 b k1 delete 1',
     'message b c &',
     'request 4 c k1 set v12',
     'message b c',

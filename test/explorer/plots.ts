@@ -191,7 +191,7 @@ export const collectedDuringWrite: Plot = (world, random) => {
     ...calmed(world),
     ...held.map((link) => `hold ${link}`),
     `request ${clients[0]} ${writer} ${key} set ${world.newValue()}`,
-    `request ${clients[1]} ${owners[0]} ${key} delete`,
+    `request ${clients[1]} ${owners[0]} ${key} delete 2`,
     `pass ${COLLECTED_MS}`,
     `until gone:${key}`,
     `point collected-during-a-write waits:${clients[0]} gone:${key}`,

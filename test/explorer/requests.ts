@@ -74,8 +74,9 @@ const brief: RequestKind = {
 const remove: RequestKind = {
   name: 'delete',
   weight: 1,
-  draw: () => [],
-  write: (outbox, id, key, _words, budgetMs) => writeDelete(outbox, id, key, 0, budgetMs),
+  // Every other one names its W, and so is a plain write.
+  draw: (_random, value) => (/[02468]$/.test(value) ? ['2'] : []),
+  write: (outbox, id, key, [w = '0'], budgetMs) => writeDelete(outbox, id, key, Number(w), budgetMs),
   effect: () => ({ kind: 'write', value: '' }),
 };
 

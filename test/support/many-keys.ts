@@ -17,7 +17,7 @@ export function inFirstPart(cluster: Cluster, keys: readonly string[]): string[]
   return keys.filter((key) => partOf(slotOfKey(cluster, key)) === 0);
 }
 
-/** Without a value, it deletes the keys. @throws unless every write is acknowledged. */
+/** Without a value, it writes tombstones. @throws unless every write is acknowledged. */
 export async function writeKeys(
   cluster: Cluster,
   at: string,
@@ -25,7 +25,9 @@ export async function writeKeys(
   value?: string,
 ): Promise<void> {
   const client = cluster.client(at);
-  const writes = keys.map((key) => (value === undefined ? client.delete(key) : client.set(key, value)));
+  const writes = keys.map((key) =>
+    value === undefined ? client.delete(key, cluster.plainWrite(at)) : client.set(key, value),
+  );
   const failed = (await cluster.until(Promise.all(writes))).find(({ kind }) => kind !== 'done');
   client.close();
   if (failed !== undefined) throw new Error(`a write through ${at} failed: ${brief(failed)}`);

@@ -153,7 +153,7 @@ t.test('a resyncing node is ready once only a damaged slot is left', async (t) =
   const { cluster } = rig;
   cluster.crash('c');
   await cluster.run(3000);
-  await rig.ask('DELETE /v1/kv/key');
+  await rig.ask('DELETE /v1/kv/key?w=2');
   await cluster.eventually(() => cluster.storedValues('key', ['a', 'b']).join('') === '');
   await rig.ask('PUT /v1/kv/key', { body: 'value' });
   for (const name of 'ab') await cluster.stop(name);

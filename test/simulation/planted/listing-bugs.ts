@@ -188,7 +188,7 @@ const pagePastShortestRun: PlantedBug = {
 const afterUnfinishedDelete = finder('script', async (seed) => {
   const cluster = await writeMissedByB(seed);
   cluster.cut('a', 'c');
-  await cluster.until(cluster.client('a').delete('k'));
+  await cluster.until(cluster.client('a').delete('k', cluster.plainWrite('a')));
   cluster.crash('c');
   const recorder = new WatchRecorder(sessionAt(cluster, 'w'), '*');
   await cluster.eventually(() => recorder.isSynced);

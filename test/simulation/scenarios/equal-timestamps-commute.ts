@@ -28,7 +28,7 @@ export const equalTimestampsCommute: Scenario = {
         const answers = await world.until(
           Promise.all([
             putter!.set('k', 'put'),
-            deleter!.delete('k'),
+            deleter!.delete('k', { quorum: 2 }),
             expirer!.set('k', 'short', { ttlMs: 60_000 }),
           ]),
         );
