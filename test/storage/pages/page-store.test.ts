@@ -7,8 +7,8 @@ import { pageRange } from '../../../src/storage/keyspace.js';
 import { migrateEngine } from '../../../src/storage/level/engine-migration.js';
 import { LevelEngine } from '../../../src/storage/level/level-engine.js';
 import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { MemoryEngine } from '../../../src/storage/memory-engine.js';
 import { LogDisk } from '../../support/log-disk.js';
+import { memoryStore } from '../../support/memory-store.js';
 import type { VirtualClock } from '../../support/virtual-clock.js';
 import { VirtualFiles } from '../../support/virtual-directory.js';
 import { EXACT, keyOf, newDisk, Rig, Tree } from './rig.js';
@@ -16,7 +16,7 @@ import { EXACT, keyOf, newDisk, Rig, Tree } from './rig.js';
 const CACHE_BYTES = 64 * 1024;
 const directory = t.testdir();
 const texts = (pages: readonly (Uint8Array | undefined)[]) => pages.map((page) => page && latin1(page));
-const inMemory = { engine: (clock: VirtualClock) => new MemoryEngine(clock) };
+const inMemory = { engine: (clock: VirtualClock) => memoryStore(clock) };
 const logDisk = new LogDisk(new SeededRandom(1));
 logDisk.setPageCacheShare(0.5);
 const DISKS = {
