@@ -10,7 +10,7 @@ import { definite, type KvError } from '../base/errors.js';
 import { FLOAT_ZERO } from '../base/float-zero.js';
 import { STORAGE_FAILED } from '../base/node-status.js';
 import { addressProblem, type Member } from '../membership/config/cluster-config.js';
-import { type LevelSupport, parseSupport, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
+import { type LevelSupport, parseSupport } from '../membership/config/feature-level.js';
 import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.js';
 import {
   HEARTBEATS_PER_PONG,
@@ -41,7 +41,6 @@ import type { PeerRpc } from '../wire/peer-rpc.js';
 import { readHashesAhead, readPingEvictionField, readPingWallField } from '../wire/replica-messages.js';
 import { parse } from '../wire/schema.js';
 import { DiallerLogin } from './dialler-login.js';
-import { COMPARES, LOOKS_UP, READS_FENCES, READS_REPLACED } from './features.js';
 import { clockVerdictIn, reachIn, shortageIn, writeHeartbeat } from './heartbeat-flags.js';
 import type { LinkContext } from './link-context.js';
 import { dispatchPeerFrame } from './peer-frames.js';
@@ -444,8 +443,8 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     // Requests that wait for this link take their versions before the first heartbeat arrives.
     this.#context.hybridClock.observe(time);
     this.#features = features;
-    this.canCompare = this.#features.includes(COMPARES);
-    this.canLookUp = this.#features.includes(LOOKS_UP);
+    this.canCompare = true;
+    this.canLookUp = true;
     this.levelSupport = parseSupport(body);
     this.handshakeEpoch = epoch;
     this.httpAddress = addressProblem(http) === undefined ? http : '';
@@ -459,12 +458,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.offeredReach = NO_REACH;
     this.#liveness = 'alive';
     this.#lastProblem = '';
-    const supportsReceipts = this.levelSupport!.featureLevelMax >= RECEIPTS_LEVEL;
-    this.client = new LinkClient(channel.outbox, this.#context.hybridClock, {
-      watermarks: supportsReceipts,
-      replacedVersions: this.#features.includes(READS_REPLACED),
-      fences: this.#features.includes(READS_FENCES),
-    });
+    this.client = new LinkClient(channel.outbox, this.#context.hybridClock);
     this.client.peer = this;
     this.#context.log.info('peer connected', { peer: this.name, address: this.address });
     this.#roundTrip.onConnected();

@@ -22,7 +22,6 @@ import {
 } from '../wire/message-type.js';
 import type { Outbox } from '../wire/outbox.js';
 import {
-  type HeldExtras,
   REPLY_PREFIX_BYTES,
   readFenceField,
   readReplyNodeField,
@@ -38,22 +37,13 @@ import {
   writeUnsure,
 } from '../wire/replica-messages.js';
 
-/** The optional fields of replies that a peer understands. */
-export interface ReplyFields {
-  readonly watermarks: boolean;
-  readonly replacedVersions: boolean;
-  readonly fences: boolean;
-}
-
 /** Writes the local replica's replies to a peer. */
 export class LinkClient extends ReplicaClient {
   readonly #outbox: Outbox;
   readonly #clock: HybridClock;
-  readonly #fields: ReplyFields;
 
-  constructor(outbox: Outbox, clock: HybridClock, fields: ReplyFields) {
+  constructor(outbox: Outbox, clock: HybridClock) {
     super();
-    this.#fields = fields;
     this.#outbox = outbox;
     this.#clock = clock;
   }
@@ -67,14 +57,14 @@ export class LinkClient extends ReplicaClient {
     const clock = this.#clock.current();
     switch (reply.kind) {
       case 'same':
-        return writeReadSame(outbox, id, clock, this.#extrasOf(reply));
+        return writeReadSame(outbox, id, clock, reply);
       case 'version':
-        return writeReadVersion(outbox, id, clock, reply.time, reply.node, this.#extrasOf(reply));
+        return writeReadVersion(outbox, id, clock, reply.time, reply.node, reply);
       case 'record':
-        return writeReadRecord(outbox, id, clock, reply.record, this.#extrasOf(reply));
+        return writeReadRecord(outbox, id, clock, reply.record, reply);
       case 'applied': {
         const flags = reply.existed ? FLAG_EXISTED : 0;
-        return reply.time !== 0 && this.#fields.replacedVersions
+        return reply.time !== 0
           ? writeAppliedReplacing(outbox, id, clock, flags, reply)
           : writeApplied(outbox, id, clock, flags);
       }
@@ -96,17 +86,6 @@ export class LinkClient extends ReplicaClient {
       default:
         return unreachable(reply.kind);
     }
-  }
-
-  /** The extras that the peer understands. Allocates only for an older release. */
-  #extrasOf(reply: Reply): HeldExtras {
-    const { watermarks, fences } = this.#fields;
-    if (fences && watermarks) return reply;
-    return {
-      watermark: watermarks ? reply.watermark : 0,
-      fence: fences ? reply.fence : 0,
-      isNonVoting: reply.isNonVoting,
-    };
   }
 }
 

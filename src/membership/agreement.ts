@@ -46,7 +46,7 @@ import { type Accepted, type Ballot, compareBallots, NO_BALLOT } from './ballot.
 import type { ClusterState } from './cluster-state.js';
 import { type ClusterConfig, type Member, majority, memberNamed } from './config/cluster-config.js';
 import { acceptorsByAge, acceptorsOf, withAcceptors } from './config/config-acceptors.js';
-import { ABSTENTION_LEVEL, featureLevelOf } from './config/feature-level.js';
+import { ABSTENTION_LEVEL, featureLevelOf, storedLevelOf } from './config/feature-level.js';
 import { isUnformedFork } from './config/fork.js';
 import { type AcceptorReply, CONFIG_ACCEPT, CONFIG_PREPARE, CONFIG_PULL, CONFIG_PUSH } from './rpcs.js';
 
@@ -391,7 +391,7 @@ export class Agreement {
       const { state } = this.#options;
       if (config?.epoch !== base.epoch + 1)
         throw definite('BAD_REQUEST', 'malformed CONFIG_ACCEPT: invalid configuration or epoch');
-      if (featureLevelOf(config) < featureLevelOf(state.config))
+      if (storedLevelOf(config) < storedLevelOf(state.config))
         throw definite('BAD_REQUEST', 'the proposed configuration lowers the feature level');
       if (!this.mayAccept(ballot)) return { agreed: false, promised: state.vote?.promised };
       await state.recordVote(ballot, { ballot, config });

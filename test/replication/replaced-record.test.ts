@@ -4,24 +4,21 @@ import { LinkClient, readReply } from '../../src/links/reply-frames.js';
 import { ReplacedRecord } from '../../src/replication/coordinator/replaced-record.js';
 import { Reply } from '../../src/replication/reply.js';
 import type { HybridClock } from '../../src/version/hybrid-clock.js';
-import { REPLY_PREFIX_BYTES } from '../../src/wire/replica-messages.js';
 import { withFrame, written } from '../support/wire.js';
 
 const CLOCK = { current: () => 1 } as HybridClock;
 const value = (time: number, node = 0) => new Reply().applied(true, time, node);
 const tombstone = (time: number, node = 0) => new Reply().applied(false, time, node);
 
-function frameOf(reply: Reply, replacedVersions: boolean): Uint8Array {
-  return written((outbox) =>
-    new LinkClient(outbox, CLOCK, { watermarks: true, fences: true, replacedVersions }).onReply(1, reply),
-  );
+function frameOf(reply: Reply): Uint8Array {
+  return written((outbox) => new LinkClient(outbox, CLOCK).onReply(1, reply));
 }
 
 function existed(replies: readonly Reply[]): boolean {
   const replaced = new ReplacedRecord();
   for (const sent of replies) {
     const received = new Reply();
-    withFrame(frameOf(sent, true), (frame) => readReply(frame, received));
+    withFrame(frameOf(sent), (frame) => readReply(frame, received));
     replaced.onApplied(received);
   }
   return replaced.existed;
@@ -33,15 +30,9 @@ const CASES: Record<string, readonly [Reply[], boolean]> = {
   'a tombstone that differs from the value only in its node': [[value(5, 2), tombstone(5, 3)], false],
   'a value and no record': [[value(5), tombstone(0)], true],
   'no record at all': [[tombstone(0), tombstone(0)], false],
-  'a tombstone and a value that an older release reports without a version': [[tombstone(6), value(0)], true],
 };
 
 for (const [name, [replies, expected]] of Object.entries(CASES))
   t.test(`${name}: existed is ${expected}, in either order`, async (t) => {
     t.strictSame([existed(replies), existed([...replies].reverse())], [expected, expected]);
   });
-
-t.test('a peer without the feature gets APPLIED without the version', async (t) => {
-  const shape = withFrame(frameOf(value(5), false), ({ flags, bodyLength }) => [flags, bodyLength]);
-  t.strictSame(shape, [1, REPLY_PREFIX_BYTES]);
-});

@@ -86,7 +86,7 @@ export interface SimulationOptions {
   readonly outages?: true;
   /** Adds a hot, a cold and a growing key with the hash of the first hot key. */
   readonly colliding?: true;
-  /** With `ordered`: the cluster starts below the feature level of the index, and is upgraded under load. */
+  /** With `ordered`: the cluster starts at the feature level of the last release, and is upgraded under load. */
   readonly upgrade?: boolean;
   /** Spreads the machines over three regions, with round trips of up to this long between them. */
   readonly latencyMs?: number;
@@ -233,10 +233,7 @@ export function drawOptions(seed: number, asked: GivenOptions = {}): SimulationO
     ...(hasTransactions || hasCollections ? TRANSACTIONAL : {}),
     ...(hasTransactions && { transactions: hasTransactions }),
     ...(given.pages || given.large ? { backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
-    // The other workloads need features of later levels.
-    ...(given.ordered
-      ? { upgrade: seed % 4 === 0 && !hasTransactions && !hasCollections && !given.flushes && !given.pubsub }
-      : {}),
+    ...(given.ordered ? { upgrade: seed % 4 === 0 } : {}),
     ...(given.latencyMs === undefined ? {} : acrossRegions(drawn)),
     ...(given.outages && withOutages(drawn, given.nodes ?? nodes)),
     ...given,
@@ -256,7 +253,7 @@ function acrossRegions(drawn: Pick<SimulationOptions, 'requestsMax' | 'faultEver
   };
 }
 
-/** A member can be excused only from three replicas on, and at the newest feature level. */
+/** A member can be excused only from three replicas on. */
 function withOutages(drawn: Pick<SimulationOptions, 'replicas' | 'weights'>, nodes: number): GivenOptions {
   return {
     replicas: Math.max(3, drawn.replicas),

@@ -35,7 +35,7 @@ export interface Options {
   readonly build: string;
   readonly clientBuild: string;
   readonly nodeOptions: readonly string[];
-  /** False if the feature level is held, or a build has no multi-key transactions. */
+  /** False if a build has no multi-key transactions. */
   readonly hasTransactions: boolean;
   readonly repeatCommand: string;
 }
@@ -83,7 +83,7 @@ export function parseOptions(args: string[]): Options | undefined {
     build,
     clientBuild,
     nodeOptions,
-    hasTransactions: areCapable && values['hold-feature-level'] !== true,
+    hasTransactions: areCapable,
     repeatCommand: ['npm run torture --', ...seedWords, ...args].join(' '),
   };
 }

@@ -7,26 +7,23 @@ import { withFrame, written } from '../support/wire.js';
 
 t.test('both flags of UNSURE cross a link, into a reused reply', async (t) => {
   const clock = { current: () => 1 } as HybridClock;
-  const fields = { watermarks: true, fences: true, replacedVersions: true };
   const received = new Reply();
   for (const isNonVoting of [true, false])
     for (const isPassed of [true, false]) {
       const sent = new Reply().unsure(isNonVoting).passed(isPassed);
-      const bytes = written((outbox) => new LinkClient(outbox, clock, fields).onReply(1, sent));
+      const bytes = written((outbox) => new LinkClient(outbox, clock).onReply(1, sent));
       t.ok(withFrame(bytes, (frame) => readReply(frame, received)));
       t.hasStrict(received, { kind: 'unsure', isNonVoting, isPassed });
     }
 });
 
-t.test('the fence of a promise crosses a link beside a watermark, if the peer reads fences', async (t) => {
+t.test('the fence of a promise crosses a link beside a watermark', async (t) => {
   const clock = { current: () => 1 } as HybridClock;
   const received = new Reply();
-  for (const fences of [true, false])
-    for (const watermark of [7, 0]) {
-      const fields = { watermarks: true, fences, replacedVersions: true };
-      const sent = new Reply().named('version', 5, 6).withWatermark(watermark).withFence(9);
-      const bytes = written((outbox) => new LinkClient(outbox, clock, fields).onReply(1, sent));
-      t.ok(withFrame(bytes, (frame) => readReply(frame, received)));
-      t.hasStrict(received, { kind: 'version', time: 5, node: 6, watermark, fence: fences ? 9 : 0 });
-    }
+  for (const watermark of [7, 0]) {
+    const sent = new Reply().named('version', 5, 6).withWatermark(watermark).withFence(9);
+    const bytes = written((outbox) => new LinkClient(outbox, clock).onReply(1, sent));
+    t.ok(withFrame(bytes, (frame) => readReply(frame, received)));
+    t.hasStrict(received, { kind: 'version', time: 5, node: 6, watermark, fence: 9 });
+  }
 });

@@ -19,11 +19,11 @@ import type { ClusterState } from '../cluster-state.js';
 import type { ClusterConfig } from '../config/cluster-config.js';
 import { raiseLevel } from '../config/config-changes.js';
 import {
-  featureLevelOf,
   type LevelSupport,
   levelBlockers,
   type MemberSupport,
   reachableLevel,
+  storedLevelOf,
   willingLevel,
 } from '../config/feature-level.js';
 import { LEVEL_PREPARE } from '../rpcs.js';
@@ -59,7 +59,7 @@ export class LevelUpgrade {
   onTick(nowMs: number): void {
     const { state, support } = this.#options;
     const { config, identity } = state;
-    const current = featureLevelOf(config);
+    const current = storedLevelOf(config);
     if (config === undefined || this.#attempt !== undefined || willingLevel(current, support) === current)
       return;
     const rank = config.members.findIndex((member) => member.identity === identity.id);
@@ -78,7 +78,7 @@ export class LevelUpgrade {
 
   onClusterChange(): void {
     const { state, support, log } = this.#options;
-    const level = featureLevelOf(state.config);
+    const level = storedLevelOf(state.config);
     if (level === this.#loggedLevel) return;
     this.#loggedLevel = level;
     const fields = { featureLevel: level, supported: support.featureLevelMax };
@@ -97,7 +97,7 @@ export class LevelUpgrade {
   /** LEVEL_PREPARE: this node guards its storage at the level. @throws KvError `BAD_REQUEST` when it is not willing to enter it. */
   async onPrepare({ level }: RequestOf<typeof LEVEL_PREPARE>): Promise<ReplyOf<typeof LEVEL_PREPARE>> {
     const { state, support } = this.#options;
-    if (level > willingLevel(featureLevelOf(state.config), support))
+    if (level > willingLevel(storedLevelOf(state.config), support))
       throw definite('BAD_REQUEST', `${state.identity.name} does not agree to feature level ${level}`);
     await state.guard(level);
     return { identity: state.identity.id };
@@ -106,7 +106,7 @@ export class LevelUpgrade {
   /** For the status. `heldBackBy` is empty when this node supports no higher level. */
   status(config: ClusterConfig): StatusPart<'featureLevel'> {
     const { state, support } = this.#options;
-    const current = featureLevelOf(config);
+    const current = storedLevelOf(config);
     const supported = support.featureLevelMax;
     const heldBackBy = current < supported ? levelBlockers(current, this.#members(config)) : [];
     return { current, supported, stored: state.guardedLevel, hold: support.holdFeatureLevel, heldBackBy };

@@ -9,7 +9,7 @@ import { COPY_RATE_MAX, COPY_RATE_MIN, KEY_BYTES_MAX, REPLICAS_MAX } from '../..
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 import { type Absence, absenceSchema } from './absence.js';
-import { featureLevelOf, levelSchema, STORED_ACCEPTORS_LEVEL } from './feature-level.js';
+import { levelSchema, STORED_ACCEPTORS_LEVEL, storedLevelOf } from './feature-level.js';
 import { replicasSchema, type Share, shareFields } from './layout.js';
 import { type Move, moveSchema, PARTS } from './move.js';
 
@@ -206,7 +206,7 @@ export function areValidAcceptors(
   acceptors: unknown,
   config: ClusterConfig,
 ): acceptors is ClusterConfig['acceptors'] {
-  if (featureLevelOf(config) < STORED_ACCEPTORS_LEVEL) return acceptors === undefined;
+  if (storedLevelOf(config) < STORED_ACCEPTORS_LEVEL) return acceptors === undefined;
   if (!Array.isArray(acceptors) || acceptors.length === 0) return false;
   const unused = new Set(config.members.map(({ name }) => name));
   return acceptors.every((name) => unused.delete(name));

@@ -10,7 +10,7 @@
  *   rule for that choice needs another feature level.
  */
 import { type ClusterConfig, type Member, majority } from './cluster-config.js';
-import { featureLevelOf, STORED_ACCEPTORS_LEVEL } from './feature-level.js';
+import { STORED_ACCEPTORS_LEVEL, storedLevelOf } from './feature-level.js';
 
 /** The acceptors for the successor of `config`. */
 export function acceptorsOf({ members, acceptors }: ClusterConfig): readonly Member[] {
@@ -20,7 +20,7 @@ export function acceptorsOf({ members, acceptors }: ClusterConfig): readonly Mem
 
 /** Completes a new configuration with the acceptors for its members, if its feature level stores them. */
 export function withAcceptors(config: ClusterConfig): ClusterConfig {
-  if (featureLevelOf(config) < STORED_ACCEPTORS_LEVEL) return config;
+  if (storedLevelOf(config) < STORED_ACCEPTORS_LEVEL) return config;
   return { ...config, acceptors: acceptorsByZone(config.members).map(({ name }) => name) };
 }
 

@@ -8,7 +8,7 @@ import { definite, errorFor } from '../../base/errors.js';
 import { REPLICAS_MAX } from '../../base/limits.js';
 import { plural } from '../../base/quantity.js';
 import { type ClusterConfig, type Member, memberNamed } from './cluster-config.js';
-import { featureLevelOf } from './feature-level.js';
+import { storedLevelOf } from './feature-level.js';
 import { isSameLayout, isSameShare, type Layout, type NamedShare, type Share } from './layout.js';
 import { PARTS } from './move.js';
 
@@ -151,7 +151,7 @@ export function raiseLevel(
   featureLevel: number,
   guarded: readonly (string | undefined)[],
 ): ClusterConfig {
-  if (featureLevel <= featureLevelOf(config)) return config;
+  if (featureLevel <= storedLevelOf(config)) return config;
   const areAllGuarded = config.members.every(({ identity }) => guarded.includes(identity));
   return areAllGuarded ? successor(config, { featureLevel }) : config;
 }

@@ -1,8 +1,10 @@
 import type { Body } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 
-/** The level that every release supports, and the default for a configuration without one. */
+/** The level of a stored configuration or identity that names none. */
 export const BASE_LEVEL = 1;
+/** A member behaves as at least this level, whatever its configuration says. */
+export const FLOOR_LEVEL = 11;
 /** Records may carry retry receipts. */
 export const RECEIPTS_LEVEL = 2;
 /** The system keyspace may hold records. */
@@ -132,9 +134,14 @@ export interface LevelBlocker {
   readonly reason: 'older-version' | 'held' | 'unreachable';
 }
 
-/** The level of a configuration; {@link BASE_LEVEL} without one. */
-export function featureLevelOf(config: { readonly featureLevel?: number } | undefined): number {
+/** The number in a configuration. Only an agreement raises it, so in older data it may be below the floor. */
+export function storedLevelOf(config: { readonly featureLevel?: number } | undefined): number {
   return config?.featureLevel ?? BASE_LEVEL;
+}
+
+/** The level at which the members of a configuration behave; {@link BASE_LEVEL} without one. */
+export function featureLevelOf(config: { readonly featureLevel?: number } | undefined): number {
+  return config === undefined ? BASE_LEVEL : Math.max(FLOOR_LEVEL, storedLevelOf(config));
 }
 
 /** The support that a node with these options advertises. */

@@ -5,7 +5,7 @@ import { isUnfinished } from '../../membership/changes/rebalancing.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { isExcused } from '../../membership/config/absence.js';
 import { type ClusterConfig, type Member, memberNamed } from '../../membership/config/cluster-config.js';
-import { featureLevelOf } from '../../membership/config/feature-level.js';
+import { storedLevelOf } from '../../membership/config/feature-level.js';
 import { THIS_NODE } from '../../monitoring/events/event-log.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Log } from '../../ports/log.js';
@@ -95,8 +95,8 @@ export class ConfigEvents implements BackgroundTask {
   }
 
   #compareCluster(before: ClusterConfig, after: ClusterConfig): void {
-    const level = featureLevelOf(after);
-    if (level > featureLevelOf(before))
+    const level = storedLevelOf(after);
+    if (level > storedLevelOf(before))
       this.#log(
         'upgrade',
         null,

@@ -1,6 +1,6 @@
 /** A new node's member entry, what it contributes to the first configuration of a cluster, and whether it may start one alone. */
 import type { Member } from '../../membership/config/cluster-config.js';
-import { BASE_LEVEL, ownSupport, willingLevel } from '../../membership/config/feature-level.js';
+import { FLOOR_LEVEL, ownSupport, willingLevel } from '../../membership/config/feature-level.js';
 import type { Identity } from '../../membership/identity.js';
 import type { Founder } from '../../membership/startup/founders.js';
 import type { NodeOptions } from '../options.js';
@@ -12,7 +12,7 @@ export function ownMember({ weight, zone }: NodeOptions, { name, id }: Identity,
 
 export function ownFounder(options: NodeOptions, member: Member): Founder {
   const { bootstrapExpect, replicas, readQuorum, writeQuorum } = options;
-  const featureLevel = willingLevel(BASE_LEVEL, ownSupport(options));
+  const featureLevel = willingLevel(FLOOR_LEVEL, ownSupport(options));
   return { member, count: bootstrapExpect || 1, replicas, readQuorum, writeQuorum, featureLevel };
 }
 

@@ -1,4 +1,4 @@
-/** What makes nodes build their ordered indexes under load: a rolling upgrade, and flipped bits in the index. */
+/** The faults of `--ordered`: a rolling upgrade, and flipped bits that make a node rebuild its ordered index under load. */
 import { FEATURE_LEVEL_MAX } from '../../../src/membership/config/feature-level.js';
 import { pause } from '../../../src/ports/pause.js';
 import { pick, type Stage, someNode } from '../fault.js';

@@ -1,6 +1,6 @@
 /** The clients of `--ordered`: listers of random ranges, and a queue whose keys are created and deleted in turn. */
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { ORDERED_KEYS_LEVEL } from '../../../src/membership/config/feature-level.js';
+import { FLOOR_LEVEL } from '../../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
 import { pause } from '../../../src/ports/pause.js';
 import { pick } from '../fault.js';
@@ -34,7 +34,7 @@ export function orderedOptionsOf({ seed, ordered, upgrade }: SimulationOptions):
       journalBytes: pick([100, 400, 3000], random),
     },
     batchOpsMax: [5, 2, undefined][seed % 3],
-    ...(upgrade && { featureLevelMax: ORDERED_KEYS_LEVEL - 1 }),
+    ...(upgrade && { featureLevelMax: FLOOR_LEVEL }),
   };
 }
 
