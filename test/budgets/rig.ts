@@ -19,12 +19,8 @@ export function times<T>(count: number, make: (i: number) => T): T[] {
 }
 
 /** Clients use the first node. */
-export async function budgetRig(
-  nodes = ['a'],
-  options: Partial<NodeOptions> = {},
-  storage: 'log' | 'level' = 'log',
-) {
-  const rig = await HttpRig.formed({ nodes, storage, options: { clientMemoryBytes: LIMIT, ...options } });
+export async function budgetRig(nodes = ['a'], options: Partial<NodeOptions> = {}) {
+  const rig = await HttpRig.formed({ nodes, options: { clientMemoryBytes: LIMIT, ...options } });
   const { cluster } = rig;
   Object.assign(cluster.network, { pieceBytesMax: 0, windowBytes: 32 * 1024 });
   const { memory, work } = cluster.machine('a').node!.host!.service;

@@ -176,7 +176,7 @@ t.test('repair of a key that most replicas cannot read requires --accept-loss', 
 });
 
 t.test('status names a slot with an unreadable key, and repair --accept-loss releases it', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], storage: 'log' });
+  const cluster = await Cluster.formed({ nodes: ['a'] });
   await writeAll(cluster, ['key', 'other']);
   await cluster.restart('a');
   cluster.crash('a');

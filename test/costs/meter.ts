@@ -27,7 +27,7 @@ const FSYNC_SAMPLES = 7;
 
 /** A settled cluster on the log engine, whose network and disks have no random timing. */
 export async function steadyCluster(nodes = ['a', 'b', 'c']): Promise<Cluster> {
-  const cluster = new Cluster({ nodes, storage: 'log', delayMs: [DELAY_MS, DELAY_MS] });
+  const cluster = new Cluster({ nodes, delayMs: [DELAY_MS, DELAY_MS] });
   cluster.network.pieceBytesMax = 0;
   // With the default file sizes, no merge runs.
   for (const disk of disksOf(cluster)) disk.limitTo(2 ** 34);
@@ -98,5 +98,5 @@ export async function complete(cluster: Cluster, replies: Promise<unknown>): Pro
 }
 
 export function disksOf(cluster: Cluster): LogDisk[] {
-  return cluster.names.map((name) => cluster.disk(name) as LogDisk);
+  return cluster.names.map((name) => cluster.disk(name));
 }

@@ -46,10 +46,7 @@ t.test('a formed cluster has all its links', async (t) => {
 
 t.test('the explorer does not destroy the last copy of an acknowledged atomic operation', async (t) => {
   const steps = ['request 2 c k0 append +v28;', 'crash a stored', 'pass 600', 'disk b', 'disk c'];
-  t.strictSame(
-    await replay(planOf(210509174, { engine: 'log', strategy: 'forgotten write-backs' }), steps),
-    [],
-  );
+  t.strictSame(await replay(planOf(210509174, { strategy: 'forgotten write-backs' }), steps), []);
 });
 
 t.test('a write is not resent when the one replica that accepted it becomes the only owner', async (t) => {

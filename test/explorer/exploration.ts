@@ -88,7 +88,7 @@ export function planOf(seed: number, given: GivenPlan = {}, undrawn: readonly St
     isCold: seed % 3 === 0,
   };
   const drawnSkewMs = pick(0, 0, 2, HOUR_MS);
-  const { strategy, steps, skewMs = drawnSkewMs, weights, engine, ...world } = given;
+  const { strategy, steps, skewMs = drawnSkewMs, weights, ...world } = given;
   // As many short ones as long ones, in the sense of twice as long.
   const drawnSteps = Math.round(STEPS_MIN * (STEPS_MAX / STEPS_MIN) ** random.next());
   const drawnWeights = pick<Readonly<Record<string, number>>>(ORDER_ONLY, ORDER_AND_TIME, CRASHES, {});
@@ -99,7 +99,7 @@ export function planOf(seed: number, given: GivenPlan = {}, undrawn: readonly St
   const graceMs = pick(60_000, 60_000, BRIEF_GRACE_MS);
   const shape = { ...drawn, isChanging, graceMs };
   return {
-    world: { ...shape, ...chosen.needs?.(shape), ...world, skewsMs, engine: engine ?? 'log' },
+    world: { ...shape, ...chosen.needs?.(shape), ...world, skewsMs },
     strategy: chosen,
     steps: steps ?? drawnSteps,
     weights: weights ?? drawnWeights,

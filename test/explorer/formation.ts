@@ -4,19 +4,15 @@
  */
 import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
 import { Cluster } from '../support/cluster.js';
-import type { VirtualDisk } from '../support/virtual-disk.js';
-
-/** What is on the disks: an emulated LevelDB, or the log engine on emulated files. */
-export type ExploredEngine = 'level' | 'log';
+import type { LogDisk } from '../support/log-disk.js';
 
 export interface Formation {
   readonly names: readonly string[];
-  readonly disks: ReadonlyMap<string, VirtualDisk>;
+  readonly disks: ReadonlyMap<string, LogDisk>;
 }
 
 interface Shape {
   readonly nodes: number;
-  readonly engine: ExploredEngine;
   readonly isLevelHeld: boolean;
 }
 
@@ -25,7 +21,7 @@ const formations = new Map<string, Promise<Formation>>();
 
 /** A cluster of `a`, `b`, … with three replicas of each key. */
 export function formationOf(shape: Shape): Promise<Formation> {
-  const id = `${shape.nodes} ${shape.engine} ${shape.isLevelHeld}`;
+  const id = `${shape.nodes} ${shape.isLevelHeld}`;
   let formation = formations.get(id);
   if (formation === undefined) {
     formation = form(shape);
@@ -34,11 +30,10 @@ export function formationOf(shape: Shape): Promise<Formation> {
   return formation;
 }
 
-async function form({ nodes, engine, isLevelHeld }: Shape): Promise<Formation> {
+async function form({ nodes, isLevelHeld }: Shape): Promise<Formation> {
   const names = Array.from({ length: nodes }, (_, i) => String.fromCharCode(97 + i));
   const cluster = await Cluster.joined({
     nodes: names,
-    storage: engine,
     options: { fsync: 'always', holdFeatureLevel: isLevelHeld },
   });
   for (const name of names) await cluster.stop(name);

@@ -80,7 +80,6 @@ class FormingExploration {
         hasher,
         seed: seed * 256 + i,
         node,
-        engine: 'log',
         disk: undefined,
         skewMs: 0,
         onInfo: (message) => {

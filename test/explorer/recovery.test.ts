@@ -2,18 +2,15 @@
 import t from 'tap';
 import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { planOf } from './exploration.js';
-import type { ExploredEngine } from './formation.js';
 import type { Site } from './site.js';
 import { takeStep } from './steps/all.js';
 import { World } from './world.js';
 
-const ENGINES: readonly ExploredEngine[] = ['level', 'log'];
-
 const nonVoting = (site: Site): number => site.node?.gauges()?.slotsWithoutVote ?? SLOT_COUNT;
 
 /** Four nodes, of which b has just restarted with an empty disk. */
-async function afterDiskLoss(engine: ExploredEngine): Promise<{ world: World; b: Site }> {
-  const world = await World.formed(planOf(1, { nodes: 4, engine }).world);
+async function afterDiskLoss(): Promise<{ world: World; b: Site }> {
+  const world = await World.formed(planOf(1, { nodes: 4 }).world);
   const b = world.site('b');
   world.crash('b', false, (site) => site.loseDisk());
   world.start('b');
@@ -21,26 +18,24 @@ async function afterDiskLoss(engine: ExploredEngine): Promise<{ world: World; b:
   return { world, b };
 }
 
-for (const engine of ENGINES) {
-  t.test(`${engine}: a recovered replica still votes after a crash, with a peer gone for good`, async (t) => {
-    const { world, b } = await afterDiskLoss(engine);
-    await world.calm(() => nonVoting(b) === 0);
-    t.ok(await takeStep(world, 'bury c'), 'the explorer removes a machine as soon as b votes');
-    world.crash('b', false);
-    world.start('b');
-    await world.calm(() => b.isServing);
-    t.equal(nonVoting(b), 0);
-  });
+t.test('a recovered replica still votes after a crash, with a peer gone for good', async (t) => {
+  const { world, b } = await afterDiskLoss();
+  await world.calm(() => nonVoting(b) === 0);
+  t.ok(await takeStep(world, 'bury c'), 'the explorer removes a machine as soon as b votes');
+  world.crash('b', false);
+  world.start('b');
+  await world.calm(() => b.isServing);
+  t.equal(nonVoting(b), 0);
+});
 
-  t.test(`${engine}: a crash in the middle of a recovery takes no vote back`, async (t) => {
-    const { world, b } = await afterDiskLoss(engine);
-    const lost = nonVoting(b);
-    await world.calm(() => nonVoting(b) < lost);
-    const left = nonVoting(b);
-    t.ok(left > 0, `${left} of ${lost} slots are left`);
-    world.crash('b', false);
-    world.start('b');
-    await world.calm(() => b.isServing);
-    t.equal(nonVoting(b), left);
-  });
-}
+t.test('a crash in the middle of a recovery takes no vote back', async (t) => {
+  const { world, b } = await afterDiskLoss();
+  const lost = nonVoting(b);
+  await world.calm(() => nonVoting(b) < lost);
+  const left = nonVoting(b);
+  t.ok(left > 0, `${left} of ${lost} slots are left`);
+  world.crash('b', false);
+  world.start('b');
+  await world.calm(() => b.isServing);
+  t.equal(nonVoting(b), left);
+});

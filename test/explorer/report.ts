@@ -54,13 +54,13 @@ export async function failureText(plan: Plan, schedule: readonly string[]): Prom
   const shortest = await shrink(schedule, fails);
   const story: string[] = [];
   const problems = await replay(plan, shortest, (line) => story.push(line));
-  const { seed, engine, hasTransactions, hasPages } = plan.world;
+  const { seed, hasTransactions, hasPages } = plan.world;
   const option = hasPages ? ' --pages' : hasTransactions ? ' --transactions' : '';
   return [
     `FAIL exploration ${seed} (${plan.strategy.name}), ${shortest.length} of ${schedule.length} steps:`,
     ...story.map((line) => `  ${line}`),
     ...problems.map((problem) => `  → ${problem}`),
     `the steps: ${shortest.join(' · ')}`,
-    `repeat it with: npm run sim -- --explore${option} --seed ${seed} --engine ${engine}`,
+    `repeat it with: npm run sim -- --explore${option} --seed ${seed}`,
   ].join('\n');
 }

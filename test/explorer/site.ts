@@ -17,12 +17,10 @@ import { UNSYNCED_KEY } from '../../src/storage/keyspace.js';
 import type { Audit } from '../support/audit/audit.js';
 import { LogDisk } from '../support/log-disk.js';
 import { believeOwnClock } from '../support/own-clock.js';
-import { VirtualDisk } from '../support/virtual-disk.js';
 import { VirtualMemory } from '../support/virtual-memory.js';
 import { VirtualWorker } from '../support/virtual-worker.js';
 import { ExploredClock, type SharedTime } from './explored-clock.js';
 import type { ExploredNetwork } from './explored-network.js';
-import type { ExploredEngine } from './formation.js';
 
 export interface SiteOptions {
   readonly time: SharedTime;
@@ -30,9 +28,8 @@ export interface SiteOptions {
   readonly hasher: KeyHasher;
   readonly seed: number;
   readonly node: NodeOptions;
-  readonly engine: ExploredEngine;
   /** What the disk holds at first; undefined: nothing. */
-  readonly disk: VirtualDisk | undefined;
+  readonly disk: LogDisk | undefined;
   readonly skewMs: number;
   readonly isCold?: boolean;
   readonly audit?: Audit;
@@ -44,10 +41,8 @@ const SILENT = { level: 'error', debug() {}, info() {}, warn() {}, audit() {}, e
 
 export class Site {
   readonly name: string;
-  readonly disk: VirtualDisk;
+  readonly disk: LogDisk;
   readonly #options: SiteOptions;
-  /** Whether a batch that was on its way when the node crashed was stored: 0 for yes, as the disk draws it. */
-  #coin = 0;
   #runs = 0;
   clock: ExploredClock;
   node: QuoralNode | undefined;
@@ -71,13 +66,9 @@ export class Site {
     this.#options = options;
     this.name = options.node.name;
     this.isCold = options.isCold === true;
-    const coin = { u32: () => this.#coin, next: () => this.#coin, below: () => this.#coin };
-    this.disk =
-      options.engine === 'log'
-        ? new LogDisk(new SeededRandom(options.seed))
-        : new VirtualDisk(coin as unknown as SeededRandom);
+    this.disk = new LogDisk(new SeededRandom(options.seed));
     if (options.disk !== undefined) this.disk.copyFrom(options.disk);
-    if (this.disk instanceof LogDisk) this.disk.setCold(() => this.isCold && this.isServing);
+    this.disk.setCold(() => this.isCold && this.isServing);
     this.clock = new ExploredClock(options.time);
   }
 
@@ -141,16 +132,14 @@ export class Site {
 
   /** @param isStored whether what was on its way to the log has got there. */
   crash(isStored: boolean): void {
-    // Files have what was written to them; an emulated LevelDB decides by its coin.
-    if (isStored && this.disk instanceof LogDisk) this.log[0]?.();
+    // Files have what was written to them.
+    if (isStored) this.log[0]?.();
     this.clock.kill();
     this.node = undefined;
     this.isServing = false;
     this.isStalled = false;
     this.log = [];
-    this.#coin = isStored ? 0 : 1;
     this.disk.crash();
-    this.#coin = 0;
     this.#options.network.crashHost(this.name);
   }
 
@@ -216,8 +205,7 @@ export class Site {
       wallMs: () => clock.wallMs(),
       monotonicMs: () => clock.monotonicMs(),
       // What the files take no time for is no turn of the node's.
-      defer: (callback) =>
-        this.#options.engine === 'log' ? queueMicrotask(callback) : clock.defer(callback),
+      defer: (callback) => queueMicrotask(callback),
       clearTimer: () => {},
       setTimer: (_delayMs, callback) => {
         this.log.push(callback);

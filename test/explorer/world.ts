@@ -34,7 +34,7 @@ import { ExploredClient } from './explored-client.js';
 import type { SharedTime } from './explored-clock.js';
 import { type ConnectionEnd, ExploredNetwork } from './explored-network.js';
 import { ExploredRedis } from './explored-redis.js';
-import { type ExploredEngine, type Formation, formationOf, hasher } from './formation.js';
+import { type Formation, formationOf, hasher } from './formation.js';
 import { answerText, FrameText } from './frame-text.js';
 import { Histories } from './histories.js';
 import { Holdings } from './holdings.js';
@@ -54,7 +54,6 @@ export interface WorldOptions {
   /** How far each node's wall clock is ahead. */
   readonly skewsMs: readonly number[];
   readonly fsync: FsyncPolicy;
-  readonly engine: ExploredEngine;
   /** Nodes have been up for long: they know all that can still be in flight. */
   readonly isSettled: boolean;
   /** Clients append, too, not only set and delete. */
@@ -69,7 +68,7 @@ export interface WorldOptions {
   readonly hasTransactions?: boolean;
   /** The keys hold collections with tiny pages; see `page-plan.ts`. */
   readonly hasPages?: boolean;
-  /** With the log engine: each read of a file is a step, like a write to the log. Nodes read records after a restart. */
+  /** Each read of a file is a step, like a write to the log. Nodes read records after a restart. */
   readonly isCold?: boolean;
 }
 
@@ -120,7 +119,7 @@ export class World {
     this.options = options;
     const { time, network } = this;
     const { seed } = options;
-    const isCold = options.isCold === true && options.engine === 'log';
+    const isCold = options.isCold === true;
     const site = (name: string, i: number): Site =>
       new Site({
         time,
@@ -128,7 +127,6 @@ export class World {
         hasher,
         seed: seed * 256 + i,
         skewMs: options.skewsMs[i] ?? 0,
-        engine: options.engine,
         disk: formation.disks.get(name),
         isCold,
         audit: this.#audit,
@@ -308,7 +306,7 @@ export class World {
         hasEnded = true;
       }
       if (!hasEnded) {
-        this.holdings.look(this.options.engine === 'log' ? names : []);
+        this.holdings.look(names);
         this.#audit.check();
         return;
       }

@@ -79,26 +79,24 @@ t.test('a new cluster starts at the highest level, and every member guards its s
   t.strictSame((await cluster.status('b')).featureLevel, expected);
 });
 
-for (const storage of ['level', 'log'] as const) {
-  t.test(`the level rises after the last upgrade, and rules out a rollback (${storage})`, async (t) => {
-    const cluster = await heldBackByC(OLD, { storage });
-    await cluster.run(LONG_MS);
-    t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], []]);
-    t.strictSame(await heldBackBy(cluster, 'a'), [{ name: 'c', reason: 'older-version' }]);
-    const before = storedConfig(cluster, 'a')!;
-    await restartAs(cluster, 'c', NEW);
-    await risen(cluster);
-    const after = { ...before, epoch: before.epoch + 1, featureLevel: MAX, acceptors: ['a', 'b', 'c'] };
-    t.strictSame(storedConfig(cluster, 'c'), after, 'no slot has another `since` epoch');
-    t.strictSame(guarded(cluster), ['a', 'b', 'c']);
-    await t.rejects(
-      restartAs(cluster, 'b', OLD),
-      new RegExp(`feature level ${MAX}.*only level 1.*newer version of kvd`),
-    );
-    await restartAs(cluster, 'b', NEW);
-    await cluster.linked();
-  });
-}
+t.test('the level rises after the last upgrade, and rules out a rollback', async (t) => {
+  const cluster = await heldBackByC(OLD);
+  await cluster.run(LONG_MS);
+  t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], []]);
+  t.strictSame(await heldBackBy(cluster, 'a'), [{ name: 'c', reason: 'older-version' }]);
+  const before = storedConfig(cluster, 'a')!;
+  await restartAs(cluster, 'c', NEW);
+  await risen(cluster);
+  const after = { ...before, epoch: before.epoch + 1, featureLevel: MAX, acceptors: ['a', 'b', 'c'] };
+  t.strictSame(storedConfig(cluster, 'c'), after, 'no slot has another `since` epoch');
+  t.strictSame(guarded(cluster), ['a', 'b', 'c']);
+  await t.rejects(
+    restartAs(cluster, 'b', OLD),
+    new RegExp(`feature level ${MAX}.*only level 1.*newer version of kvd`),
+  );
+  await restartAs(cluster, 'b', NEW);
+  await cluster.linked();
+});
 
 t.test('no request fails while the level rises', async (t) => {
   const cluster = await heldBackByC(HELD);

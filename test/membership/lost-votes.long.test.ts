@@ -48,7 +48,7 @@ for (const evidence of ['a damaged log', 'the operator', 'a witness'] as const) 
 }
 
 t.test('an acceptor that lost only its unsynced tail keeps voting', async (t) => {
-  const cluster = await Cluster.formed({ storage: 'log', options: { fsync: 'everysec' } });
+  const cluster = await Cluster.formed({ options: { fsync: 'everysec' } });
   cluster.crash('c');
   cluster.losePower('b', true);
   await cluster.restart('b');

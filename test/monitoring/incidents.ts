@@ -1,7 +1,6 @@
 /** Incidents of a virtual cluster of three nodes, with what an operator must learn of each. */
 import type { ConditionName } from '../../src/monitoring/conditions/kinds.js';
 import type { Cluster, ClusterOptions } from '../support/cluster.js';
-import type { LogDisk } from '../support/log-disk.js';
 
 const MIB = 1024 * 1024;
 
@@ -16,7 +15,6 @@ export interface Incident {
   readonly remedy: (cluster: Cluster) => unknown;
 }
 
-const diskOf = (cluster: Cluster, name: string) => cluster.disk(name) as LogDisk;
 const write = (cluster: Cluster, key: string) => cluster.until(cluster.client('a').set(key, 'v'));
 
 export const INCIDENTS: readonly Incident[] = [
@@ -79,13 +77,12 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     title: 'a full disk has failed the storage',
-    options: { storage: 'log' },
     cause: async (cluster) => {
-      diskOf(cluster, 'c').limitTo(64 * MIB);
+      cluster.disk('c').limitTo(64 * MIB);
       await cluster.stop('c');
       await cluster.restart('c');
       await cluster.linked();
-      diskOf(cluster, 'c').occupy(true);
+      cluster.disk('c').occupy(true);
       cluster.disk('c').failure = 'ENOSPC';
       await write(cluster, 'k');
     },
@@ -93,7 +90,7 @@ export const INCIDENTS: readonly Incident[] = [
     advice: /free some space/,
     remedy: (cluster) => {
       cluster.disk('c').failure = undefined;
-      diskOf(cluster, 'c').occupy(false);
+      cluster.disk('c').occupy(false);
     },
   },
   {

@@ -82,7 +82,7 @@ async function inOutage(options?: ClusterOptions) {
 }
 
 t.test('the cluster survives repeated reboots, and the member returns afterwards', async (t) => {
-  const { cluster, write, read, reboot, serving, start, resynced } = await inOutage({ storage: 'log' });
+  const { cluster, write, read, reboot, serving, start, resynced } = await inOutage();
   const [deleted, ...kept] = KEYS as [string, ...string[]];
   await write('a', undefined, [deleted]);
   for (const [i, name] of [...'bab'].entries()) {

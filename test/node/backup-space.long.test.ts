@@ -17,41 +17,36 @@ function spaceSetter(t: Test, cluster: Cluster) {
   };
 }
 
-for (const storage of ['level', 'log'] as const) {
-  for (const resource of ['disk', 'memory'] as const)
-    t.test(
-      `${storage}: a cluster that is out of ${resource} is backed up, and deletes meanwhile`,
-      async (t) => {
-        const cluster = await clusterWith(SMALL, { storage });
-        const earlier = await new BackupClient(cluster, 'a').begin();
-        await spaceSetter(t, cluster)(resource, 'exhausted');
-        const later = await new BackupClient(cluster, 'a').begin();
-        await writeAll(cluster, new Map([['k', undefined]]));
-        await cluster.run(1000);
-        t.strictSame([await earlier.read(), await later.read()], [SMALL, SMALL]);
-        await later.call({ op: 'end', isComplete: true });
-        t.equal((await backupsOf(cluster))[0]!.lastTakenAtMs, later.begun.takenAtMs);
-      },
-    );
-
-  t.test(`${storage}: a node releases a view that retains the disk space that it needs`, async (t) => {
-    const cluster = await clusterWith(LARGE, { storage });
-    const setSpace = spaceSetter(t, cluster);
-    await setSpace('disk', 'short', ['c']);
-    await new BackupClient(cluster, 'a').begin();
-    await writeAll(cluster, LARGE);
-    // An idle store merges its files.
-    await cluster.run(15_000);
-    await setSpace('memory', 'exhausted', ['a']);
-    await setSpace('disk', 'short', ['b']);
-    t.strictSame(await viewsOf(cluster), [1, 0, 1], 'only b has run short of disk since the cut');
-    await setSpace('disk', 'exhausted', ['c']);
-    t.strictSame(await viewsOf(cluster), [1, 0, 0]);
+for (const resource of ['disk', 'memory'] as const)
+  t.test(`a cluster that is out of ${resource} is backed up, and deletes meanwhile`, async (t) => {
+    const cluster = await clusterWith(SMALL);
+    const earlier = await new BackupClient(cluster, 'a').begin();
+    await spaceSetter(t, cluster)(resource, 'exhausted');
+    const later = await new BackupClient(cluster, 'a').begin();
+    await writeAll(cluster, new Map([['k', undefined]]));
+    await cluster.run(1000);
+    t.strictSame([await earlier.read(), await later.read()], [SMALL, SMALL]);
+    await later.call({ op: 'end', isComplete: true });
+    t.equal((await backupsOf(cluster))[0]!.lastTakenAtMs, later.begun.takenAtMs);
   });
-}
+
+t.test('a node releases a view that retains the disk space that it needs', async (t) => {
+  const cluster = await clusterWith(LARGE);
+  const setSpace = spaceSetter(t, cluster);
+  await setSpace('disk', 'short', ['c']);
+  await new BackupClient(cluster, 'a').begin();
+  await writeAll(cluster, LARGE);
+  // An idle store merges its files.
+  await cluster.run(15_000);
+  await setSpace('memory', 'exhausted', ['a']);
+  await setSpace('disk', 'short', ['b']);
+  t.strictSame(await viewsOf(cluster), [1, 0, 1], 'only b has run short of disk since the cut');
+  await setSpace('disk', 'exhausted', ['c']);
+  t.strictSame(await viewsOf(cluster), [1, 0, 0]);
+});
 
 t.test('a node releases a view that retains the memory that it needs', async (t) => {
-  const cluster = await clusterWith(SMALL, { storage: 'log' });
+  const cluster = await clusterWith(SMALL);
   t.intercept(RETAINED_BYTES_MAX as Record<Resource, number>, 'memory', { value: 1000 });
   await spaceSetter(t, cluster)('memory', 'exhausted', ['c']);
   const backup = await new BackupClient(cluster, 'c').begin();

@@ -7,29 +7,27 @@ import { Backups } from '../../src/service/backup/backups.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';
-import { sampleOf } from '../support/long.js';
 import { writeOnly } from '../support/unfinished-writes.js';
 import { backupsOf, clusterWith, isSame, LARGE, SMALL, viewsOf, writeAll } from './backup-rig.js';
 
-for (const storage of sampleOf(['log', 'level'] as const, 2))
-  t.test(`${storage}: later writes, tombstone GC, a join and a crash do not change a backup`, async (t) => {
-    const cluster = await clusterWith(LARGE, { storage, options: { tombstoneGraceMs: 1000 } });
-    const backup = await new BackupClient(cluster, 'a').begin();
-    await backup.read(1);
-    t.ok(backup.content.size < LARGE.size);
-    await writeAll(
-      cluster,
-      new Map([...LARGE.keys(), 'new'].map((key, i) => [key, i % 2 ? undefined : 'changed'])),
-    );
-    cluster.add('d');
-    await cluster.until(cluster.start('d'));
-    await cluster.settled();
-    await cluster.run(6000);
-    await backup.read(1);
-    await cluster.restart('b');
-    await cluster.linked();
-    t.ok(isSame(await backup.read(), LARGE));
-  });
+t.test('later writes, tombstone GC, a join and a crash do not change a backup', async (t) => {
+  const cluster = await clusterWith(LARGE, { options: { tombstoneGraceMs: 1000 } });
+  const backup = await new BackupClient(cluster, 'a').begin();
+  await backup.read(1);
+  t.ok(backup.content.size < LARGE.size);
+  await writeAll(
+    cluster,
+    new Map([...LARGE.keys(), 'new'].map((key, i) => [key, i % 2 ? undefined : 'changed'])),
+  );
+  cluster.add('d');
+  await cluster.until(cluster.start('d'));
+  await cluster.settled();
+  await cluster.run(6000);
+  await backup.read(1);
+  await cluster.restart('b');
+  await cluster.linked();
+  t.ok(isSame(await backup.read(), LARGE));
+});
 
 t.test('a backup passes a delete that has reached only one replica', async (t) => {
   const cluster = await clusterWith(new Map([...SMALL, ['deleted', 'v']]));

@@ -10,7 +10,7 @@ const numbered = (count: number) => Array.from({ length: count }, (_, i) => `key
 
 async function limited(nodes: readonly string[], capacity: number) {
   const options = { replicas: nodes.length, tombstoneGraceMs: GRACE_MS };
-  const cluster = await Cluster.formed({ nodes, storage: 'log', options });
+  const cluster = await Cluster.formed({ nodes, options });
   const redis = await RespClient.connect(cluster, 'a');
   const limitTo = (keys: number) => {
     for (const name of nodes) setCapacity(cluster, name, keys);

@@ -10,7 +10,6 @@ import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
 import { startAll } from '../support/copies.js';
 import { brief } from '../support/frame-client.js';
-import type { LogDisk } from '../support/log-disk.js';
 
 const KEYS = numberedKeys('key', 20);
 const FOUR_NODES = ['a', 'b', 'c', 'd'];
@@ -20,7 +19,6 @@ const FSYNCED_MS = 3000;
 
 async function started({ options, ...more }: ClusterOptions = {}) {
   const cluster = await Cluster.formed({
-    storage: 'log',
     ...more,
     options: { tombstoneGraceMs: 4000, ...options },
   });
@@ -204,7 +202,7 @@ for (const [whose, part] of [
       const { cluster } = rig;
       const [key, other] = KEYS as [string, string];
       const [slot, otherSlot] = [key, other].map((each) => slotOfEngineKey(cluster.engineKey(each)));
-      const disk = cluster.disk('b') as LogDisk;
+      const disk = cluster.disk('b');
       const collected = () => cluster.machine('b').parts!.gcWatermarks.collected(slot!);
       await rig.write(undefined, [key, other]);
       await rig.collected();
@@ -377,7 +375,7 @@ t.test('a restored node whose disk is full of deleted values recovers', async (t
   const live = numberedKeys('live', 150);
   await rig.write(value);
   const restore = await rig.snapshot('c');
-  const disk = cluster.disk('c') as LogDisk;
+  const disk = cluster.disk('c');
   const copyBytes = disk.usedBytes;
   await rig.write();
   await rig.collected();

@@ -62,34 +62,31 @@ t.test('a replica with a corrupt record votes on the key again at once', async (
 });
 
 t.test('corrupt records that no client reads are found and repaired from the peers', async (t) => {
-  for (const storage of ['level', 'log'] as const) {
-    const cluster = await Cluster.formed({ storage });
-    const client = cluster.client('a');
-    for (const key of ['cold', 'lost']) await cluster.until(client.set(key, 'v', { quorum: 3 }));
-    await cluster.run(3000);
-    // With what it holds in memory it would write them again; and who has started last reads last.
-    for (const name of ['a', 'b', 'c']) {
-      await cluster.stop(name);
-      await cluster.until(cluster.start(name));
-      await cluster.run(1000);
-    }
-    cluster.disk('a').corrupt(cluster.engineKey('cold'), 8);
-    // On the disk of the log engine the key stands before the record.
-    if (storage === 'log') cluster.disk('a').corrupt(cluster.engineKey('lost'), -4);
-    await cluster.run(6 * 60_000);
-    t.ok(cluster.isSound('a', 'cold'), storage);
-    t.ok(cluster.isSound('a', 'lost'), storage);
-    t.strictSame(
-      ['cold', 'lost'].flatMap((key) => cluster.storedValues(key, ['a'])),
-      ['v', 'v'],
-    );
-    const found = storage === 'log' ? 2 : 1;
-    t.matchStrict(await cluster.status('a'), {
-      storage: { scrub: { passes: 1, percent: null, records: Number } },
-    });
-    const { damaged } = ((await cluster.status('a')).storage as { scrub: { damaged: number } }).scrub;
-    t.equal(damaged, found, storage);
+  const cluster = await Cluster.formed();
+  const client = cluster.client('a');
+  for (const key of ['cold', 'lost']) await cluster.until(client.set(key, 'v', { quorum: 3 }));
+  await cluster.run(3000);
+  // With what it holds in memory it would write them again; and who has started last reads last.
+  for (const name of ['a', 'b', 'c']) {
+    await cluster.stop(name);
+    await cluster.until(cluster.start(name));
+    await cluster.run(1000);
   }
+  cluster.disk('a').corrupt(cluster.engineKey('cold'), 8);
+  // On the disk, the key stands before the record.
+  cluster.disk('a').corrupt(cluster.engineKey('lost'), -4);
+  await cluster.run(6 * 60_000);
+  t.ok(cluster.isSound('a', 'cold'));
+  t.ok(cluster.isSound('a', 'lost'));
+  t.strictSame(
+    ['cold', 'lost'].flatMap((key) => cluster.storedValues(key, ['a'])),
+    ['v', 'v'],
+  );
+  t.matchStrict(await cluster.status('a'), {
+    storage: { scrub: { passes: 1, percent: null, records: Number } },
+  });
+  const { damaged } = ((await cluster.status('a')).storage as { scrub: { damaged: number } }).scrub;
+  t.equal(damaged, 2);
 });
 
 t.test('corrupt on one of two replicas, below an abandoned promise: the key recovers', async (t) => {

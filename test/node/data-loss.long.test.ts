@@ -154,7 +154,7 @@ t.test('a reopen that drops the log does not bring back the trees of the last sh
 });
 
 t.test('damage that was recovered does not cost the vote again after a kill', async (t) => {
-  const cluster = await Cluster.joined({ storage: 'log' });
+  const cluster = await Cluster.joined();
   await setAll(cluster, 'a', 'v', 3);
   while ((await stateOf(cluster, 'c')) === 'serving') {
     await cluster.stop('c');

@@ -2,13 +2,12 @@
 import t from 'tap';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
-import type { LogDisk } from '../support/log-disk.js';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key-${i}`);
 const VALUE = 'v'.repeat(2000);
 const NOTICED_MS = 3000;
 
-const filesOf = (cluster: Cluster, name: string) => (cluster.disk(name) as LogDisk).files;
+const filesOf = (cluster: Cluster, name: string) => cluster.disk(name).files;
 type Files = ReturnType<typeof filesOf>;
 
 const dataNames = (files: Files): string[] => [...files.keys()].filter((name) => name.endsWith('.data'));
@@ -30,7 +29,7 @@ const LOSSES: Record<string, (files: Files) => void> = {
 
 /** An idle cluster in which all replicas have all keys. */
 async function filled(nodes = ['a', 'b', 'c']): Promise<Cluster> {
-  const cluster = await Cluster.formed({ nodes, storage: 'log' });
+  const cluster = await Cluster.formed({ nodes });
   const client = cluster.client('a');
   for (const key of KEYS) await cluster.until(client.set(key, VALUE, { quorum: nodes.length }));
   await cluster.run(8000);
@@ -123,7 +122,7 @@ for (const gapMs of [0, 400, 4000]) {
 
 t.test('another directory in the place of the data directory is left untouched', async (t) => {
   const cluster = await filled();
-  const disk = cluster.disk('b') as LogDisk;
+  const disk = cluster.disk('b');
   const mount = disk.unmount();
   await enters(cluster, 'b', 'storage-failed', NOTICED_MS);
   await cluster.run(30_000);

@@ -76,34 +76,32 @@ async function failAndReopen(cluster: Cluster, whileFailed: () => void): Promise
   await cluster.eventually(() => cluster.log.some((line) => line.startsWith('c info storage reopened')));
 }
 
-for (const storage of ['level', 'log'] as const) {
-  for (const [how, lose] of Object.entries(LOSSES)) {
-    t.test(`no stale read after a detach when ${how}: ${storage}`, async (t) => {
-      const { cluster, rollBack } = await unsyncedAtC({ storage });
-      await lose(cluster, rollBack);
-      t.strictSame(cluster.storedValues('k', ['b', 'c']), ['old', 'old']);
-      await cluster.restart('b');
-      await cluster.run(15_000);
-      t.equal(await get(cluster, 'b'), 'QUORUM_UNAVAILABLE!');
-      await cluster.restart('a');
-      await cluster.eventually(async () => (await cluster.status('c')).state === 'serving');
-      t.strictSame(cluster.storedValues('k', ['c']), ['new']);
-    });
-  }
-
-  t.test(`a killed node keeps its vote, with unsynced writes too: ${storage}`, async (t) => {
-    const { cluster } = await unsyncedAtC({ storage });
-    await cluster.restart('c');
-    await cluster.restart('c');
-    t.equal((await cluster.status('c')).state, 'serving');
+for (const [how, lose] of Object.entries(LOSSES)) {
+  t.test(`no stale read after a detach when ${how}`, async (t) => {
+    const { cluster, rollBack } = await unsyncedAtC({});
+    await lose(cluster, rollBack);
+    t.strictSame(cluster.storedValues('k', ['b', 'c']), ['old', 'old']);
     await cluster.restart('b');
-    await cluster.linked();
-    t.equal(await get(cluster, 'b'), 'new');
-    t.equal(cluster.machine('c').counters.size, 1, 'the counters of earlier runs are removed');
-    await cluster.stop('c');
-    t.equal(cluster.machine('c').counters.size, 0, 'a graceful shutdown removes the last one');
+    await cluster.run(15_000);
+    t.equal(await get(cluster, 'b'), 'QUORUM_UNAVAILABLE!');
+    await cluster.restart('a');
+    await cluster.eventually(async () => (await cluster.status('c')).state === 'serving');
+    t.strictSame(cluster.storedValues('k', ['c']), ['new']);
   });
 }
+
+t.test('a killed node keeps its vote, with unsynced writes too', async (t) => {
+  const { cluster } = await unsyncedAtC({});
+  await cluster.restart('c');
+  await cluster.restart('c');
+  t.equal((await cluster.status('c')).state, 'serving');
+  await cluster.restart('b');
+  await cluster.linked();
+  t.equal(await get(cluster, 'b'), 'new');
+  t.equal(cluster.machine('c').counters.size, 1, 'the counters of earlier runs are removed');
+  await cluster.stop('c');
+  t.equal(cluster.machine('c').counters.size, 0, 'a graceful shutdown removes the last one');
+});
 
 t.test('a detach costs no vote when nothing was lost', async (t) => {
   for (const fsync of ['everysec', 'always'] as const) {

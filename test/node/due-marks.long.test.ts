@@ -9,7 +9,7 @@ const named = (prefix: string) => Array.from({ length: 200 }, (_, i) => `${prefi
 
 async function filled(t: Test) {
   const options = { replicas: 1, tombstoneGraceMs: GRACE_MS };
-  const cluster = await Cluster.formed({ nodes: ['a'], storage: 'log', options });
+  const cluster = await Cluster.formed({ nodes: ['a'], options });
   const redis = await RespClient.connect(cluster, 'a');
   const run = (prefix: string, command: string) =>
     cluster.until(redis.pipeline(named(prefix).map((key) => command.replace('?', key).split(' '))));

@@ -4,7 +4,6 @@ import t from 'tap';
 import type { EventsReport } from '../../src/base/cluster-event.js';
 import { EVENTS } from '../../src/wire/message-type.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import type { LogDisk } from '../support/log-disk.js';
 
 async function formed(options: ClusterOptions = {}) {
   const cluster = await Cluster.formed(options);
@@ -113,8 +112,8 @@ t.test('a node that is cut off answers alone, and calls no other member down', a
 });
 
 t.test('a full disk is reported with its duration, and saved once there is room', async (t) => {
-  const cluster = new Cluster({ nodes: ['a'], storage: 'log' });
-  const [disk, { eventFile }] = [cluster.disk('a') as LogDisk, cluster.machine('a')];
+  const cluster = new Cluster({ nodes: ['a'] });
+  const [disk, { eventFile }] = [cluster.disk('a'), cluster.machine('a')];
   disk.limitTo(64 * 1024 * 1024);
   await cluster.restart('a');
   for (const isFull of [true, false]) {

@@ -6,7 +6,6 @@ import { numberedKeys } from '../replication/listing/rig.js';
 import { Cluster } from '../support/cluster.js';
 import { read, startAll, write } from '../support/copies.js';
 import { brief } from '../support/frame-client.js';
-import type { LogDisk } from '../support/log-disk.js';
 import { RespClient } from '../support/resp-client.js';
 
 const MIB = 1024 * 1024;
@@ -16,7 +15,7 @@ function hasLogged(cluster: Cluster, start: string): boolean {
 }
 
 t.test('an APPEND keeps an acknowledged value that is corrupt behind its cached header', async (t) => {
-  const cluster = await Cluster.formed({ storage: 'log', options: { cacheBytes: 32 * MIB } });
+  const cluster = await Cluster.formed({ options: { cacheBytes: 32 * MIB } });
   const value = 'x'.repeat(100_000);
   await cluster.stop('c');
   await write(cluster, 'a', 'key', value);
@@ -37,7 +36,7 @@ t.test('an APPEND keeps an acknowledged value that is corrupt behind its cached 
 t.test(
   'an expired key stays absent although a failed batch has lost the proposal of a PERSIST',
   async (t) => {
-    const cluster = await Cluster.formed({ storage: 'log', delayMs: [1, 1] });
+    const cluster = await Cluster.formed({ delayMs: [1, 1] });
     const runUntil = (condition: () => boolean) =>
       cluster.clock.runUntil(cluster.clock.monotonicMs() + 1000, condition);
     const isPersistent = (name: string) => cluster.stored(name, 'key')?.expiryMs === 0;
@@ -69,7 +68,7 @@ t.test(
 );
 
 t.test('a restart does not replay an index journal that was unreadable during a rebuild', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], storage: 'log', options: { tombstoneGraceMs: 4000 } });
+  const cluster = await Cluster.formed({ nodes: ['a'], options: { tombstoneGraceMs: 4000 } });
   const index = () => cluster.machine('a').node!.status().storage!.orderedKeys;
   const keys = numberedKeys('job', 20);
   const redis = await RespClient.connect(cluster, 'a');
@@ -77,7 +76,7 @@ t.test('a restart does not replay an index journal that was unreadable during a 
   await redis.lines(...keys.map((key) => `SET ${key} old`), ...keys.map((key) => `DEL ${key}`));
   // The journal now ends with the removal of these keys.
   await cluster.eventually(() => keys.every((key) => cluster.stored('a', key) === undefined));
-  const heal = (cluster.disk('a') as LogDisk).failReads();
+  const heal = cluster.disk('a').failReads();
   await redis.run('KEYS', 'job*');
   await cluster.run(300);
   heal();

@@ -2,7 +2,6 @@
 import t from 'tap';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
-import type { LogDisk } from '../support/log-disk.js';
 
 /** Until a corrupt record has been found again and fetched: by then no request is in flight that was when it was found. */
 const MENDED_MS = 15_000;
@@ -293,7 +292,7 @@ t.test('storage that reopens empty stays failed until the original returns', asy
   cluster.crash('a');
   await cluster.run(3000);
   await cluster.until(cluster.client('b').set('k', 'v'));
-  const disk = cluster.disk('b') as LogDisk;
+  const disk = cluster.disk('b');
   const mount = disk.unmount();
   disk.failure = 'input/output error';
   await cluster.until(cluster.client('c').set('other', 'v', { quorum: 1 }));

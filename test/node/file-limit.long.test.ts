@@ -2,14 +2,13 @@
 import t from 'tap';
 import { addColdFiles } from '../../bench/suites/large/cold-files.js';
 import { Cluster } from '../support/cluster.js';
-import type { LogDisk } from '../support/log-disk.js';
 import { RespClient } from '../support/resp-client.js';
 
 const FILE_BYTES = 2048;
 
 t.test('it warns, then refuses new data, and still opens, reads and deletes', async (t) => {
-  const cluster = new Cluster({ nodes: ['a'], storage: 'log', options: { replicas: 1 } });
-  const disk = cluster.disk('a') as LogDisk;
+  const cluster = new Cluster({ nodes: ['a'], options: { replicas: 1 } });
+  const disk = cluster.disk('a');
   disk.limitTo(2 ** 43);
   disk.engineOptions = { fileBytesMax: FILE_BYTES, fileBytesMin: FILE_BYTES };
   await cluster.until(cluster.start('a'));

@@ -3,7 +3,6 @@ import t from 'tap';
 import { storedFields, timed } from '../replication/field-expiry/rig.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
-import type { LogDisk } from '../support/log-disk.js';
 import { RespClient } from '../support/resp-client.js';
 
 const MIB = 1024 * 1024;
@@ -11,10 +10,10 @@ const DISK_BYTES = 4 * MIB;
 const VALUE = 'v'.repeat(8000);
 const WINDOW = 8;
 
-const diskOf = (cluster: Cluster, name = 'a') => cluster.disk(name) as LogDisk;
+const diskOf = (cluster: Cluster, name = 'a') => cluster.disk(name);
 
 async function clusterOf(names: string[], diskBytes = DISK_BYTES): Promise<Cluster> {
-  const cluster = new Cluster({ nodes: names, storage: 'log' });
+  const cluster = new Cluster({ nodes: names });
   for (const name of names) {
     diskOf(cluster, name).limitTo(diskBytes);
     await cluster.until(cluster.start(name));

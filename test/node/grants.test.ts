@@ -3,11 +3,11 @@ import t from 'tap';
 import { WITNESS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { CLUSTER_KEY, UNSYNCED_KEY } from '../../src/storage/keyspace.js';
 import { Cluster } from '../support/cluster.js';
-import type { VirtualDisk } from '../support/virtual-disk.js';
+import type { LogDisk } from '../support/log-disk.js';
 
-const dropGrant = (disk: VirtualDisk) => disk.edit(UNSYNCED_KEY, undefined);
+const dropGrant = (disk: LogDisk) => disk.edit(UNSYNCED_KEY, undefined);
 
-const CASES: readonly [name: string, level: number, change: (disk: VirtualDisk) => void, state: string][] = [
+const CASES: readonly [name: string, level: number, change: (disk: LogDisk) => void, state: string][] = [
   ['an untouched directory votes', WITNESS_LEVEL, () => {}, 'serving'],
   ['a directory of an earlier release votes', WITNESS_LEVEL - 1, dropGrant, 'serving'],
   ['a directory without its grant recovers', WITNESS_LEVEL, dropGrant, 'syncing'],

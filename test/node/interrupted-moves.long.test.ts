@@ -52,7 +52,6 @@ t.test('a force-removal is refused while a live member does not say whether it i
 t.test('a replaced member leaves although its purge meets a corrupt record', async (t) => {
   const cluster = await Cluster.formed({
     nodes: [...'abcd'],
-    storage: 'log',
     optionsOf: (name) => (name === 'd' ? { weight: 0 } : {}),
   });
   await writeKeys(cluster, 'a', KEYS, 'v');

@@ -5,7 +5,6 @@ import type { NodeOptions } from '../../src/node/options.js';
 import { conditionTexts } from '../monitoring/condition-texts.js';
 import { BackupClient } from '../support/backup-client.js';
 import { Cluster } from '../support/cluster.js';
-import type { LogDisk } from '../support/log-disk.js';
 import { numberedKeys, writeKeys } from '../support/many-keys.js';
 import { RespClient } from '../support/resp-client.js';
 
@@ -139,8 +138,8 @@ t.test('Redis clients see the use and the limit', async (t) => {
 
 async function grownCache(options: Partial<NodeOptions> = {}) {
   const growth = { cacheBytes: 2 * MIB, cacheGrowthBytes: 256 * MIB, ...options };
-  const cluster = new Cluster({ nodes: ['a'], storage: 'log', options: { replicas: 1, ...growth } });
-  (cluster.disk('a') as LogDisk).limitTo(2 ** 34);
+  const cluster = new Cluster({ nodes: ['a'], options: { replicas: 1, ...growth } });
+  cluster.disk('a').limitTo(2 ** 34);
   await cluster.until(cluster.start('a'));
   const keys = numberedKeys(400);
   const writeAll = async () => {
@@ -183,8 +182,8 @@ t.test('the cache follows a raised container limit', async (t) => {
 
 t.test('a store of large collections caches all their pages', async (t) => {
   const options = { replicas: 1, cacheBytes: MIB, cacheGrowthBytes: 256 * MIB };
-  const cluster = new Cluster({ nodes: ['a'], storage: 'log', options });
-  const disk = cluster.disk('a') as LogDisk;
+  const cluster = new Cluster({ nodes: ['a'], options });
+  const disk = cluster.disk('a');
   disk.limitTo(2 ** 34);
   await cluster.until(cluster.start('a'));
   const redis = await RespClient.connect(cluster, 'a');

@@ -13,7 +13,6 @@ import { playPurgedSource } from '../simulation/purged-source.js';
 import { Cluster } from '../support/cluster.js';
 import { startAll } from '../support/copies.js';
 import { type Answer, brief } from '../support/frame-client.js';
-import type { LogDisk } from '../support/log-disk.js';
 import { countStored, inFirstPart, numberedKeys, readKeys, writeKeys } from '../support/many-keys.js';
 
 const KEYS = numberedKeys(100);
@@ -111,7 +110,6 @@ t.test(
   async (t) => {
     const cluster = await Cluster.formed({
       nodes: [...'abcd'],
-      storage: 'log',
       optionsOf: withoutSlots('d'),
     });
     let isCutOver = false;
@@ -302,7 +300,7 @@ t.test(
 );
 
 t.test('a catch-up whose fsync fails is repeated before the only previous owner purges', async (t) => {
-  const cluster = await Cluster.formed({ nodes: [...'ab'], storage: 'log', options: { replicas: 1 } });
+  const cluster = await Cluster.formed({ nodes: [...'ab'], options: { replicas: 1 } });
   const keys = numberedKeys(200);
   await writeKeys(cluster, 'a', keys, 'old');
   // Writes between the copy and the cutover reach b only by its catch-up.
@@ -317,7 +315,7 @@ t.test('a catch-up whose fsync fails is repeated before the only previous owner 
   const hasCaughtUpAny = () => countStored(cluster, 'b', moving, 'new') > 0;
   await cluster.clock.runUntil(cluster.clock.monotonicMs() + 10_000, hasCaughtUpAny);
   t.ok(hasCaughtUpAny(), 'the catch-up has begun');
-  (cluster.disk('b') as LogDisk).failNextFsync(0);
+  cluster.disk('b').failNextFsync(0);
   await cluster.eventually(() => cluster.log.some((line) => /^b .*reopened/.test(line)));
   await cluster.eventually(() => countStored(cluster, 'a', keys, '') === keys.length);
   await cluster.eventually(async () => !(await statusOf(cluster, 'b')).sync);

@@ -51,42 +51,37 @@ const CASES = [
 ] as const;
 
 for (const [kind, how, restore] of CASES) {
-  for (const storage of ['level', 'log'] as const) {
-    t.test(
-      `a rolled-back node is non-voting until it has recovered: ${kind}, ${how}, ${storage}`,
-      async (t) => {
-        const cluster = await Cluster.joined({ storage });
-        await setAll(cluster, 'a', 'old', 3);
-        await cluster.run(5000);
-        if (kind === 'backup') await cluster.stop('c');
-        const putBack = cluster.disk('c').copy();
-        if (kind === 'backup') await cluster.restart('c');
-        await cluster.linked();
-        // The new values are with a and c only.
-        cluster.cut('a', 'b');
-        await cluster.run(3000);
-        await setAll(cluster, 'a', 'new');
-        await cluster.run(1200);
-        await restore(cluster, putBack);
-        cluster.crash('a');
-        t.strictSame(new Set(KEYS.flatMap((key) => cluster.storedValues(key, ['b']))), new Set(['old']));
-        await cluster.until(cluster.start('c'));
-        await cluster.run(20_000);
-        t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!'], 'b and c agree on what is old');
-        t.matchStrict(await cluster.status('c'), {
-          state: 'syncing',
-          sync: { problem: /from a is still needed/ },
-        });
-        cluster.heal();
-        await cluster.until(cluster.start('a'));
-        await cluster.eventually(() => isServing(cluster, 'c'));
-        t.strictSame(await readAll(cluster, 'c'), ['new']);
-        await cluster.restart('c');
-        await cluster.run(3000);
-        t.ok(await isServing(cluster, 'c'), 'and it is no old copy any more');
-      },
-    );
-  }
+  t.test(`a rolled-back node is non-voting until it has recovered: ${kind}, ${how}`, async (t) => {
+    const cluster = await Cluster.joined();
+    await setAll(cluster, 'a', 'old', 3);
+    await cluster.run(5000);
+    if (kind === 'backup') await cluster.stop('c');
+    const putBack = cluster.disk('c').copy();
+    if (kind === 'backup') await cluster.restart('c');
+    await cluster.linked();
+    // The new values are with a and c only.
+    cluster.cut('a', 'b');
+    await cluster.run(3000);
+    await setAll(cluster, 'a', 'new');
+    await cluster.run(1200);
+    await restore(cluster, putBack);
+    cluster.crash('a');
+    t.strictSame(new Set(KEYS.flatMap((key) => cluster.storedValues(key, ['b']))), new Set(['old']));
+    await cluster.until(cluster.start('c'));
+    await cluster.run(20_000);
+    t.strictSame(await readAll(cluster, 'b'), ['QUORUM_UNAVAILABLE!'], 'b and c agree on what is old');
+    t.matchStrict(await cluster.status('c'), {
+      state: 'syncing',
+      sync: { problem: /from a is still needed/ },
+    });
+    cluster.heal();
+    await cluster.until(cluster.start('a'));
+    await cluster.eventually(() => isServing(cluster, 'c'));
+    t.strictSame(await readAll(cluster, 'c'), ['new']);
+    await cluster.restart('c');
+    await cluster.run(3000);
+    t.ok(await isServing(cluster, 'c'), 'and it is no old copy any more');
+  });
 }
 
 t.test('a killed node is not mistaken for a rolled-back one', async (t) => {

@@ -119,7 +119,7 @@ async function rounds(cluster: Cluster, name: string): Promise<number> {
 }
 
 t.test('a node that is stopped while it opens its storage does not go on to serve', async (t) => {
-  const cluster = await Cluster.formed({ storage: 'log' });
+  const cluster = await Cluster.formed();
   await cluster.stop('a');
   for (const delayMs of [0, 0.1, 0.3, 1, 2, 4, 8]) {
     const starting = cluster.start('a').catch(() => {});

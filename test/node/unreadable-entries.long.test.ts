@@ -7,14 +7,13 @@ import { exclusionKey, PROMISE_RANGE, slotOfEngineKey } from '../../src/storage/
 import { REPAIR, SCAN } from '../../src/wire/message-type.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import type { LogDisk } from '../support/log-disk.js';
 
 const OPTIONS = { tombstoneGraceMs: 4000, excuseAfterMs: 5000, excuseAboveBytes: 0 };
 /** These keys share a slot, and `NEIGHBOUR` is in another slot of its part. */
 const [KEY, SECOND, GONE, NEIGHBOUR] = ['key', 'second16616', 'gone1875', 'neighbour2425'];
 
 async function started({ options, ...more }: ClusterOptions = {}) {
-  const cluster = await Cluster.formed({ storage: 'log', ...more, options: { ...OPTIONS, ...options } });
+  const cluster = await Cluster.formed({ ...more, options: { ...OPTIONS, ...options } });
   const slot = slotOfEngineKey(cluster.engineKey(KEY));
   const status = async (name: string) => (await cluster.status(name)) as unknown as NodeStatus;
   const isHealthy = async (name: string) => {
@@ -58,7 +57,7 @@ async function started({ options, ...more }: ClusterOptions = {}) {
       if (cluster.isRunning(name)) await cluster.stop(name);
       await cluster.until(cluster.start(name));
       cluster.crash(name);
-      const disk = cluster.disk(name) as LogDisk;
+      const disk = cluster.disk(name);
       if (how === 'name') disk.loseEntry(cluster.engineKey(key));
       else if (how === 'value') disk.corruptEntry(cluster.engineKey(key));
       else disk.zeroEntry(cluster.engineKey(key));
@@ -304,7 +303,7 @@ t.test(
     t.teardown(undo);
     await moveTo(0);
     await cluster.run(20_000);
-    (cluster.disk(owner) as LogDisk).rot(cluster.engineKey(KEY), 'key');
+    cluster.disk(owner).rot(cluster.engineKey(KEY), 'key');
     undo();
     await cluster.run(10_000);
     await moveTo(1);
@@ -322,7 +321,7 @@ for (const isCached of [true, false])
         const options = { fsync: 'always', ...(!isCached && { cachedRecordBytesMax: 1 }) } as const;
         const rig = await started({ options });
         const { cluster } = rig;
-        const disk = cluster.disk('a') as LogDisk;
+        const disk = cluster.disk('a');
         await rig.write([KEY], 'value');
         t.strictSame(disk.oldFiles(cluster.engineKey(KEY)), [], 'the entry is in the open log');
         disk.rot(cluster.engineKey(KEY), 'key');

@@ -16,7 +16,7 @@ const KEYS = { HISTORY_KEY, LAST_BACKUP_KEY, TREES_KEY, VOTES_KEY, WITNESSED_KEY
 
 for (const [name, unreadable] of Object.entries(KEYS))
   t.test(name, async (t) => {
-    const cluster = await Cluster.formed({ storage: 'log' });
+    const cluster = await Cluster.formed();
     await cluster.until(cluster.client('c').set('k', 'v', { quorum: 3 }));
     await cluster.stop('c');
     const { getSync } = LogSession.prototype;

@@ -7,7 +7,6 @@ import { BUSY_RATE, SCRUB_SHARE, Scheduler } from '../../src/scheduling/schedule
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { testStorage } from '../storage/fixtures/test-storage.js';
 import { Cluster } from '../support/cluster.js';
-import type { LogDisk } from '../support/log-disk.js';
 import { numberedKeys, writeKeys } from '../support/many-keys.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
@@ -92,16 +91,15 @@ t.test('a scrub ends as soon as the scheduler stops', async (t) => {
 t.test('a long pass continues after a restart, and the next one begins at the first slot', async (t) => {
   const cluster = await Cluster.formed({
     nodes: ['a'],
-    storage: 'log',
     options: { replicas: 1, firstScrubMs: 1000 },
   });
   const scrub = () => cluster.machine('a').node!.status().storage!.scrub;
   await writeKeys(cluster, 'a', numberedKeys(200), 'v');
   await cluster.eventually(() => scrub().passes === 1);
   await cluster.restart('a');
-  (cluster.disk('a') as LogDisk).readMs = 1000;
+  cluster.disk('a').readMs = 1000;
   await cluster.eventually(() => scrub().records > 130, HOUR_MS);
-  (cluster.disk('a') as LogDisk).readMs = 0;
+  cluster.disk('a').readMs = 0;
   const recordsAfterRestart = async () => {
     await cluster.restart('a');
     await cluster.eventually(() => scrub().passes === 1);

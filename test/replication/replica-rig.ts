@@ -30,6 +30,7 @@ import { YoungHashes } from '../../src/storage/trees/young-hashes.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { testStorage } from '../storage/fixtures/test-storage.js';
 import { decodeRecord } from '../support/decoded-record.js';
+import type { LogDisk } from '../support/log-disk.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { VirtualDisk } from '../support/virtual-disk.js';
 
@@ -65,7 +66,7 @@ function inWords(reply: Reply): string {
 
 export interface ReplicaRig {
   readonly clock: VirtualClock;
-  readonly disk: VirtualDisk;
+  readonly disk: VirtualDisk | LogDisk;
   readonly engine: StorageEngine;
   readonly cache: RecordCache;
   readonly pages: PageStore;
@@ -97,7 +98,7 @@ export interface ReplicaRig {
 }
 
 export async function replicaRig(
-  options: { hasPast?: boolean; cacheBytes?: number; disk?: VirtualDisk } = {},
+  options: { hasPast?: boolean; cacheBytes?: number; disk?: LogDisk } = {},
 ): Promise<ReplicaRig> {
   const clock = new VirtualClock();
   const disk = options.disk ?? new VirtualDisk(new SeededRandom(1));

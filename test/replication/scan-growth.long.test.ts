@@ -25,7 +25,7 @@ function keysIn(slots: number, keysPerSlot: number): string[] {
 }
 
 async function filled(nodes: readonly string[], keys: readonly string[]): Promise<Cluster> {
-  const cluster = await Cluster.formed({ nodes, storage: 'log' });
+  const cluster = await Cluster.formed({ nodes });
   const client = cluster.client('a');
   await cluster.until(Promise.all(keys.map((key) => client.set(key, 'v'))));
   await cluster.run(2000);

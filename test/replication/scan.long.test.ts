@@ -212,7 +212,7 @@ t.test('a key that only one replica cannot read is not left out while another on
 });
 
 t.test('a scan reports a record whose key is unreadable on its only replica', async (t) => {
-  const cluster = await Cluster.formed({ storage: 'log' });
+  const cluster = await Cluster.formed();
   cluster.crash('b');
   await cluster.run(3000);
   await fill(cluster, ['k']);

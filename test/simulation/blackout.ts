@@ -6,7 +6,6 @@
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { hashedKey } from '../../src/ring/key-ref.js';
 import { isAbove, NO_VERSION, type Version } from '../../src/version/version.js';
-import { LogDisk } from '../support/log-disk.js';
 import { fault, pick, type Stage, type Struck, shuffled } from './fault.js';
 import { isWhole, mayEnd, mayForget, startAgain, whileLosing } from './forgetting-faults.js';
 
@@ -82,7 +81,7 @@ function expectNoRecovery({ cluster, lost, off, blame }: Stage, name: string): v
   const [disk, before] = [cluster.disk(name), cluster.machine(name).parts];
   const poll = (): void => {
     const { parts } = cluster.machine(name);
-    const isExcused = !(disk instanceof LogDisk) || disk.wasDamaged || lost.has(name) || off.has(name);
+    const isExcused = disk.wasDamaged || lost.has(name) || off.has(name);
     if (isExcused || cluster.losses.has(name)) return;
     if (parts === before || parts?.slots === undefined) cluster.clock.setTimer(50, poll);
     else if (parts.unsynced.count > 0 && parts.state.epoch === before!.state.epoch)

@@ -1,7 +1,6 @@
 /** Builds the machines and the network of a run from its options. No node is started yet. */
 import type { NodeOptions } from '../../src/node/options.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { LogDisk } from '../support/log-disk.js';
 import { Regions } from '../support/regions.js';
 import { distancesOf } from './distances.js';
 import { orderedOptionsOf } from './listings/workload.js';
@@ -18,12 +17,11 @@ export function clusterOf(
   options: SimulationOptions,
   observers: Pick<ClusterOptions, 'audit' | 'onLog'>,
 ): Cluster {
-  const { seed, engine, delayMs, latencyMs } = options;
+  const { seed, delayMs, latencyMs } = options;
   const cluster = new Cluster({
     ...observers,
     seed,
     nodes: [],
-    storage: engine,
     pageCacheShare: 0.5,
     coldPeriodMs: 500,
     options: nodeOptionsOf(options),
@@ -34,9 +32,9 @@ export function clusterOf(
     cluster.add(String.fromCharCode(97 + i), { weight, ...(regions && { zone: regions.zoneOf(i) }) });
   cluster.network.distanceMs = regions && distancesOf(regions, cluster.names, seed);
   for (const disk of cluster.names.map((name) => cluster.disk(name)))
-    if (disk instanceof LogDisk) disk.engineOptions = { groupEntriesMax: options.groupEntriesMax };
+    disk.engineOptions = { groupEntriesMax: options.groupEntriesMax };
   const lastDisk = cluster.disk(cluster.names.at(-1)!);
-  if (options.faults.includes('no-room') && lastDisk instanceof LogDisk) lastDisk.limitTo(DISK_BYTES);
+  if (options.faults.includes('no-room')) lastDisk.limitTo(DISK_BYTES);
   if (seed % 5 < 2) cluster.believeOwnClocks();
   return cluster;
 }

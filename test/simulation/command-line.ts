@@ -5,7 +5,7 @@ import { parseLatencyMs } from '../../cli/dev/latency.js';
 import { type Cell, cellsMatching } from './aimed/cells.js';
 import { FAULT_NAMES } from './faults.js';
 import { MIXES, WORKLOADS } from './mix.js';
-import { drawOptions, ENGINES, type GivenOptions } from './options.js';
+import { drawOptions, type GivenOptions } from './options.js';
 
 export const USAGE = `npm run sim -- [options]
   --seed 42               one run (the default: seed 1)
@@ -14,7 +14,6 @@ export const USAGE = `npm run sim -- [options]
   --mix dense             the seed draws the workloads, limits and a few kinds of fault: dense or broad; other options override it
   --nodes 5               machines, 3 to 7
   --clients 8             clients
-  --engine log            what is on the disks: level or log
   --faults crash,cut      only these; 'none' or 'all'; known: ${FAULT_NAMES.join(', ')}
   --virtual-seconds 60    how long clients work and faults strike
   --transactions          with clients that run multi-key transactions, for 30 virtual seconds by default
@@ -28,7 +27,7 @@ export const USAGE = `npm run sim -- [options]
   --outages               with members that stay away until tombstones are collected without them
   --colliding             with four keys that have the same hash
   --latency 300ms         in three regions, with unequal round trips up to this, and jitter
-  --beyond                losses beyond the tolerated faults, on 1 to 5 nodes; takes only --nodes, --engine and --trace
+  --beyond                losses beyond the tolerated faults, on 1 to 5 nodes; takes only --nodes and --trace
   --aimed [--cell NAME]   damage at one step of a procedure: the cell that each seed draws, or all whose names start with NAME,
                           in which * stands for any segment; with --list, their names
   --scenario NAME         a scenario of scenarios/, with --seed; 'all' for all of them
@@ -77,7 +76,6 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       mix: { type: 'string' },
       nodes: { type: 'string' },
       clients: { type: 'string' },
-      engine: { type: 'string' },
       faults: { type: 'string' },
       'virtual-seconds': { type: 'string' },
       transactions: { type: 'boolean', default: false },
@@ -112,7 +110,6 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   const given: GivenOptions = {
     ...(nodes === undefined ? {} : { nodes }),
     ...(clients === undefined ? {} : { clients }),
-    ...(values.engine === undefined ? {} : { engine: oneOf(ENGINES, values.engine, 'engine') }),
     ...(values.mix === undefined ? {} : { mix: oneOf(MIXES, values.mix, 'mix') }),
     ...(virtualSeconds === undefined ? {} : { virtualSeconds }),
     ...(values.faults === undefined ? {} : { faults: faultsOf(values.faults) }),
@@ -123,9 +120,9 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
   for (const mode of ['queues', 'fields', 'pubsub', 'outages', 'mix'] as const)
     if (values[mode] && explore) throw new Error(`--${mode} does not combine with --explore`);
-  const hasOthers = Object.keys(given).some((option) => option !== 'nodes' && option !== 'engine');
+  const hasOthers = Object.keys(given).some((option) => option !== 'nodes');
   if (beyond && (hasOthers || explore || messages))
-    throw new Error('--beyond takes only --nodes, --engine and --trace');
+    throw new Error('--beyond takes only --nodes and --trace');
   if (values.aimed && (Object.keys(given).length > 0 || beyond || explore || messages))
     throw new Error('--aimed takes only --cell, --list and --trace');
   if (values.cell !== undefined && !values.aimed) throw new Error('--cell is for --aimed');
@@ -150,7 +147,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
 
 /** The shortest command that repeats a run. */
 export function commandOf(seed: number, given: GivenOptions): string {
-  const { mix, nodes, clients, engine, faults, virtualSeconds, latencyMs } = given;
+  const { mix, nodes, clients, faults, virtualSeconds, latencyMs } = given;
   const { virtualSeconds: _, ...others } = given;
   const defaultSeconds = drawOptions(seed, others).virtualSeconds;
   const parts = [
@@ -160,7 +157,6 @@ export function commandOf(seed: number, given: GivenOptions): string {
     ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),
-    ...(engine === undefined ? [] : [`--engine ${engine}`]),
     ...(faults === undefined ? [] : [`--faults ${faultsText(faults)}`]),
     ...(virtualSeconds === undefined || virtualSeconds === defaultSeconds
       ? []

@@ -2,7 +2,7 @@
  * Faults of a disk under a running node, and an operator's restore. The node learns of such damage late, so it counts as the one node
  * that may lose data until it votes again with intact records.
  */
-import { LogDisk } from '../support/log-disk.js';
+import type { LogDisk } from '../support/log-disk.js';
 import { type Fault, fault, type Stage, type Struck, shuffled, someNode } from './fault.js';
 import {
   isWhole,
@@ -22,15 +22,14 @@ const COPY_AGE_MS_MIN = 6000;
 /** Longer than the interval of `fsync=everysec`. */
 const FSYNC_WAIT_MS = 1500;
 
-/** A running node on the log engine. */
-function someLogDisk(stage: Stage): { name: string; disk: LogDisk } | undefined {
+function someRunningDisk(stage: Stage): { name: string; disk: LogDisk } | undefined {
   const name = someNode(stage);
   const disk = stage.cluster.disk(name);
-  return disk instanceof LogDisk && stage.cluster.isRunning(name) ? { name, disk } : undefined;
+  return stage.cluster.isRunning(name) ? { name, disk } : undefined;
 }
 
 function slowReads(stage: Stage): Struck | undefined {
-  const { name, disk } = someLogDisk(stage) ?? {};
+  const { name, disk } = someRunningDisk(stage) ?? {};
   if (disk === undefined) return undefined;
   disk.readMs = 1 + stage.random.below(SLOW_READ_MS_MAX);
   return { what: `reads of ${name} take ${disk.readMs} ms`, end: () => (disk.readMs = 0) };
@@ -39,7 +38,7 @@ function slowReads(stage: Stage): Struck | undefined {
 /** The disk gets slow, and then its fsyncs fail. Once the node has noticed, the kernel drops the pages that it has not written. */
 function lostFsync(stage: Stage): Struck | undefined {
   const { cluster, random } = stage;
-  const { name, disk } = someLogDisk(stage) ?? {};
+  const { name, disk } = someRunningDisk(stage) ?? {};
   if (name === undefined || disk === undefined || !isWhole(stage, name) || !mayForget(stage, name))
     return undefined;
   const { generation } = cluster.machine(name).parts!.storage;
@@ -63,7 +62,7 @@ function lostFsync(stage: Stage): Struck | undefined {
 }
 
 function failedReads(stage: Stage): Struck | undefined {
-  const { name, disk } = someLogDisk(stage) ?? {};
+  const { name, disk } = someRunningDisk(stage) ?? {};
   if (name === undefined || disk === undefined || !mayTakeDamage(stage, name)) return undefined;
   let isOver = false;
   const allowReads = disk.failReads();
@@ -81,7 +80,7 @@ function nameFlip(stage: Stage): Struck | undefined {
   const { cluster, random, nameless } = stage;
   const name = [...nameless][0] ?? someNode(stage);
   const disk = cluster.disk(name);
-  if (!(disk instanceof LogDisk) || !cluster.isRunning(name)) return undefined;
+  if (!cluster.isRunning(name)) return undefined;
   if (nameless.size === 0 && !mayTakeDamage(stage, name)) return undefined;
   const keys = shuffled(stage.keys, random)
     .filter((key) => cluster.isSound(name, key) && cluster.storedBytes(name, key) !== undefined)
@@ -102,7 +101,7 @@ function nameFlip(stage: Stage): Struck | undefined {
 function noRoom({ cluster }: Stage): Struck | undefined {
   const name = cluster.names.at(-1)!;
   const disk = cluster.disk(name);
-  if (!(disk instanceof LogDisk) || disk.space() === undefined) return undefined;
+  if (disk.space() === undefined) return undefined;
   disk.occupy(true);
   return { what: `fill the disk of ${name}`, end: () => disk.occupy(false) };
 }

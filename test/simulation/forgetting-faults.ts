@@ -6,7 +6,6 @@
  * every replica holds alike.
  */
 import { addressOf } from '../support/cluster.js';
-import { LogDisk } from '../support/log-disk.js';
 import { type Fault, fault, pick, type Stage, type Struck, someNode } from './fault.js';
 
 const FAILED = 'input/output error';
@@ -103,8 +102,7 @@ export function mayLoseName(stage: Stage, name: string): boolean {
 
 /** True from the damage of a key in the open log until a read has found it, or the log is full. */
 function startsWithLoss({ cluster }: Stage, name: string): boolean {
-  const disk = cluster.disk(name);
-  return disk instanceof LogDisk && disk.hasUnindexedDamage;
+  return cluster.disk(name).hasUnindexedDamage;
 }
 
 export function mayEnd(stage: Stage, name: string, ending: Ending): boolean {

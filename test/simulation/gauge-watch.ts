@@ -112,7 +112,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
   const perKey = keys.stored.length;
   // A client gives up and asks again, elsewhere or there, while a node that stalls has not seen what it asked first.
   const asked = clients * BATCH_MAX * ROUNDS_MAX;
-  const writesOfClient = BATCH_MAX * (options.engine === 'log' ? ROUNDS_OF_LOG_MAX : ROUNDS_MAX);
+  const writesOfClient = BATCH_MAX * ROUNDS_OF_LOG_MAX;
   const written = clients * writesOfClient;
   // Each step of a transaction logs a promise before its record.
   const promised = options.transactions ? TRANSACTION_CLIENTS * writesOfClient : 0;

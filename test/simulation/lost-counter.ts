@@ -49,7 +49,7 @@ export async function rollBackBehindPartition(
   options: ClusterOptions = {},
   copied: 'stopped' | 'running' = 'stopped',
 ): Promise<Cluster> {
-  const cluster = await world.formed({ storage: 'log', options: { fsync: 'always' }, ...options });
+  const cluster = await world.formed({ options: { fsync: 'always' }, ...options });
   await cluster.run(WITNESSED_MS);
   cluster.isolate('c');
   if (copied === 'stopped') await cluster.stop('a');

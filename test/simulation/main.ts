@@ -92,7 +92,6 @@ async function main(): Promise<void> {
     const { failed } = await exploreSeeds(seedsToRun(seeds), (text) => console.log(text), {
       isTold: trace,
       given: {
-        ...(given.engine === undefined ? {} : { engine: given.engine }),
         hasTransactions: given.transactions === true,
         hasPages: given.pages === true,
       },

@@ -112,7 +112,6 @@ function drawDense(random: SeededRandom, isBusy: boolean): GivenOptions {
     changeEveryMs,
     replicas: 3,
     weights: [1, 1, 1, 1, 1, 1, 1],
-    engine: 'log',
     clients: 3,
     thinkMs: pick([100, 300], random),
     delayMs: pick(

@@ -16,8 +16,6 @@ export interface SimulationOptions {
   /** Of each machine; 0: it stores nothing and coordinates only. */
   readonly weights: readonly number[];
   readonly fsync: FsyncPolicy;
-  /** What is on the disks: an emulated LevelDB, or the log engine on emulated files. */
-  readonly engine: SimulatedEngine;
   /** Memory of each node for hot records; 0: every read meets the disk. */
   readonly cacheBytes: number;
   /** Most hints that a node keeps: with few, most are dropped, and replicas must find out what they missed. */
@@ -105,9 +103,6 @@ export interface SimulationOptions {
   /** Adds the evictions of `evictions.ts`. */
   readonly evictions?: boolean;
 }
-
-export const ENGINES = ['level', 'log'] as const;
-export type SimulatedEngine = (typeof ENGINES)[number];
 
 export type GivenOptions = Partial<Omit<SimulationOptions, 'seed'>>;
 
@@ -219,7 +214,6 @@ export function drawOptions(seed: number, asked: GivenOptions = {}): SimulationO
     largeKeys: random.below(12) === 0 ? 1 + random.below(2) : 0,
     largeBytes: pick(LARGE_BYTES),
     repairEveryMs: pick(REPAIR_EVERY_MS),
-    engine: 'log' as const,
     changeEveryMs: pick(CHANGE_EVERY_MS),
     growingKeys: random.below(4),
     backupEveryMs: pick(BACKUP_EVERY_MS),

@@ -25,7 +25,6 @@ export async function playPurgedSource(seed: number): Promise<string[]> {
     // A repeated copy would hide that b has dropped its records in between.
     audit: new Audit({ isDurable: true, onProblem: (problem) => problems.push(`audit: ${problem}`) }),
     nodes: [...'abcd'],
-    storage: 'log',
     options: { tombstoneGraceMs: 2000, fsync: 'everysec' },
   });
   const keys = await writeBesideCollectedDeletes(cluster);

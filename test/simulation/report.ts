@@ -89,8 +89,8 @@ export function listText(): string {
 /** One line about a run. */
 export function line(result: SimulationResult): string {
   const { options, ok, operations, virtualMs, transcriptHash } = result;
-  const { seed, nodes, replicas, clients, fsync, engine, mix } = options;
-  const shape = `${nodes} nodes, ${replicas} replicas, ${clients} clients, ${engine} engine, fsync ${fsync}`;
+  const { seed, nodes, replicas, clients, fsync, mix } = options;
+  const shape = `${nodes} nodes, ${replicas} replicas, ${clients} clients, fsync ${fsync}`;
   const mixed =
     mix === undefined
       ? ''

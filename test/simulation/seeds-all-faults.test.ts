@@ -33,10 +33,6 @@ t.test('fixed seeds, all faults', async (t) => {
   }
 });
 
-longTest('all faults on LevelDB, which no seed draws', async (t) => {
-  await runAll(t, [1], { ...ALL_FAULTS, nodes: 3, virtualSeconds: 20, engine: 'level' });
-});
-
 longTest('with a tiny cache, replicas answer from their logged versions under all faults', async (t) => {
   const { find, has } = LoggedVersions.prototype;
   const hits = { find: 0, has: 0 };

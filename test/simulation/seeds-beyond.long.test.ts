@@ -5,7 +5,6 @@ import { IS_LONG } from '../support/long.js';
 import { sampledSeeds } from '../support/seeds.js';
 import { type BeyondTotals, checkedShare, runBeyondSeeds } from './beyond/report.js';
 
-/** Without `damaged-log`, which strikes only LevelDB. */
 const FAULTS = [
   'corrupt-record',
   'damaged-file',

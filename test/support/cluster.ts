@@ -26,7 +26,6 @@ import { believeOwnClock } from './own-clock.js';
 import { randomStream } from './random-stream.js';
 import { remembering } from './remembering-hasher.js';
 import { VirtualClock } from './virtual-clock.js';
-import { VirtualDisk } from './virtual-disk.js';
 import { VirtualMachine } from './virtual-machine.js';
 import { VirtualNetwork } from './virtual-network.js';
 
@@ -43,8 +42,6 @@ export interface ClusterOptions {
   /** By default, a bug that a node survives still fails the test. */
   readonly allowsGatewayFaults?: boolean;
   readonly delayMs?: readonly [number, number];
-  /** What is on the disks: the log engine on emulated files by default, or an emulated LevelDB. */
-  readonly storage?: 'level' | 'log';
   /** By default the files are tiny, so that logs rotate and merge all the time. On a slow disk, that delays writes by seconds. */
   readonly hasLargeFiles?: boolean;
   /** See {@link LogDisk.setPageCacheShare}. */
@@ -84,7 +81,6 @@ export class Cluster {
   readonly #hasLargeFiles: boolean;
   readonly #pageCacheShare: number;
   readonly #coldPeriodMs: number;
-  readonly #storage: 'level' | 'log';
   readonly #onLog: ClusterOptions['onLog'];
   readonly #credentials: Credentials;
   readonly #allowsGatewayFaults: boolean;
@@ -97,7 +93,6 @@ export class Cluster {
     const delayMs = options.delayMs ?? [0.1, 1];
     this.network = new VirtualNetwork({ clock: this.clock, seed: this.seed, delayMs });
     this.#overrides = (name) => ({ ...options.options, ...options.optionsOf?.(name) });
-    this.#storage = options.storage ?? 'log';
     this.#hasLargeFiles = options.hasLargeFiles === true;
     this.#pageCacheShare = options.pageCacheShare ?? 0;
     this.#coldPeriodMs = options.coldPeriodMs ?? Infinity;
@@ -149,16 +144,13 @@ export class Cluster {
       ...this.#overrides(name),
       ...overrides,
     };
-    const Disk = this.#storage === 'log' ? LogDisk : VirtualDisk;
-    const disk = new Disk(randomStream(this.seed, `disk ${name}`));
-    if (disk instanceof LogDisk) {
-      // The periods of different machines overlap only partly.
-      const periodMs = this.#coldPeriodMs * (1 + this.#machines.size / 8);
-      if (this.#hasLargeFiles) disk.engineOptions = LARGE_FILES;
-      disk.setPageCacheShare(this.#pageCacheShare);
-      disk.onLossKnown = (hasLoss, isExplained) => this.losses.onOpened(name, hasLoss, isExplained);
-      disk.setCold((nowMs) => Math.floor(nowMs / periodMs) % 2 === 1);
-    }
+    const disk = new LogDisk(randomStream(this.seed, `disk ${name}`));
+    // The periods of different machines overlap only partly.
+    const periodMs = this.#coldPeriodMs * (1 + this.#machines.size / 8);
+    if (this.#hasLargeFiles) disk.engineOptions = LARGE_FILES;
+    disk.setPageCacheShare(this.#pageCacheShare);
+    disk.onLossKnown = (hasLoss, isExplained) => this.losses.onOpened(name, hasLoss, isExplained);
+    disk.setCold((nowMs) => Math.floor(nowMs / periodMs) % 2 === 1);
     const { clock, network } = this;
     const random = randomStream(this.seed, `machine ${name}`);
     const environment = {
@@ -230,8 +222,7 @@ export class Cluster {
   damageLog(name: string): void {
     this.disk(name).damageLog();
     this.#joinNextTime(name);
-    if (this.#storage === 'log') this.losses.noteDamage(name);
-    else this.losses.note(name);
+    this.losses.noteDamage(name);
   }
 
   /** A node without data always joins, even the founder, which would otherwise bootstrap a second cluster. */
@@ -330,7 +321,7 @@ export class Cluster {
     return machine;
   }
 
-  disk(name: string): VirtualDisk {
+  disk(name: string): LogDisk {
     return this.machine(name).disk;
   }
 

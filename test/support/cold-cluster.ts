@@ -20,7 +20,6 @@ export class ColdCluster {
 
   static async start(options: Partial<NodeOptions> = {}): Promise<ColdCluster> {
     const cluster = new Cluster({
-      storage: 'log',
       delayMs: [0.125, 0.125],
       options: { cacheBytes: CACHE_BYTES, ...options },
     });

@@ -1,9 +1,10 @@
 /**
- * A machine's disk with the files of the log engine, in place of an emulated LevelDB: torn, lost, full and damaged as files are.
+ * A machine's disk with the files of the log engine. It outlives the programs that write to it, and tears, loses or damages files on request.
  *
  * What is stored is asked of the engine that was opened last, also when its program has ended: it reads what the files hold now.
  */
 import type { StoreFiles } from '../../bench/suites/large/cold-files.js';
+import { latin1 } from '../../src/base/bytes.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Disk } from '../../src/ports/disk.js';
 import type { Random } from '../../src/ports/random.js';
@@ -15,28 +16,37 @@ import { MARK_WORDS } from '../../src/storage/log/log-entry.js';
 import { decodeBody } from '../../src/wire/body.js';
 import { damageFile } from './file-damage.js';
 import { loggedKeys } from './logged-keys.js';
-import { SECTOR, storeIn, VirtualFiles } from './virtual-directory.js';
-import { latin1, VirtualDisk } from './virtual-disk.js';
+import { type DiskConditions, SECTOR, storeIn, VirtualFiles } from './virtual-directory.js';
 
 /** Small, so that files are merged all the time. */
 const SIZES = { fileBytesMax: 65_536, fileBytesMin: 8192, garbageBytes: 32_768 };
 const DAMAGED = new Uint8Array(0);
 
-export class LogDisk extends VirtualDisk {
+export class LogDisk implements DiskConditions {
+  writeMs: readonly [number, number] = [0.05, 0.5];
+  syncMs = 0;
+  failure: string | undefined;
+  /** How often an engine has begun to open it. */
+  openings = 0;
+  /** Called after each opening, with whether it has found damage or a torn log. */
+  onOpened: (isIncomplete: boolean) => void = () => {};
   /** They apply from the next start on. */
   engineOptions: Partial<LogEngineOptions> = {};
   /** Called after each opening, with whether acknowledged writes may be missing, and whether a fault of this disk explains that. */
   onLossKnown: (hasLoss: boolean, isExplained: boolean) => void = () => {};
   /** A fault has changed, removed or replaced data that may have been fsynced. Any later opening may find that. */
   wasDamaged = false;
+  readonly #random: Random;
   readonly #disk: VirtualFiles;
+  /** What the last engine held when it was closed. */
+  #stored = new Map<string, Uint8Array>();
   /** The files of a disk that was taken off, once something was opened in its place. */
   #takenOff: VirtualFiles['files'] | undefined;
   #isOff = false;
   #totalBytes = Infinity;
   #foreignBytes = 0;
   #asideBytes = 0;
-  /** Opened last, and not closed cleanly. After that {@link stored} has what is stored. */
+  /** Opened last, and not closed cleanly. After that {@link #stored} has what is stored. */
   #opened: DiskLog | undefined;
   #isRunning = false;
   /** The edits that no engine has stored yet. */
@@ -47,31 +57,37 @@ export class LogDisk extends VirtualDisk {
   readonly #withNameless = new Set<string>();
 
   constructor(random: Random) {
-    super(random);
+    this.#random = random;
     this.#disk = new VirtualFiles(random, this);
   }
 
-  override engine(clock: Clock): StorageEngine {
+  /** An engine for one run of a program. */
+  engine(clock: Clock): StorageEngine {
     return new DiskLog(this, {
       directory: this.#disk.directory(clock),
       clock,
-      random: this.random,
+      random: this.#random,
       ...(this.#totalBytes === Infinity ? SIZES : {}),
       ...this.engineOptions,
     });
   }
 
-  override get content(): ReadonlyMap<string, Uint8Array> {
+  /** Everything stored now, by the bytes of the key as a latin1 string. Ask again after time has passed. */
+  get content(): ReadonlyMap<string, Uint8Array> {
     const content = new Map<string, Uint8Array>();
-    for (const id of new Set([...this.stored.keys(), ...loggedKeys(this.#disk), ...this.#edits.keys()])) {
+    for (const id of new Set([...this.#stored.keys(), ...loggedKeys(this.#disk), ...this.#edits.keys()])) {
       const value = this.get(Buffer.from(id, 'latin1'));
       if (value !== undefined) content.set(id, value);
     }
     return content;
   }
 
-  /** The running engine stores it within a few turns, or else the next one as it opens. */
-  override edit(key: Uint8Array | string, value: Uint8Array | undefined): void {
+  /**
+   * Stores a value behind the node's back, or without one removes the key. The running engine does so within a few turns, or else the
+   * next one as it opens.
+   * @param key bytes, or their latin1 string.
+   */
+  edit(key: Uint8Array | string, value: Uint8Array | undefined): void {
     this.#edits.set(typeof key === 'string' ? key : latin1(key), value);
     if (this.#isRunning) void this.storeEdits(this.#opened!);
   }
@@ -84,7 +100,7 @@ export class LogDisk extends VirtualDisk {
 
   /** Sets the share of reads that can complete at once. Default: none. */
   setPageCacheShare(share: number): void {
-    this.#disk.isInPageCache = () => share > 0 && this.random.next() < share;
+    this.#disk.isInPageCache = () => share > 0 && this.#random.next() < share;
   }
 
   /** Whether the node expects its reads to wait for the disk, by its monotonic time. */
@@ -170,7 +186,8 @@ export class LogDisk extends VirtualDisk {
     return this.#disk.used;
   }
 
-  override space(): Disk | undefined {
+  /** Undefined unless the disk has a limited size. */
+  space(): Disk | undefined {
     if (this.#totalBytes === Infinity) return undefined;
     const free = () => this.#totalBytes - this.#foreignBytes - this.#disk.used;
     return {
@@ -186,16 +203,17 @@ export class LogDisk extends VirtualDisk {
     this.#disk.capacity = this.#totalBytes - this.#foreignBytes - this.#asideBytes;
   }
 
-  override copyFrom(other: VirtualDisk): void {
+  /** Takes over what another disk holds, which no program uses. */
+  copyFrom(other: LogDisk): void {
     this.wasDamaged = true;
-    super.copyFrom(other);
-    if (!(other instanceof LogDisk)) return;
+    this.#stored = new Map(other.content);
     this.#disk.copyFrom(other.#disk);
     this.#edits = new Map(other.#edits);
   }
 
-  override copy(): () => void {
-    const files = new VirtualFiles(this.random);
+  /** @returns a function that puts the disk back to what it holds now, while no program uses it. */
+  copy(): () => void {
+    const files = new VirtualFiles(this.#random);
     files.copyFrom(this.#disk);
     const edits = [...this.#edits];
     return () => {
@@ -206,12 +224,11 @@ export class LogDisk extends VirtualDisk {
     };
   }
 
-  override onOpen(): boolean {
+  onOpen(): void {
     this.openings++;
-    if (!this.#isOff || this.#takenOff !== undefined) return false;
+    if (!this.#isOff || this.#takenOff !== undefined) return;
     this.#takenOff = this.#disk.files;
     this.lose();
-    return false;
   }
 
   wasOpened(engine: DiskLog): void {
@@ -239,27 +256,29 @@ export class LogDisk extends VirtualDisk {
   wasClosed(content: ReadonlyMap<string, Uint8Array>): void {
     this.#opened = undefined;
     this.#closing = undefined;
-    this.stored.clear();
-    for (const [key, value] of content) this.stored.set(key, value);
+    this.#stored = new Map(content);
   }
 
-  override crash(): void {
+  /** The program is gone. The writes in flight have got as far as they have. */
+  crash(): void {
     this.#isRunning = false;
     this.#disk.kill();
   }
 
-  override losePower(isAllLost = false): void {
+  /** As {@link crash}, and only a part of what was not fsynced remains. @param isAllLost none of it remains. */
+  losePower(isAllLost = false): void {
     this.#isRunning = false;
     this.#disk.losePower(isAllLost);
   }
 
-  /** Any file, in any way. */
-  override damageLog(): void {
+  /** Damages any file, in any way. */
+  damageLog(): void {
     this.wasDamaged = true;
-    damageFile(this.#disk, this.random);
+    damageFile(this.#disk, this.#random);
   }
 
-  override cutLog(): void {
+  /** The newest log loses all its writes, fsynced or not. */
+  cutLog(): void {
     this.wasDamaged = true;
     const start = 4 * FILE_HEADER_WORDS;
     const logs = [...this.#disk.files].filter(
@@ -299,19 +318,25 @@ export class LogDisk extends VirtualDisk {
   /** Damages one of these files in any way. @returns what it has done. */
   damageOneOf(names: readonly string[]): string {
     this.wasDamaged = true;
-    return damageFile(this.#disk, this.random, undefined, names);
+    return damageFile(this.#disk, this.#random, undefined, names);
   }
 
-  override takeOff(problem: string): void {
+  /**
+   * The file system goes away under a running program. Open files can still be read, and every write fails. Once `failure` is lifted,
+   * a node that opens the disk finds an empty one.
+   */
+  takeOff(problem: string): void {
     this.#isOff = true;
     this.failure = problem;
   }
 
-  override get isReplaced(): boolean {
+  /** A node has written to the empty disk that is in its place. */
+  get isReplaced(): boolean {
     return this.#takenOff !== undefined && this.#disk.files.size > 0;
   }
 
-  override putBack(): void {
+  /** The disk is there again, as it was. What was written in its place is gone. */
+  putBack(): void {
     this.#isOff = false;
     if (this.#takenOff === undefined) return;
     this.lose();
@@ -319,27 +344,29 @@ export class LogDisk extends VirtualDisk {
     this.#takenOff = undefined;
   }
 
-  override leaveOff(): void {
+  /** The disk never comes back, and the empty one stays. */
+  leaveOff(): void {
     this.#isOff = false;
     this.#takenOff = undefined;
   }
 
-  override lose(): void {
+  /** An empty disk takes its place. */
+  lose(): void {
     this.#disk.exchange(new Map());
     this.#isRunning = false;
     this.#edits.clear();
     this.#closing = undefined;
     this.#opened = undefined;
-    this.stored.clear();
+    this.#stored.clear();
   }
 
-  override has(key: Uint8Array): boolean {
+  has(key: Uint8Array): boolean {
     return this.get(key) !== undefined;
   }
 
-  override get(key: Uint8Array): Uint8Array | undefined {
+  get(key: Uint8Array): Uint8Array | undefined {
     if (this.#edits.size > 0 && this.#edits.has(latin1(key))) return this.#edits.get(latin1(key));
-    if (this.#opened === undefined) return this.stored.get(latin1(key));
+    if (this.#opened === undefined) return this.#stored.get(latin1(key));
     if (this.#closing !== undefined) return this.#closing.get(latin1(key));
     try {
       return this.#opened.getSync(key);
@@ -348,8 +375,8 @@ export class LogDisk extends VirtualDisk {
     }
   }
 
-  /** Wherever the record lies: merging may have left it in two files. */
-  override corrupt(key: Uint8Array, byte: number): void {
+  /** Flips a bit of the key's value, wherever it lies: merging may have left it in two files. */
+  corrupt(key: Uint8Array, byte: number): void {
     this.wasDamaged = true;
     const stored = this.get(key);
     if (stored === undefined || stored.length === 0) return;
@@ -357,27 +384,29 @@ export class LogDisk extends VirtualDisk {
       const at = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(stored);
       if (at >= 0) bytes[at + byte]! ^= 1;
     }
-    if (this.#opened === undefined) super.corrupt(key, byte);
+    this.#flipStored(key, [byte]);
   }
 
-  override garble(key: Uint8Array): void {
+  /** Damages a record's checksum and its version, so that no copy provably is the same record. */
+  garble(key: Uint8Array): void {
     const start = 4 * Math.ceil(key.length / 4);
     for (const entry of this.#entriesOf(key)) for (const byte of [0, 8]) entry[start + byte]! ^= 1;
-    if (this.#opened === undefined) super.garble(key);
+    this.#flipStored(key, [0, 8]);
   }
 
-  override corruptEntry(key: Uint8Array): void {
+  /** Like {@link corrupt}, for a value that other keys may have too. */
+  corruptEntry(key: Uint8Array): void {
     this.#flipInEntries(key, 'value');
-    if (this.#opened === undefined) super.corrupt(key, 0);
+    this.#flipStored(key, [0]);
   }
 
   /** An entry whose key is damaged belongs to no key. */
-  override loseEntry(key: Uint8Array): void {
+  loseEntry(key: Uint8Array): void {
     const buffers = new Set(this.#entriesOf(key).map(({ buffer }) => buffer));
     for (const [name, { bytes }] of this.#disk.files)
       if (buffers.has(bytes.buffer)) this.#withNameless.add(name);
     this.#flipInEntries(key, 'key');
-    if (this.#opened === undefined) super.loseEntry(key);
+    if (this.#opened === undefined) this.#stored.delete(latin1(key));
   }
 
   /** Whether a damaged key is in a file without an index file. The next start would scan that file, and report all slots as lost. */
@@ -395,6 +424,14 @@ export class LogDisk extends VirtualDisk {
   /** Flips a bit of the key's entry in the synced bytes too, so that a power loss does not undo the damage. */
   rot(key: Uint8Array, part: 'key' | 'value'): void {
     this.#flipInEntries(key, part, true);
+  }
+
+  /** Shows the damage to {@link get} while no engine reads the files. */
+  #flipStored(key: Uint8Array, bytes: readonly number[]): void {
+    if (this.#opened !== undefined) return;
+    const stored = Uint8Array.from(this.#stored.get(latin1(key)) ?? []);
+    for (const byte of bytes) stored[byte]! ^= 1;
+    this.#stored.set(latin1(key), stored);
   }
 
   #flipInEntries(key: Uint8Array, part: 'key' | 'value', isLasting = false): void {

@@ -1,4 +1,5 @@
 /** Lists the keys in the files of a log engine at once. The engine's own iterator would need time to pass. */
+import { latin1 } from '../../src/base/bytes.js';
 import { FILE_HEADER_WORDS } from '../../src/storage/log/data-file.js';
 import {
   ENTRY,
@@ -9,7 +10,6 @@ import {
   keyLengthAt,
 } from '../../src/storage/log/log-entry.js';
 import type { VirtualFiles } from './virtual-directory.js';
-import { latin1 } from './virtual-disk.js';
 
 /** @returns as latin1 strings the keys of all entries, also of outdated ones. It verifies nothing, so ask the engine for each. */
 export function loggedKeys({ files }: VirtualFiles): Set<string> {

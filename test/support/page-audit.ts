@@ -19,8 +19,7 @@ import {
   slotOfEngineKey,
 } from '../../src/storage/keyspace.js';
 import { checkRecord, recordRoot } from '../../src/version/record.js';
-import { LogDisk } from './log-disk.js';
-import type { VirtualDisk } from './virtual-disk.js';
+import type { LogDisk } from './log-disk.js';
 
 const hasher = await loadKeyHasher();
 const PAGE_KEYS = pageRange();
@@ -39,7 +38,7 @@ export class PageAudit {
   /** The audits of all disks while this node is recovering, and otherwise none. */
   recoverySources = (): readonly PageAudit[] => [];
   readonly #name: string;
-  readonly #disk: VirtualDisk;
+  readonly #disk: LogDisk;
   readonly #onProblem: (problem: string) => void;
   /** Keys that have had a root or a page. */
   readonly #keys = new Set<string>();
@@ -57,17 +56,17 @@ export class PageAudit {
    * Observes the engines that the disk creates from now on.
    * @param onProblem receives only the first, because later commits would repeat it.
    */
-  constructor(name: string, disk: VirtualDisk, onProblem: (problem: string) => void) {
+  constructor(name: string, disk: LogDisk, onProblem: (problem: string) => void) {
     this.#name = name;
     this.#disk = disk;
     this.#onProblem = onProblem;
     const [engine, damageLog] = [disk.engine.bind(disk), disk.damageLog.bind(disk)];
     disk.engine = (clock) => this.#observe(engine(clock));
-    disk.damageLog = (isAllLost) => {
-      this.#hasDamagedFile = disk instanceof LogDisk;
-      damageLog(isAllLost);
+    disk.damageLog = () => {
+      this.#hasDamagedFile = true;
+      damageLog();
     };
-    if (disk instanceof LogDisk) this.#observeFailingReads(disk);
+    this.#observeFailingReads(disk);
   }
 
   isComplete(key: string): boolean {

@@ -12,11 +12,11 @@ import type { Network } from '../../src/ports/network.js';
 import type { TlsStatus } from '../../src/ports/tls.js';
 import type { KeyHasher } from '../../src/ring/hash.js';
 import type { Audit } from './audit/audit.js';
+import type { LogDisk } from './log-disk.js';
 import { NodeClock } from './node-clock.js';
 import { believeOwnClock } from './own-clock.js';
 import type { VirtualClock } from './virtual-clock.js';
 import { virtualCrypto } from './virtual-crypto.js';
-import type { VirtualDisk } from './virtual-disk.js';
 import { VirtualLineFile } from './virtual-line-file.js';
 import { VirtualMemory } from './virtual-memory.js';
 import type { VirtualNetwork } from './virtual-network.js';
@@ -33,7 +33,7 @@ export interface MachineEnvironment {
 }
 
 export class VirtualMachine {
-  readonly disk: VirtualDisk;
+  readonly disk: LogDisk;
   /** The options of the next start. */
   options: NodeOptions;
   /** Read at each start. The node sees later changes to the object, as it would changes to its files. */
@@ -67,7 +67,7 @@ export class VirtualMachine {
   #driftSinceMs = 0;
   #onExit: (() => void) | undefined;
 
-  constructor(name: string, options: NodeOptions, disk: VirtualDisk, environment: MachineEnvironment) {
+  constructor(name: string, options: NodeOptions, disk: LogDisk, environment: MachineEnvironment) {
     this.#name = name;
     this.options = options;
     this.disk = disk;
@@ -90,7 +90,7 @@ export class VirtualMachine {
       random: new SeededRandom(random.u32()),
       network: this.#network(),
       engine,
-      disk: this.disk.space?.(),
+      disk: this.disk.space(),
       minorityFile: this.minorityFile,
       eventFile: {
         read: async () => this.eventFile.text,

@@ -159,8 +159,6 @@ export const fail: StepKind = {
   take(world, [name]) {
     const site = world.sites.get(name!);
     if (site === undefined || site.disk.failure !== undefined) return false;
-    // A LevelDB does not know afterwards what was in the end of its log.
-    if (world.options.engine === 'level' && !world.isWhole) return false;
     world.tell?.(`the disk of ${name} is full`);
     site.disk.failure = 'no space left on device';
     return true;

@@ -105,7 +105,7 @@ t.test('a key is unreadable only if it is corrupt on a majority', async (t) => {
 });
 
 t.test('the log engine lists records that are not in memory', async (t) => {
-  const { cluster } = await filled({ nodes: ['a'], storage: 'log' });
+  const { cluster } = await filled({ nodes: ['a'] });
   await cluster.restart('a');
   t.strictSame(await listerOn(cluster).keys({ isReverse: true }), KEYS.toReversed());
 });

@@ -18,7 +18,6 @@ async function twins(options: ClusterOptions = {}) {
   const nodes = ['a', 'b', 'c', 'd'];
   const cluster = await Cluster.formed({
     nodes,
-    storage: 'log',
     ...options,
     options: { pageBytes: 16, ...options.options },
   });

@@ -58,25 +58,23 @@ t.test('the sources keep a replaced tree for as long as a slow replica copies it
   await paged.swept();
 });
 
-for (const storage of ['level', 'log'] as const) {
-  t.test(`a tree moves to a new node under writes, on the ${storage} engine`, async (t) => {
-    const paged = await PagedCluster.withFields(600, { storage, options: { cacheBytes: 1 << 22 } });
-    const { cluster } = paged;
-    const stop = await paged.keepWriting('a', 600, 50);
-    cluster.add('d');
-    await cluster.until(cluster.start('d'));
-    await cluster.linked();
-    await cluster.settled();
-    t.equal(await cluster.change('a', 'leave', { name: 'c' }), 'done');
-    await cluster.eventually(() => cluster.isRemoved('c'));
-    t.strictSame(await stop(), []);
-    await paged.converged(['a', 'b', 'd']);
-    const fields = await paged.run('a', 'HGETALL h');
-    cluster.crash('a');
-    t.equal(await paged.run('d', 'HGETALL h'), fields);
-    await paged.swept(['b', 'c', 'd']);
-  });
-}
+t.test('a tree moves to a new node under writes', async (t) => {
+  const paged = await PagedCluster.withFields(600, { options: { cacheBytes: 1 << 22 } });
+  const { cluster } = paged;
+  const stop = await paged.keepWriting('a', 600, 50);
+  cluster.add('d');
+  await cluster.until(cluster.start('d'));
+  await cluster.linked();
+  await cluster.settled();
+  t.equal(await cluster.change('a', 'leave', { name: 'c' }), 'done');
+  await cluster.eventually(() => cluster.isRemoved('c'));
+  t.strictSame(await stop(), []);
+  await paged.converged(['a', 'b', 'd']);
+  const fields = await paged.run('a', 'HGETALL h');
+  cluster.crash('a');
+  t.equal(await paged.run('d', 'HGETALL h'), fields);
+  await paged.swept(['b', 'c', 'd']);
+});
 
 t.test('the pages of a move count as its copied bytes', async (t) => {
   const paged = await PagedCluster.withFields(1500, { nodes: ['a', 'b'] });

@@ -5,7 +5,6 @@ import { show } from '../../clients/resp-reply.js';
 import { conditionTexts } from '../../monitoring/condition-texts.js';
 import { setCapacity } from '../../support/capacity.js';
 import { addressOf, Cluster } from '../../support/cluster.js';
-import type { LogDisk } from '../../support/log-disk.js';
 import { RespClient } from '../../support/resp-client.js';
 
 export const MIB = 1024 * 1024;
@@ -28,10 +27,9 @@ export class CacheCluster {
   static async start(nodes: readonly string[], diskBytes?: number): Promise<CacheCluster> {
     const memoryLimitBytes = diskBytes === undefined ? 128 * MIB : 0;
     const options = { tombstoneGraceMs: GRACE_MS, memoryLimitBytes, cacheBytes: 16 * 1024 };
-    const cluster = new Cluster({ nodes, storage: 'log', options });
+    const cluster = new Cluster({ nodes, options });
     if (diskBytes !== undefined)
-      for (const name of nodes)
-        (cluster.disk(name) as LogDisk).limitTo(name === 'a' ? diskBytes : 1024 * MIB);
+      for (const name of nodes) cluster.disk(name).limitTo(name === 'a' ? diskBytes : 1024 * MIB);
     const founders = nodes.length === 1 ? {} : { join: nodes.map(addressOf), bootstrapExpect: nodes.length };
     await cluster.until(Promise.all(nodes.map((name) => cluster.machine(name).start(founders))));
     await cluster.linked();

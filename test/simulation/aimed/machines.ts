@@ -24,7 +24,7 @@ export class Machines {
   }
 
   disk(name: string): LogDisk {
-    return this.#cluster.disk(name) as LogDisk;
+    return this.#cluster.disk(name);
   }
 
   takeDown(name: string): void {

@@ -43,7 +43,6 @@ export async function runAimed(cell: Cell, seed: number, onLine?: LineSink): Pro
   const cluster = await Cluster.formed({
     seed,
     audit: new Audit({ isDurable: !isSecondLoss(cell), onProblem }),
-    storage: 'log',
     options: { ...OPTIONS, fsync, ...(isCold && { cacheBytes: TINY_CACHE_BYTES }) },
     onLog: (node, level, message, fields) => {
       if (level !== 'debug') transcript?.tell(node, `${level}: ${message} ${JSON.stringify(fields)}`);

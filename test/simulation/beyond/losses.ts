@@ -1,5 +1,4 @@
 /** The ways in which a node loses data. Unlike the faults of `../forgetting-faults.ts`, they strike any number of nodes together. */
-import { LogDisk } from '../../support/log-disk.js';
 import { pick } from '../fault.js';
 import { setFlags } from '../restarts.js';
 import { pickWeighted } from '../weighted.js';
@@ -23,21 +22,14 @@ function wipe(site: Site, name: string): Loss {
 function damage(site: Site, name: string, key: string): Loss | undefined {
   const { cluster, random } = site;
   const disk = cluster.disk(name);
-  if (disk instanceof LogDisk) {
-    const holding = disk.oldFiles(cluster.engineKey(key));
-    const files = holding.length > 0 ? holding : disk.oldFiles();
-    if (files.length === 0) return undefined;
-    const file = pick(files, random);
-    if (site.chance(0.6)) {
-      disk.removeFile(file);
-      site.onFault('missing-file', name, file);
-    } else site.onFault('damaged-file', name, disk.damageOneOf([file, file.replace('.data', '.index')]));
-  } else {
-    // The emulated LevelDB has the node's identity only in its first log.
-    if (disk.openings < 2) return undefined;
-    disk.damageLog(site.chance(0.3));
-    site.onFault('damaged-log', name);
-  }
+  const holding = disk.oldFiles(cluster.engineKey(key));
+  const files = holding.length > 0 ? holding : disk.oldFiles();
+  if (files.length === 0) return undefined;
+  const file = pick(files, random);
+  if (site.chance(0.6)) {
+    disk.removeFile(file);
+    site.onFault('missing-file', name, file);
+  } else site.onFault('damaged-file', name, disk.damageOneOf([file, file.replace('.data', '.index')]));
   setFlags(cluster, name, { join: true });
   return { kind: 'damage' };
 }

@@ -20,7 +20,7 @@ const COLLECT_EVERY = 5;
 export async function runBeyondSeeds(
   seeds: Iterable<number> | ((totals: BeyondTotals) => Iterable<number>),
   print: LineSink,
-  given: Pick<GivenOptions, 'nodes' | 'engine'> = {},
+  given: Pick<GivenOptions, 'nodes'> = {},
   isTraced = false,
 ): Promise<BeyondTotals> {
   const failed: number[] = [];
@@ -34,7 +34,7 @@ export async function runBeyondSeeds(
     for (const kind of Object.keys(reads) as (keyof ReadCounts)[]) reads[kind] += result.reads[kind];
     for (const [kind, times] of result.faults) add(faults, kind, times);
     for (const exception of result.exceptions) add(exceptions, exception, 1);
-    const cluster = `${shape.nodes} nodes, N=${shape.replicas}, ${shape.engine}, fsync ${shape.fsync}`;
+    const cluster = `${shape.nodes} nodes, N=${shape.replicas}, fsync ${shape.fsync}`;
     const struck = [...result.faults.values()].reduce((sum, times) => sum + times, 0);
     const verdict = violations.length === 0 ? 'ok  ' : 'FAIL';
     print(

@@ -4,7 +4,6 @@
  */
 import { messageOf } from '../../../src/base/errors.js';
 import { OWNERS } from '../../../src/wire/message-type.js';
-import { LogDisk } from '../../support/log-disk.js';
 import { pick } from '../fault.js';
 import { isVoting, setFlags, untilReport } from '../restarts.js';
 import type { LineSink } from '../transcript.js';
@@ -231,15 +230,13 @@ class Run {
   #launch(name: string, aftermath: Aftermath): Promise<boolean> {
     const { cluster, transcript } = this.#site;
     const [machine, disk] = [cluster.machine(name), cluster.disk(name)];
-    const onOpened = (): void => {
+    disk.onOpened = () => {
       aftermath.onOpened(name);
       aftermath.onConnected();
     };
     transcript.tell('operator', `start ${name}`);
     aftermath.onStarting(name);
-    disk.onOpened = onOpened;
     const started = cluster.start(name);
-    if (!(disk instanceof LogDisk)) onOpened();
     const { node } = machine;
     return started.then(
       () => true,

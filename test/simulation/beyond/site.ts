@@ -5,7 +5,6 @@ import type { FsyncPolicy } from '../../../src/storage/commit/group-committer.js
 import { Audit } from '../../support/audit/audit.js';
 import { Cluster } from '../../support/cluster.js';
 import { pick } from '../fault.js';
-import type { SimulatedEngine } from '../options.js';
 import { FSYNC_POLICIES } from '../options.js';
 import { type LineSink, Transcript } from '../transcript.js';
 
@@ -14,7 +13,6 @@ export type LossKind = 'wipe' | 'damage' | 'corrupt' | 'power' | 'rollback';
 export interface Shape {
   readonly nodes: number;
   readonly replicas: number;
-  readonly engine: SimulatedEngine;
   readonly fsync: FsyncPolicy;
   /** Strikes these losses wherever they apply; by default any. */
   readonly losses?: readonly LossKind[];
@@ -53,15 +51,13 @@ export class Site {
     this.shape = {
       nodes: pick([1, 2, 3, 3, 3, 3, 3, 3, 4, 5], random),
       replicas: pick([2, 3, 3, 3, 3, 3, 3, 5], random),
-      engine: 'log',
       fsync: pick(FSYNC_POLICIES, random),
       ...given,
     };
-    const { nodes, replicas, engine, fsync } = this.shape;
+    const { nodes, replicas, fsync } = this.shape;
     this.cluster = new Cluster({
       seed,
       nodes: NAMES.slice(0, nodes),
-      storage: engine,
       audit: new Audit({ isDurable: false, onProblem: (problem) => this.onViolation(`audit: ${problem}`) }),
       options: { replicas, fsync },
       onLog: (node, level, message, fields) => {

@@ -4,15 +4,15 @@ import { latin1 } from '../../../src/base/bytes.js';
 import { LIVE } from '../../../src/storage/ordered/changes.js';
 import { StoredIndex } from '../../../src/storage/ordered/stored-index.js';
 import { type IndexStorage, UnreadableIndex } from '../../../src/storage/ordered/stored-values.js';
-import type { VirtualDisk } from '../../support/virtual-disk.js';
+import type { LogDisk } from '../../support/log-disk.js';
 import type { IndexedState } from '../checkers/indexes.js';
 
 export class DiskIndex {
   /** What has been read from the disk. */
   readonly entries: [key: Uint8Array, value: Uint8Array | undefined][] = [];
-  readonly #disk: VirtualDisk;
+  readonly #disk: LogDisk;
 
-  constructor(disk: VirtualDisk) {
+  constructor(disk: LogDisk) {
     this.#disk = disk;
   }
 

@@ -122,7 +122,7 @@ const queuedOverlooked: PlantedBug = {
   },
 };
 
-const BLACKOUTS = { faults: ['blackout'], nodes: 3, replicas: 3, engine: 'log', changeEveryMs: 0 } as const;
+const BLACKOUTS = { faults: ['blackout'], nodes: 3, replicas: 3, changeEveryMs: 0 } as const;
 
 const tearIsALoss: PlantedBug = {
   name: 'a torn batch is a lost tail in every fsync mode',

@@ -24,7 +24,7 @@ const acknowledgedBeforeDisk: PlantedBug = {
 
 const acknowledgedBeforeFile: PlantedBug = {
   name: 'the log engine acknowledges what its file does not have yet',
-  run: explored({ engine: 'log', nodes: 4, clients: 3, budgetMs: 2000, weights: ORDER_ONLY }),
+  run: explored({ nodes: 4, clients: 3, budgetMs: 2000, weights: ORDER_ONLY }),
   violation: /^audit: cache/,
   plant() {
     const { write } = LogBatch.prototype;

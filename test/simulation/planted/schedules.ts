@@ -13,7 +13,6 @@ export const PLAN: GivenPlan = {
   clients: 4,
   budgetMs: 10_000,
   fsync: 'always',
-  engine: 'log',
   graceMs: 60_000,
   isSettled: true,
   isAtomic: true,
@@ -95,7 +94,7 @@ export const writeToColdReplicas = scheduled(
     ['a b', 'a d', 'b a', 'd a'].flatMap((link) => Array(4).fill(`message ${link}`)),
   ],
   undefined,
-  { engine: 'log', isCold: true },
+  { isCold: true },
 );
 
 /** A newer write overtakes the write-back, so the older write is dead, and is sent again. */

@@ -23,7 +23,6 @@ function dense(given: GivenOptions): Finder {
     nodes: 3,
     replicas: 3,
     weights: [1, 1, 1, 1],
-    engine: 'log',
     fsync: 'everysec',
     clients: 3,
     thinkMs: 100,

@@ -9,7 +9,6 @@ import { type PlantedBug, patch } from './planted-bug.js';
 
 const EVICTING: GivenOptions = {
   ...SHORT,
-  engine: 'log',
   cacheBytes: TINY_CACHE_BYTES,
   changeEveryMs: 0,
   faults: ['one-way', 'slow-link', 'bit-flip'],

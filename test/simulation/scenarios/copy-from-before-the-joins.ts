@@ -18,7 +18,7 @@ export const copyFromBeforeTheJoins: Scenario = {
 };
 
 async function restoreFounder(world: World, { copied, join }: Variant): Promise<void> {
-  const cluster = world.machines({ storage: 'log', options: { fsync: 'always' } });
+  const cluster = world.machines({ options: { fsync: 'always' } });
   await world.until(cluster.start('a'));
   await cluster.run(WITNESSED_MS);
   if (copied === 'stopped') await cluster.stop('a');

@@ -5,8 +5,7 @@ export const dataDirectoryReplacedWhileRunning: Scenario = {
   story:
     'Node b’s file system is unmounted while it runs, so it finds an empty data directory when it reopens its storage. It stays in the storage-failed state instead of reporting keys as absent, and resumes serving when the file system returns.',
   async run(world) {
-    // Each engine has its own way to notice.
-    const cluster = await world.formed({ storage: world.seed % 2 === 1 ? 'log' : 'level' });
+    const cluster = await world.formed();
     const keys = keysOf(20);
     // Only b and c hold them.
     world.crash('a');

@@ -1,4 +1,3 @@
-import type { LogDisk } from '../../support/log-disk.js';
 import { RespClient } from '../../support/resp-client.js';
 import { keysOf, type Scenario } from '../scenario.js';
 
@@ -12,7 +11,7 @@ export const failedFsyncDropsAPage: Scenario = {
     'A single node with fsync everysec changes a paged hash, and its next fsync fails and drops 4 KiB of the log, at another place each time. The node loses only the last changes, and every field stays readable.',
   async run(world) {
     const cluster = world.machines({ nodes: ['a'], options: { pageBytes: 2048, fsync: 'everysec' } });
-    const disk = cluster.disk('a') as LogDisk;
+    const disk = cluster.disk('a');
     // With files of the default size, no rotation fsyncs the log in between.
     disk.limitTo(2 ** 32);
     await cluster.until(cluster.start('a'));

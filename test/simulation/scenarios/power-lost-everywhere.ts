@@ -6,9 +6,9 @@ const OUTAGES = 12;
 export const powerLostEverywhere: Scenario = {
   name: 'power-lost-everywhere',
   story:
-    'With the log engine, N=1 and fsync=always, all nodes repeatedly lose power right after a write is acknowledged. Each write is present after the restart.',
+    'With N=1 and fsync=always, all nodes repeatedly lose power right after a write is acknowledged. Each write is present after the restart.',
   async run(world) {
-    const cluster = await world.formed({ storage: 'log', options: { replicas: 1, fsync: 'always' } });
+    const cluster = await world.formed({ options: { replicas: 1, fsync: 'always' } });
     for (let i = 1; i <= OUTAGES; i++) {
       world.equal(await world.set('a', 'k', `${i}`), 'done', 'the write before the outage');
       for (const name of cluster.names) cluster.losePower(name);

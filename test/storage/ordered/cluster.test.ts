@@ -33,23 +33,18 @@ async function filled({ options, ...rest }: ClusterOptions = {}): Promise<Cluste
   return cluster;
 }
 
-for (const storage of ['level', 'log'] as const) {
-  t.test(
-    `${storage}: a new or crashed node needs no build, but one that may have lost its tail does`,
-    async (t) => {
-      const cluster = await filled({ storage, options: { fsync: 'everysec' } });
-      t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
-      await cluster.restart('a');
-      t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
-      cluster.losePower('a');
-      await cluster.restart('a');
-      await completed(cluster);
-      t.equal(statusOf(cluster).builds, 1);
-      await cluster.stop('a');
-      t.equal(await assertIndexed(cluster.disk('a').content), KEYS.length);
-    },
-  );
-}
+t.test('a new or crashed node needs no build, but one that may have lost its tail does', async (t) => {
+  const cluster = await filled({ options: { fsync: 'everysec' } });
+  t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
+  await cluster.restart('a');
+  t.matchStrict(statusOf(cluster), { state: 'complete', builds: 0 });
+  cluster.losePower('a');
+  await cluster.restart('a');
+  await completed(cluster);
+  t.equal(statusOf(cluster).builds, 1);
+  await cluster.stop('a');
+  t.equal(await assertIndexed(cluster.disk('a').content), KEYS.length);
+});
 
 t.test(
   'existing keys are indexed once the feature level rises, and again if the head was never stored',
@@ -82,7 +77,7 @@ t.test('the index follows a slot move, its purge and tombstone GC', async (t) =>
 });
 
 t.test('a corrupt key of the index does not count as lost data in the log engine', async (t) => {
-  const cluster = await filled({ storage: 'log' });
+  const cluster = await filled();
   await cluster.stop('a');
   cluster.disk('a').corrupt(descriptorKey(1), -4);
   await cluster.restart('a');
@@ -94,7 +89,7 @@ t.test('a corrupt key of the index does not count as lost data in the log engine
 });
 
 t.test('corrupt keys that the next index does not overwrite cause only one build', async (t) => {
-  const cluster = await filled({ storage: 'log' });
+  const cluster = await filled();
   await cluster.stop('a');
   const machine = cluster.machine('a');
   for (const id of [1, 2]) machine.disk.corrupt(descriptorKey(id), -4);

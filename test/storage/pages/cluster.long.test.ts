@@ -9,44 +9,34 @@ const FIELDS = Array.from({ length: 100 }, (_, i) => `f${i} value`).join(' ');
 const KEPT = Array.from({ length: 8 }, (_, i) => `kept-${i}`);
 const NODES = ['a', 'b'];
 
-for (const storage of ['level', 'log'] as const) {
-  t.test(
-    `${storage}: deleted, overwritten, expired and moved keys leave no page, even after a crash`,
-    async (t) => {
-      const cluster = await Cluster.formed({ nodes: NODES, storage, options: { pageBytes: 64 } });
-      const isSwept = (name: string): boolean => {
-        const { unsweptKeys, unlistedSlots } = cluster.machine(name).node!.status().storage!.pages;
-        return unsweptKeys + unlistedSlots === 0;
-      };
-      const client = await RespClient.connect(cluster, 'a');
-      await client.lines(
-        ...[...KEPT, 'deleted', 'overwritten', 'expired'].map((key) => `HSET ${key} ${FIELDS}`),
-      );
-      await cluster.eventually(() => NODES.every(isSwept));
-      await client.lines('DEL deleted', 'SET overwritten v', 'PEXPIRE expired 100');
-      await cluster.restart('b');
-      await cluster.settled();
-      t.equal(await cluster.change('a', 'replicas', { replicas: 1, force: true }), 'done');
-      await cluster.run(30_000);
-      await cluster.eventually(() => NODES.every(isSwept));
+t.test('deleted, overwritten, expired and moved keys leave no page, even after a crash', async (t) => {
+  const cluster = await Cluster.formed({ nodes: NODES, options: { pageBytes: 64 } });
+  const isSwept = (name: string): boolean => {
+    const { unsweptKeys, unlistedSlots } = cluster.machine(name).node!.status().storage!.pages;
+    return unsweptKeys + unlistedSlots === 0;
+  };
+  const client = await RespClient.connect(cluster, 'a');
+  await client.lines(...[...KEPT, 'deleted', 'overwritten', 'expired'].map((key) => `HSET ${key} ${FIELDS}`));
+  await cluster.eventually(() => NODES.every(isSwept));
+  await client.lines('DEL deleted', 'SET overwritten v', 'PEXPIRE expired 100');
+  await cluster.restart('b');
+  await cluster.settled();
+  t.equal(await cluster.change('a', 'replicas', { replicas: 1, force: true }), 'done');
+  await cluster.run(30_000);
+  await cluster.eventually(() => NODES.every(isSwept));
 
-      const keysWithPages: string[] = [];
-      for (const name of NODES) {
-        await cluster.stop(name);
-        const pages = [...cluster.disk(name).content.keys()].flatMap(
-          (id) => parsePageKey(latin1Bytes(id)) ?? [],
-        );
-        keysWithPages.push(...new Set(pages.map(({ key }) => latin1(key))));
-      }
-      t.strictSame(keysWithPages.sort(), KEPT);
-    },
-  );
-}
+  const keysWithPages: string[] = [];
+  for (const name of NODES) {
+    await cluster.stop(name);
+    const pages = [...cluster.disk(name).content.keys()].flatMap((id) => parsePageKey(latin1Bytes(id)) ?? []);
+    keysWithPages.push(...new Set(pages.map(({ key }) => latin1(key))));
+  }
+  t.strictSame(keysWithPages.sort(), KEPT);
+});
 
 t.test('garbage is found although damage has dropped the list of the slots that have pages', async (t) => {
   const cluster = await Cluster.formed({
     nodes: ['a'],
-    storage: 'log',
     options: { pageBytes: 64, replicas: 1 },
   });
   const client = await RespClient.connect(cluster, 'a');

@@ -165,30 +165,26 @@ if (IS_LONG)
     t.equal(pages.length, 2, 'a page resolves a bounded number of intents');
   });
 
-for (const storage of sampleOf(['level', 'log'] as const, 2))
-  t.test(`${storage}: a backup resolves intents as of its cut, and fetches each record once`, async (t) => {
-    const cluster = await Cluster.formed({ storage, options: { tombstoneGraceMs: 1000 } });
-    const { content, resume } = await leaveBoth(cluster);
-    const backup = await new BackupClient(cluster, 'b').begin();
-    resume();
-    await cluster.run(100);
-    await cluster.until(transact(cluster, { c2: 'later', c4: 'later' }));
-    await cluster.run(5000);
-    t.ok(
-      (await scanPages(cluster)).flat().includes('p3=new@0'),
-      'the pending transaction has committed since',
-    );
-    cluster.crash('a');
-    const lookups = t.capture(View.prototype, 'lookUp', View.prototype.lookUp);
-    const { records, cursor } = await backup.call({ op: 'page' });
-    t.strictSame(
-      [
-        unpackRecords(records as Uint8Array)
-          .map(textOf)
-          .sort(),
-        cursor,
-      ],
-      [content, null],
-    );
-    t.equal(lookups().filter(({ args }) => args[0].values).length, 2);
-  });
+t.test('a backup resolves intents as of its cut, and fetches each record once', async (t) => {
+  const cluster = await Cluster.formed({ options: { tombstoneGraceMs: 1000 } });
+  const { content, resume } = await leaveBoth(cluster);
+  const backup = await new BackupClient(cluster, 'b').begin();
+  resume();
+  await cluster.run(100);
+  await cluster.until(transact(cluster, { c2: 'later', c4: 'later' }));
+  await cluster.run(5000);
+  t.ok((await scanPages(cluster)).flat().includes('p3=new@0'), 'the pending transaction has committed since');
+  cluster.crash('a');
+  const lookups = t.capture(View.prototype, 'lookUp', View.prototype.lookUp);
+  const { records, cursor } = await backup.call({ op: 'page' });
+  t.strictSame(
+    [
+      unpackRecords(records as Uint8Array)
+        .map(textOf)
+        .sort(),
+      cursor,
+    ],
+    [content, null],
+  );
+  t.equal(lookups().filter(({ args }) => args[0].values).length, 2);
+});
