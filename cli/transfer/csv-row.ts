@@ -3,7 +3,7 @@
  * apostrophe, which an import with the same columns removes. Bytes that are not UTF-8 go in the base64 columns.
  */
 import { assert } from '../../src/base/errors.js';
-import { textOf, toBase64 } from '../../src/base/text-bytes.js';
+import { textOf } from '../../src/base/text-bytes.js';
 import { isCollection } from '../../src/collections/collection.js';
 import type { RecordLine } from './record-line.js';
 
@@ -28,8 +28,8 @@ export function formatRecordRow({ key, value: bytes, expiresAtMs }: RecordLine, 
       escapeFormula(keyText ?? ''),
       escapeFormula(valueText ?? ''),
       expiresAtMs === null ? '' : new Date(expiresAtMs).toISOString(),
-      keyText === undefined ? toBase64(key) : '',
-      valueText === undefined ? toBase64(bytes) : '',
+      keyText === undefined ? key.toBase64() : '',
+      valueText === undefined ? bytes.toBase64() : '',
     ],
     delimiter,
   );

@@ -25,12 +25,8 @@ export function fromBase64(base64: string): Uint8Array | undefined {
   return bytes.toString('base64') === base64 ? bytes : undefined;
 }
 
-export function toBase64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64');
-}
-
 /** The JSON form of bytes: `{ [name]: text }`, or `{ [name + 'Base64']: … }` if they are not valid UTF-8. */
 export function jsonBytes(name: string, bytes: Uint8Array): Record<string, string> {
   const text = textOf(bytes);
-  return text === undefined ? { [`${name}Base64`]: toBase64(bytes) } : { [name]: text };
+  return text === undefined ? { [`${name}Base64`]: bytes.toBase64() } : { [name]: text };
 }

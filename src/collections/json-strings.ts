@@ -1,7 +1,7 @@
 /** Converts the strings of a collection, which have one character per byte, to and from those of its JSON form. */
 import { latin1 } from '../base/bytes.js';
 import { definite, type KvError } from '../base/errors.js';
-import { fromBase64, textOf, toBase64, utf8Of } from '../base/text-bytes.js';
+import { fromBase64, textOf, utf8Of } from '../base/text-bytes.js';
 
 export type Conversion = (bytes: string) => string;
 
@@ -9,7 +9,7 @@ const NOT_ASCII = /[\u0080-\uffff]/;
 
 /** Only for a string that passes {@link isUtf8}. */
 export const asText: Conversion = (bytes) => decoded(bytes)!;
-export const asBase64: Conversion = (bytes) => toBase64(Buffer.from(bytes, 'latin1'));
+export const asBase64: Conversion = (bytes) => Buffer.from(bytes, 'latin1').toBase64();
 
 export function isUtf8(bytes: string): boolean {
   return decoded(bytes) !== undefined;

@@ -6,7 +6,6 @@ import type { Identity } from '../../../src/base/identity.js';
 import { ApiError, unreachableError } from '../api/api-error.js';
 import { authorization, lastFailure, requestJson } from '../api/client.js';
 import { poll } from '../api/poll.js';
-import { toBase64 } from '../format.js';
 import { readSetting, writeSetting } from '../storage.js';
 import { Store, useStore } from '../store.js';
 import { clearAnnouncements } from '../ui/announce.js';
@@ -54,7 +53,7 @@ export function useDenial(ability: Ability): string | undefined {
  * @throws ApiError
  */
 export async function signIn(user: string, password: string): Promise<void> {
-  const token = toBase64(new TextEncoder().encode(`${user}:${password}`));
+  const token = new TextEncoder().encode(`${user}:${password}`).toBase64();
   const header = user === '' && password === '' ? undefined : `Basic ${token}`;
   const identity = await fetchIdentity(header === undefined ? {} : { Authorization: header });
   authorization.set(header);

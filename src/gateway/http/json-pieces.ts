@@ -3,7 +3,7 @@
  * never converted at once. An empty piece is a point at which the conversion may pause.
  */
 
-import { textOf, toBase64 } from '../../base/text-bytes.js';
+import { textOf } from '../../base/text-bytes.js';
 import { spendOnScan } from '../../base/work-meter.js';
 import { isCollection, typeOf, type Value } from '../../collections/collection.js';
 import { collectionJsonPieces, valueJson } from '../../collections/json.js';
@@ -86,11 +86,11 @@ export function* valuePieces(value: Value): Generator<string> {
 
 /** A JSON string. As text, invalid UTF-8 becomes U+FFFD. */
 export function* stringPieces(bytes: Uint8Array, isBase64: boolean): Generator<string> {
-  if (!isLarge(bytes)) return yield JSON.stringify(isBase64 ? toBase64(bytes) : decoder.decode(bytes));
+  if (!isLarge(bytes)) return yield JSON.stringify(isBase64 ? bytes.toBase64() : decoder.decode(bytes));
   yield '"';
   if (isBase64)
     for (let at = 0; at < bytes.length; at += PIECE_BYTES)
-      yield toBase64(bytes.subarray(at, at + PIECE_BYTES));
+      yield bytes.subarray(at, at + PIECE_BYTES).toBase64();
   else for (const part of textParts(bytes)) yield JSON.stringify(decoder.decode(part)).slice(1, -1);
   yield '"';
 }

@@ -1,6 +1,6 @@
 /** The lines of MONITOR, in Redis's format: `1700000000.123456 [0 10.0.0.7:51234] "SET" "k" "v"`. They are printable ASCII. */
 import { latin1, latin1Bytes, toBytes } from '../../base/bytes.js';
-import { textOf, toBase64 } from '../../base/text-bytes.js';
+import { textOf } from '../../base/text-bytes.js';
 
 /** Including the command's name. */
 export const WORDS_SHOWN_MAX = 32;
@@ -73,7 +73,7 @@ export function monitorJson(line: string): MonitorJson | undefined {
   const [, seconds, database, client, words] = match;
   const args = Array.from(words!.matchAll(/"((?:[^"\\]|\\.)*)"/g), ([, word]) => {
     const bytes = latin1Bytes(word!.replace(/\\(x..|.)/g, (_, code: string) => unescaped(code)));
-    return textOf(bytes) ?? { base64: toBase64(bytes) };
+    return textOf(bytes) ?? { base64: bytes.toBase64() };
   });
   return { at: Math.round(Number(seconds) * 1000), db: Number(database), client: client!, args };
 }

@@ -3,7 +3,6 @@
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../../src/base/limits.js';
 import { hasCode, unreachableError } from '../../api/api-error.js';
 import { request, requestJson } from '../../api/client.js';
-import { fromBase64, toBase64 } from '../../format.js';
 import { hexByte } from './escapes.js';
 import { currentDatabase } from './place.js';
 import type { ExpiryQuery } from './ttl-choice.js';
@@ -48,7 +47,7 @@ export const PAGE_ELEMENTS = 50;
 /** Empty if the fields have no key. */
 export function keyOf({ key, keyBase64 = '' }: KeyFields): Uint8Array {
   if (key !== undefined) return new TextEncoder().encode(key);
-  return fromBase64(keyBase64);
+  return Uint8Array.fromBase64(keyBase64);
 }
 
 export async function countKeys(prefix: Uint8Array, signal: AbortSignal): Promise<number> {
@@ -116,7 +115,7 @@ export function deleteKey(key: Uint8Array, seen: Entry): Promise<boolean> {
 
 /** The longest timeout, since a user would rather wait than get an indeterminate outcome. */
 function queryOf(key: Uint8Array) {
-  return { ...databaseQuery(), keyBase64: toBase64(key), timeout: `${REQUEST_TIMEOUT_MS_MAX}ms` };
+  return { ...databaseQuery(), keyBase64: key.toBase64(), timeout: `${REQUEST_TIMEOUT_MS_MAX}ms` };
 }
 
 function databaseQuery(): { db: number | undefined } {

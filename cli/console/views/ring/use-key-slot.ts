@@ -3,7 +3,6 @@ import { definite } from '../../../../src/base/errors.js';
 import { keyLengthProblem } from '../../../../src/base/limits.js';
 import { requestJson } from '../../api/client.js';
 import { type Resource, useResource } from '../../api/use-resource.js';
-import { toBase64 } from '../../format.js';
 import { parseEscaped } from '../keys/escapes.js';
 
 const TYPING_PAUSE_MS = 150;
@@ -21,6 +20,6 @@ async function slotOfKey(key: string, signal: AbortSignal): Promise<number> {
   if (problem !== undefined) throw problem;
   await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
   // In the path, the browser would normalize a key such as `..`.
-  const query = { keyBase64: toBase64(bytes) };
+  const query = { keyBase64: bytes.toBase64() };
   return (await requestJson<{ slot: number }>('v1/owners/', { query, signal })).slot;
 }

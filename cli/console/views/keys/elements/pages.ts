@@ -2,7 +2,6 @@
 import { equalBytes } from '../../../../../src/base/bytes.js';
 import { textOf } from '../../../../../src/base/text-bytes.js';
 import { type Command, pairsOf, type Redis } from '../../../api/redis.js';
-import { toBase64 } from '../../../format.js';
 import { PAGE_ELEMENTS, readKey } from '../key-requests.js';
 import { type Element, type ElementPage, elementsOfSlice } from './element.js';
 
@@ -170,7 +169,7 @@ async function deadlinesOf(redis: Redis, key: Uint8Array, fields: readonly Eleme
 
 /** The textual cursor of `src/ops/collections/scanning.ts` that starts at a name. */
 function cursorAt(name: Uint8Array): string {
-  return `@${toBase64(name).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`;
+  return `@${name.toBase64({ alphabet: 'base64url', omitPadding: true })}`;
 }
 
 function namedValues(reply: readonly Uint8Array[]): Element[] {
