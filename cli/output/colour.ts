@@ -1,5 +1,5 @@
-/** Terminal colours; the only file that imports picocolors. */
-import pico from 'picocolors';
+/** Terminal colours. */
+import { styleText } from 'node:util';
 import { ownSequence } from './terminal-filter.js';
 
 export interface Colour {
@@ -17,10 +17,9 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** If not `enabled`, the functions return their text unchanged. */
 export function colour(enabled: boolean): Colour {
-  const colours = pico.createColors(enabled);
-  if (!enabled) return colours;
   const paint = (name: keyof Colour) => {
-    const [open, close] = colours[name](' ').split(' ').map(ownSequence);
+    if (!enabled) return (text: string) => text;
+    const [open, close] = styleText(name, ' ', { validateStream: false }).split(' ').map(ownSequence);
     return (text: string) => `${open}${text}${close}`;
   };
   return {
