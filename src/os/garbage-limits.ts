@@ -77,8 +77,18 @@ export class GarbageLimits {
   }
 }
 
+let gc: NodeJS.GCFunction | undefined;
+
+/** V8's function that runs a garbage collection at once. */
+export function exposedGc(): NodeJS.GCFunction {
+  if (gc === undefined) {
+    setFlagsFromString('--expose-gc');
+    gc = runInNewContext('gc') as NodeJS.GCFunction;
+  }
+  return gc;
+}
+
 function processHeap(): Heap {
-  let gc: ((options?: { type: 'minor' }) => void) | undefined;
   return {
     sizes() {
       const { used_heap_size, external_memory } = getHeapStatistics();
@@ -90,13 +100,6 @@ function processHeap(): Heap {
       };
     },
     setFlag: setFlagsFromString,
-    collect(generation) {
-      if (gc === undefined) {
-        setFlagsFromString('--expose-gc');
-        gc = runInNewContext('gc') as NonNullable<typeof gc>;
-      }
-      if (generation === 'young') gc({ type: 'minor' });
-      else gc();
-    },
+    collect: (generation) => (generation === 'young' ? exposedGc()({ type: 'minor' }) : exposedGc()()),
   };
 }

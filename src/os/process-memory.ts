@@ -1,17 +1,15 @@
 /** The memory of this process, from the kernel and V8. */
 
-import { Session } from 'node:inspector';
 import { freemem, totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import { dropSpareMemory, limitSpareMemory } from '../base/spare-memory.js';
 import type { ProcessMemory } from '../ports/usage.js';
-import { GarbageLimits } from './garbage-limits.js';
+import { exposedGc, GarbageLimits } from './garbage-limits.js';
 import { residentBytes } from './process-usage.js';
 import { readText } from './text-file.js';
 
 const MIB = 1024 * 1024;
 
-let session: Session | undefined;
 let lastUsedBytes = 0;
 const garbage = new GarbageLimits();
 
@@ -62,18 +60,8 @@ export function usedBytesIn(status: string): number | undefined {
   return resident === undefined ? undefined : (Number(resident) + Number(swapped)) * 1024;
 }
 
-/**
- * `gc()` leaves the heap at its size, and Node.js 20 has no other call that shrinks it. The session is within the
- * process, and opens no port.
- */
-function shrinkHeap(): Promise<void> {
+/** An ordinary collection leaves the heap at its size. */
+async function shrinkHeap(): Promise<void> {
   dropSpareMemory();
-  return new Promise<void>((resolve) => {
-    if (session === undefined) {
-      session = new Session();
-      session.connect();
-    }
-    session.post('HeapProfiler.collectGarbage', () => resolve());
-    // The permission model denies the inspector. V8's own collections then have to do.
-  }).catch(() => {});
+  exposedGc()({ type: 'major', flavor: 'last-resort' });
 }
