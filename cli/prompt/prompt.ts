@@ -51,7 +51,7 @@ export async function runPrompt(options: PromptOptions): Promise<void> {
     isLeaving = await runner.onLine(line);
     if (isLeaving) break;
     lines.setPrompt(await label());
-    // Ctrl-D can be typed while a command runs. From Node.js 24 on, a closed editor throws.
+    // Ctrl-D can be typed while a command runs, and a closed editor throws.
     if (!isClosed) lines.prompt();
   }
   lines.close();

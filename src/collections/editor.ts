@@ -21,12 +21,11 @@ const EMPTY = new Map(
 );
 
 export abstract class Editor {
-  // Every command creates an editor. Node.js 20 defines the fields of a class with five subclasses through its runtime, so they are only assigned.
-  declare readonly type: CollectionType;
-  declare protected readonly entries: SectionEditor;
+  readonly type: CollectionType;
+  protected readonly entries: SectionEditor;
   /** Those that have been opened. */
-  declare protected readonly sections: (SectionEditor | undefined)[];
-  declare private from: Collection;
+  protected readonly sections: (SectionEditor | undefined)[];
+  private from: Collection;
 
   /** @param from must have this type. @param keepsOrder see {@link Collection.open}. */
   constructor(type: CollectionType, from = EMPTY.get(type)!, keepsOrder = false) {

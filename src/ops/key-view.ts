@@ -96,13 +96,10 @@ export function foundIn(
       : { value: typedValue(bytes, start, length), expiryMs: recordExpiryMs(bytes, start), version };
   if (version.time === 0 || !hasTransactionFields(bytes, start)) return found;
   const keptVersion = recordKeptVersion(bytes, start);
-  // Adding fields to a spread takes a microsecond each in Node.js 20, and every step of a transaction comes here.
   const holdsProvisional = isProvisional(bytes, start);
   return {
-    value: found.value,
-    expiryMs: found.expiryMs,
+    ...found,
     version: keptVersion ?? version,
-    watermark: found.watermark,
     isProvisional: holdsProvisional,
     endsWithRoot: holdsProvisional && holdsRoot(bytes, start),
     mark: recordMark(bytes, start),

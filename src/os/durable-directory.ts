@@ -7,7 +7,7 @@ import { withErrnoName } from './errno.js';
 export async function makeDirectory(path: string, mode?: number): Promise<void> {
   const absolute = resolve(path);
   const parent = dirname(absolute);
-  // `recursive: true` would loop forever where nothing can be created, as in /proc (Node 20 to 24).
+  // One level at a time, because each new directory needs an fsync of its parent.
   const isNew = await makeIfMissing(absolute, mode).catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT' || parent === absolute) throw error;
     await makeDirectory(parent, mode);

@@ -439,7 +439,7 @@ export class Proposer extends Request {
     super.finish();
   }
 
-  // Quorums and accounting. These are methods, because Node.js 20 reads a private getter through the runtime.
+  // Quorums and accounting. These are methods, because V8 reads a private getter through its runtime.
 
   #majority(): number {
     return majority(this.owners.length);

@@ -51,11 +51,6 @@ const SLOW_STEP: StepOptions = { timeoutMs: REQUEST_TIMEOUT_MS_MAX };
 
 const ignore = (): void => {};
 
-/** Adding a field to a spread takes a microsecond in Node.js 20, and slows down each use of the result. */
-function withWatermark({ terms, timeoutMs = 0 }: StepOptions): StepOptions {
-  return { terms, timeoutMs, wantsWatermark: true };
-}
-
 export class Steps {
   readonly registers: Registers;
   readonly trees: RecordTrees;
@@ -106,7 +101,7 @@ export class Steps {
       this.isObservable(key, found, record)
         ? { state: found.value === undefined ? found : { ...found, value: copyValue(found.value) }, record }
         : undefined;
-    return this.registers.read(key, pick, withWatermark(options));
+    return this.registers.read(key, pick, { ...options, wantsWatermark: true });
   }
 
   /** The key's value, or the one that its intent has replaced. */
@@ -122,7 +117,7 @@ export class Steps {
   isUnchanged(key: Uint8Array, first: Observation, options: StepOptions): Promise<boolean> {
     const pick = (found: FoundKey, record: Version) =>
       this.isObservable(key, found, record) && agreesWith(first, found, record);
-    return this.registers.read(key, pick, withWatermark(options));
+    return this.registers.read(key, pick, { ...options, wantsWatermark: true });
   }
 
   /** Without the watermark, an absent key may have been written and deleted unseen. A lock would find a flushed value absent. */
