@@ -166,7 +166,6 @@ class Run {
     const found = await checkCompatibility(
       (commands) => this.#sides!.redis.send(undefined, commands),
       this.#session,
-      this.#sides!.limits,
     );
     for (const warning of warningsOf(found)) this.#warn(warning);
     return found;

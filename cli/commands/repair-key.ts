@@ -101,7 +101,6 @@ async function openTimedHash(
   key: Uint8Array,
   options: RequestOptions,
 ): Promise<CollectionParts | undefined> {
-  if (!(await client.storeLimits()).fieldTtls) return undefined;
   try {
     const reader = await client.readParts(key, { ...options, dueFields: true });
     if (reader?.fieldTtls) return reader;

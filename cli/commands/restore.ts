@@ -6,12 +6,8 @@ import { storedKey } from '../../src/base/databases.js';
 import { formatDuration } from '../../src/base/duration.js';
 import { KvError } from '../../src/base/errors.js';
 import { formatCount, plural } from '../../src/base/quantity.js';
-import {
-  FIELD_ORDER_LEVEL,
-  FIELD_TTLS_LEVEL,
-  PAGES_LEVEL,
-} from '../../src/membership/config/feature-level.js';
-import { isOrderedHash, isPlainRecord, isStreamOrPart, isTimedHash } from '../../src/wire/backup-records.js';
+import { FIELD_ORDER_LEVEL } from '../../src/membership/config/feature-level.js';
+import { isOrderedHash } from '../../src/wire/backup-records.js';
 import { readKeyFile } from '../backup/encryption.js';
 import type { BackupHeader, RecordBlock } from '../backup/layout.js';
 import { openBackup, verifyBackup } from '../backup/reader.js';
@@ -22,7 +18,6 @@ import { BackupSource } from '../restore/backup-source.js';
 import { RestoreRun, SYSTEM_PARTS } from '../restore/restore-run.js';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
 import { decodeArgument } from '../text/byte-encoding.js';
-import { levelError } from '../transfer/cluster-keys.js';
 import { UsageError } from '../usage-error.js';
 
 export interface RestoreOptions {
@@ -50,20 +45,13 @@ export async function restoreBackup(
   const key = await readKeyFile(options.keyFile);
   const source = await BackupSource.open(session, path);
   try {
-    const { header, isPlain, needsPages, needsFieldTtls, needsFieldOrder } = await verify(
-      session,
-      source,
-      { key, prefix },
-      options,
-    );
+    const { header, needsFieldOrder } = await verify(session, source, { key, prefix }, options);
     const client = await session.client();
-    if (!isPlain && !(await client.storeLimits()).anyType) throw levelError('the backup');
-    if (needsPages && (await client.storeLimits()).parts !== true)
-      throw upgradeError('streams or large collections', PAGES_LEVEL);
-    if (needsFieldTtls && (await client.storeLimits()).fieldTtls !== true)
-      throw upgradeError('TTLs of hash fields', FIELD_TTLS_LEVEL);
     if (needsFieldOrder && (await client.storeLimits()).fieldOrder !== true)
-      throw upgradeError('hashes in the order of insertion', FIELD_ORDER_LEVEL);
+      throw new UsageError(
+        `the backup has hashes in the order of insertion, which need cluster feature level ${FIELD_ORDER_LEVEL}`,
+        { advice: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back' },
+      );
     const blocks = new VerifiedBlocks(source, key, header.id);
     const { clock, signal } = session;
     let progress: Progress | undefined;
@@ -104,12 +92,6 @@ export async function restoreBackup(
   }
 }
 
-function upgradeError(features: string, level: number): UsageError {
-  return new UsageError(`the backup has ${features}, which need cluster feature level ${level}`, {
-    advice: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back',
-  });
-}
-
 /** The blocks of the file that was verified. Each iteration starts at the first. */
 class VerifiedBlocks {
   doneBytes = 0;
@@ -145,31 +127,22 @@ function storedPrefix({ settings, db }: Session, { prefix }: RestoreOptions): Ui
   return storedKey(db ?? 0, decodeArgument(prefix ?? '', settings.keys, 'prefix'));
 }
 
-/** `isPlain` tells whether all records with the prefix are strings of database 0. */
+/** `needsFieldOrder` tells whether a record with the prefix is a hash with the order of its fields. */
 async function verify(
   session: Session,
   source: BackupSource,
   { key, prefix }: { key: string | undefined; prefix: Uint8Array },
   options: RestoreOptions,
-): Promise<{
-  header: BackupHeader;
-  isPlain: boolean;
-  needsPages: boolean;
-  needsFieldTtls: boolean;
-  needsFieldOrder: boolean;
-}> {
-  let [isPlain, needsPages, needsFieldTtls, needsFieldOrder] = [true, false, false, false];
+): Promise<{ header: BackupHeader; needsFieldOrder: boolean }> {
+  let needsFieldOrder = false;
   const progress = progressOf(session, 'verify', source, options);
   try {
     const { header } = await verifyBackup(source, key, ({ doneBytes, totals }, { records }) => {
       if (session.signal.aborted) throw new UsageError('interrupted before anything was restored');
-      isPlain &&= records.every((record) => isPlainRecord(record) || !hasPrefix(record.key, prefix));
-      needsPages ||= records.some((record) => isStreamOrPart(record) && hasPrefix(record.key, prefix));
-      needsFieldTtls ||= records.some((record) => isTimedHash(record) && hasPrefix(record.key, prefix));
       needsFieldOrder ||= records.some((record) => isOrderedHash(record) && hasPrefix(record.key, prefix));
       progress.update(doneBytes, totals.keys);
     });
-    return { header, isPlain, needsPages, needsFieldTtls, needsFieldOrder };
+    return { header, needsFieldOrder };
   } finally {
     progress.stop();
   }

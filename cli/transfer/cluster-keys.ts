@@ -2,10 +2,8 @@
 import { storedKey } from '../../src/base/databases.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
 import type { ScanOptions } from '../../src/client/index.js';
-import { COLLECTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
 import type { ScanEntry } from '../client.js';
 import { pause, readOptions, type Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
 import { backoffMs, isTransient } from './retry.js';
 
 export interface Retries {
@@ -68,12 +66,4 @@ export async function* scanCluster(
   } catch (error) {
     if (!signal.aborted) throw error;
   }
-}
-
-/** @param holder what has the keys, such as `the backup`. */
-export function levelError(holder: string): UsageError {
-  const needs = `collections or databases other than 0, which need cluster feature level ${COLLECTIONS_LEVEL}`;
-  return new UsageError(`${holder} has ${needs}`, {
-    advice: 'nothing was written; "kvcli status" shows which nodes must be upgraded first',
-  });
 }

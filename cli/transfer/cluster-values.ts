@@ -8,7 +8,6 @@ import type { CollectionParts } from '../../src/client/parts.js';
 import type { IdTrace } from '../../src/client/transport/request.js';
 import type { Value } from '../../src/collections/collection.js';
 import { PART_HEADER_BYTES } from '../../src/collections/parts.js';
-import { FIELD_TTLS_LEVEL } from '../../src/membership/config/feature-level.js';
 import type { Version } from '../../src/version/version.js';
 import type { AnyEntry, CliClient, RequestOptions, TypedValue } from '../client.js';
 import type { OnBytes } from '../output/large-values.js';
@@ -40,9 +39,6 @@ const ONE_REQUEST_BYTES_MAX = 1024 * 1024;
 
 /** The end of each client's latest upload or download. A node allows a connection only a few at once. */
 const lastTransfers = new WeakMap<CliClient, Promise<unknown>>();
-
-/** A feature level never falls. */
-const clientsWithFieldTtls = new WeakSet<CliClient>();
 
 /** Like `getAny`, but a collection that exceeds a reply has `isTooLarge` instead of its value, as in a scan. */
 export async function readEntry(
@@ -89,15 +85,13 @@ export async function storeValue(
 ): Promise<boolean> {
   const options = { ...writeOptions({ ...settings, w: undefined }), ...given };
   if (value instanceof Uint8Array) return client.writeRevocably(key, value, options, trace);
-  if (isTimed(value)) await requireFieldTtls(client);
   if (value.length <= ONE_REQUEST_BYTES_MAX)
     return client.writeRevocably(key, inMemory(value), options, trace);
-  const { parts, collectionBytesMax = VALUE_BYTES_MAX, nowMs = clock.wallMs() } = await client.storeLimits();
+  const { collectionBytesMax = VALUE_BYTES_MAX, nowMs = clock.wallMs() } = await client.storeLimits();
   if (value.length > collectionBytesMax) {
     const sizes = `${formatCount(value.length)} bytes, more than ${formatCount(collectionBytesMax)}`;
     throw definite('TOO_LARGE', `the ${value.type} has ${sizes} (kvd --max-collection-size)`);
   }
-  if (!parts) return client.writeRevocably(key, inMemory(value), options, trace);
   // A TTL would count from the end of the upload.
   const { ttlMs, ...others } = options;
   const upload = {
@@ -108,16 +102,6 @@ export async function storeValue(
   };
   const send = () => client.writeParts(key, value.type, countedParts(value, onBytes), upload);
   return (await inTurn(client, send)) !== null;
-}
-
-/** An older node would call the value malformed. */
-async function requireFieldTtls(client: CliClient): Promise<void> {
-  if (!clientsWithFieldTtls.has(client) && !(await client.storeLimits()).fieldTtls)
-    throw definite(
-      'BAD_REQUEST',
-      `TTLs of hash fields need cluster feature level ${FIELD_TTLS_LEVEL}; upgrade all nodes`,
-    );
-  clientsWithFieldTtls.add(client);
 }
 
 export function valueIn({ value, collection }: TypedValue): Value {

@@ -54,8 +54,6 @@ export async function hiddenKeys(
       return false;
     } catch (error) {
       if (error instanceof KvError && error.code === 'PERMISSION_DENIED') return true;
-      // The feature level is too low, which the node checks after the rules.
-      if (error instanceof KvError && error.code === 'BAD_REQUEST') return false;
       throw error;
     }
   };

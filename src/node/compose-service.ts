@@ -22,7 +22,6 @@ import { ReplicaReadiness } from '../service/cluster/replica-readiness.js';
 import { ReplicaScan } from '../service/cluster/replica-scan.js';
 import { eventSinkOf } from '../service/events/event-sink.js';
 import { NOTIFY_SETTING } from '../service/events/flags.js';
-import { cacheLevelOf } from '../service/eviction/cache-keys.js';
 import { Eviction } from '../service/eviction/eviction.js';
 import { Collections } from '../service/execution/collections.js';
 import { Executor } from '../service/execution/executor.js';
@@ -85,7 +84,7 @@ export function composeService(context: ServiceContext) {
     links: () => parts.peers.links(),
     isStored: (key) => parts.store.readRemains(executor.keyRef(key).hashHi, key, 0, key.length) !== undefined,
   });
-  const settings = new ClusterSettings(executor, recordSync, cacheLevelOf);
+  const settings = new ClusterSettings(executor, recordSync);
   settings.observe(NOTIFY_SETTING, (flags) => {
     coordinator.events = eventSinkOf(flags, background.pubsub);
     parts.replica.reportLapsesTo(

@@ -36,7 +36,6 @@ const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const;
 
 export const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
   access: 'read',
-  featureLevel: 2,
   parse: parseFields,
   apply({ fields }, found) {
     const string = readString(found);
@@ -49,7 +48,6 @@ export const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
 /** Applies the field operations in order. The value is first extended to cover every field that may be written. */
 export const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
   access: 'write',
-  featureLevel: 2,
   parse: parseFields,
   apply({ fields }, found, _nowMs, listsEvents) {
     const end = fields.reduce(

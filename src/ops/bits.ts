@@ -20,7 +20,6 @@ const SEARCH_GROWTH = 8;
 /** The result is the previous bit. */
 export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
   access: 'write',
-  featureLevel: 2,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0), bit: requireInteger(body, 'bit', 0, 1) }),
   apply({ offset, bit }, found, _nowMs, listsEvents) {
     const at = Math.floor(offset / 8);
@@ -37,7 +36,6 @@ export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
 
 export const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> = {
   access: 'read',
-  featureLevel: 2,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0) }),
   apply({ offset }, found) {
     const at = Math.floor(offset / 8);
@@ -49,7 +47,6 @@ export const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> =
 /** Counts the set bits in a range. */
 export const COUNT_BITS: OperationType<BitRange, Exists & { readonly count: number }> = {
   access: 'read',
-  featureLevel: 2,
   parse: (body, nowMs) => ({ ...GET_RANGE.parse(body, nowMs), inBits: body.inBits === true }),
   apply(range, found) {
     const [string, unit] = [readString(found), range.inBits ? 1 : 8];
@@ -73,7 +70,6 @@ export const FIND_BIT: OperationType<
   Exists & { readonly offset: number }
 > = {
   access: 'read',
-  featureLevel: 5,
   parse: (body, nowMs) => ({
     ...COUNT_BITS.parse(body, nowMs),
     bit: requireInteger(body, 'bit', 0, 1),

@@ -1,7 +1,4 @@
-/**
- * Writes that depend on a string's current value. They are not options of `set` and `delete`, because an older node ignores unknown
- * fields, and would write unconditionally.
- */
+/** Writes that depend on a string's current value. */
 import { definite } from '../base/errors.js';
 import { spendOnCopy } from '../base/work-meter.js';
 import { isTypedCollection } from '../collections/collection.js';
@@ -10,14 +7,11 @@ import { ABSENT, requireString } from './key-view.js';
 import { SET, type SetArgs } from './keys.js';
 import type { Done, OperationType, StringOperation } from './operation-type.js';
 
-const COMPARISONS_LEVEL = 9;
-
 /** The value must equal `operand`, or with `differs` must not. An absent key differs from every value. */
 export type Comparison = { readonly operand: Uint8Array; readonly differs: boolean };
 
 export const COMPARE_AND_SET: StringOperation<SetArgs & Comparison, Done> = {
   ...SET,
-  featureLevel: COMPARISONS_LEVEL,
   parse: (body, nowMs) => ({ ...SET.parse(body, nowMs), ...comparisonIn(body) }),
   apply: (args, found, nowMs) =>
     isMet(args, found.value) ? SET.apply(args, found, nowMs) : { result: { done: false } },
@@ -27,7 +21,6 @@ export const COMPARE_AND_SET: StringOperation<SetArgs & Comparison, Done> = {
 export const COMPARE_AND_DELETE: OperationType<Comparison, Done & { readonly isCollection?: true }> = {
   access: 'write',
   events: () => [],
-  featureLevel: COMPARISONS_LEVEL,
   parse: comparisonIn,
   apply(comparison, found) {
     if (isTypedCollection(found.value)) return { result: { done: false, isCollection: true } };

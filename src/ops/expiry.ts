@@ -16,7 +16,6 @@ export const EXPIRE: OperationType<
 > = {
   access: 'write',
   events: () => ['expire'],
-  featureLevel: 2,
   parse(body, nowMs) {
     const conditions: unknown[] =
       typeof body.if === 'string' ? [body.if] : Array.isArray(body.if) ? body.if : [];
@@ -37,7 +36,6 @@ export const EXPIRE: OperationType<
 export const PERSIST: OperationType<NoArgs, Done> = {
   access: 'write',
   events: () => ['persist'],
-  featureLevel: 2,
   parse: () => ({}),
   apply(_args, { value, expiryMs }) {
     if (value === undefined || expiryMs === 0) return { result: { done: false } };

@@ -61,7 +61,6 @@ export const GET: OperationType<
   Exists & { readonly entry: Entry | null; readonly size?: number }
 > = {
   access: 'read',
-  featureLevel: 2,
   parse(body) {
     const limit = integerField(body, 'limit', 1, Number.MAX_SAFE_INTEGER);
     return limit === undefined
@@ -83,7 +82,6 @@ export const DESCRIBE: OperationType<
   Exists & { readonly type?: CollectionType; readonly length: number; readonly expiry: number }
 > = {
   access: 'read',
-  featureLevel: 2,
   parse: () => ({}),
   apply: (_args, { value, expiryMs }) => ({
     result: {
@@ -98,7 +96,6 @@ export const DESCRIBE: OperationType<
 export const SET: OperationType<SetArgs, Done> = {
   access: 'write',
   events: ({ expiry }) => withExpiry('set', Boolean(expiry)),
-  featureLevel: 2,
   parse(body, nowMs) {
     const [value, keepExpiry] = [valueField(body), body.keepExpiry === true];
     return {
@@ -121,7 +118,6 @@ export function setValue(value: Value, args: SetArgs, found: FoundKey, nowMs: nu
 export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done> = {
   access: 'write',
   events: () => [],
-  featureLevel: 2,
   parse: (body) => ({ if: conditionField(body) }),
   apply({ if: condition }, found) {
     const done = found.value !== undefined && holds(condition, found);

@@ -13,7 +13,6 @@ import type { Done, Exists, OperationType } from './operation-type.js';
 export const SET_LEASED: OperationType<SetArgs, Done> = {
   access: 'write',
   events: () => ['set', 'expire'],
-  featureLevel: 7,
   parse: (body, nowMs) => ({
     value: valueField(body),
     expiry: requireExpiry(body, nowMs),
@@ -29,7 +28,6 @@ export const SET_LEASED: OperationType<SetArgs, Done> = {
 export const RENEW: OperationType<{ readonly if: VersionPair; readonly expiry: number }, Done & Exists> = {
   access: 'write',
   events: () => ['expire'],
-  featureLevel: 7,
   parse(body, nowMs) {
     if (!isVersionPair(body.if)) throw definite('BAD_REQUEST', 'renew needs a version as its "if" condition');
     return { if: body.if, expiry: requireExpiry(body, nowMs) };

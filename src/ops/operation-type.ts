@@ -4,9 +4,6 @@ import type { Body } from '../wire/body.js';
 import type { KeyEvent } from './key-events.js';
 import type { FoundKey, FoundString, KeyState } from './key-view.js';
 
-/** From this feature level on, every member knows HyperLogLogs, the geospatial commands, ZRANK's WITHSCORE and HSCAN's NOVALUES. */
-export const ADDED_COMMANDS_LEVEL = 8;
-
 export interface Outcome<Result> {
   /** The state to store; undefined leaves the key as it is. */
   readonly next?: KeyState | undefined;
@@ -19,8 +16,6 @@ export interface Outcome<Result> {
 export interface OperationType<Args extends Body, Result extends Body, Found = FoundKey> {
   /** A read runs on the result of a quorum read. A write runs as an atomic operation. */
   readonly access: 'read' | 'write';
-  /** The lowest cluster feature level at which every node can execute it for a peer. */
-  readonly featureLevel: number | ((operation: Body) => number);
   /**
    * Validates untrusted arguments. Its own output must be valid input.
    * @throws KvError `BAD_REQUEST` or `TOO_LARGE`.

@@ -59,7 +59,6 @@ export function sequenceOf(
   };
   return {
     access: 'write',
-    featureLevel: 2,
     parse(body) {
       const operations = arrayField(body, 'operations');
       if (!areMaps(operations) || !(body.if === undefined || isVersionPair(body.if)))

@@ -24,7 +24,6 @@ const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
 export const INCREMENT: StringOperation<Addend, Sum> = {
   access: 'write',
   events: () => ['incrby'],
-  featureLevel: 1,
   parse: (body) => ({ by: requireInt64(stringField(body, 'by') ?? '1') }),
   apply({ by }, found) {
     const text = numberIn(found);
@@ -42,7 +41,6 @@ export const INCREMENT: StringOperation<Addend, Sum> = {
 export const ADD: StringOperation<Addend, Sum> = {
   access: 'write',
   events: () => ['incrbyfloat'],
-  featureLevel: 1,
   parse: (body) => ({ by: stringField(body, 'by') ?? '' }),
   apply({ by }, found) {
     const [current, addend] = [parseDecimal(numberIn(found)), parseDecimal(by)];
@@ -57,7 +55,6 @@ export const ADD: StringOperation<Addend, Sum> = {
 export const APPEND: OperationType<{ readonly value: Uint8Array }, Length> = {
   access: 'write',
   events: () => ['append'],
-  featureLevel: 1,
   parse: (body) => ({ value: valueField(body) }),
   apply: ({ value }, found) => writeAt(readString(found).length, value, found),
 };
@@ -66,7 +63,6 @@ export const APPEND: OperationType<{ readonly value: Uint8Array }, Length> = {
 export const OVERWRITE: OperationType<{ readonly offset: number; readonly value: Uint8Array }, Length> = {
   access: 'write',
   events: () => ['setrange'],
-  featureLevel: 1,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0, VALUE_BYTES_MAX), value: valueField(body) }),
   apply: ({ offset, value }, found) =>
     value.length === 0 ? { result: { length: readString(found).length } } : writeAt(offset, value, found),
@@ -74,7 +70,6 @@ export const OVERWRITE: OperationType<{ readonly offset: number; readonly value:
 
 export const GET_RANGE: OperationType<Range, Exists & { readonly value: Uint8Array }> = {
   access: 'read',
-  featureLevel: 2,
   parse: (body) => ({ first: requirePosition(body.first), last: requirePosition(body.last) }),
   apply(range, found) {
     const string = readString(found);

@@ -6,7 +6,7 @@
 
 import { errorFor } from '../base/errors.js';
 import { spend } from '../base/work-meter.js';
-import { arrayField, type Body, stringField } from '../wire/body.js';
+import { type Body, stringField } from '../wire/body.js';
 import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
 import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.js';
 import { CHANGE_COLLECTION, READ_COLLECTION, SET_COLLECTION } from './collections/operations.js';
@@ -123,14 +123,6 @@ export function applyOperation<O extends Operation>(
 
 export function accessOf({ op }: Operation): 'read' | 'write' {
   return TYPES.get(op)!.access;
-}
-
-/** The lowest cluster feature level at which a peer can execute this operation. */
-export function featureLevelFor(operation: Body): number {
-  const declared = TYPES.get(operation.op)?.featureLevel ?? Number.POSITIVE_INFINITY;
-  const own = typeof declared === 'number' ? declared : declared(operation);
-  const nested = (arrayField(operation, 'operations') ?? []) as readonly Body[];
-  return nested.reduce((level, each) => Math.max(level, featureLevelFor(each)), own);
 }
 
 /** They may add data. Whether a collection command does is part of its definition. */

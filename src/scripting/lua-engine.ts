@@ -1,7 +1,6 @@
 /** The entry point for compiling and running Lua scripts. `src/docs/scripting.md` describes the sandbox. */
 
 import { copyBytes } from '../base/bytes.js';
-import type { RedisVersion } from '../base/redis-version.js';
 import type { Crypto } from '../ports/crypto.js';
 import type { LuaBinary } from '../ports/lua-binary.js';
 import type { CompileBudget, RegisteredFunction, RunRequest, RunResult, Script } from './script.js';
@@ -36,8 +35,8 @@ export class LuaEngine {
   }
 
   /** The functions that a library registers. @throws CompileError */
-  register(source: Uint8Array, budget: CompileBudget, version: RedisVersion): RegisteredFunction[] {
-    return this.#runner().register(source, budget, version);
+  register(source: Uint8Array, budget: CompileBudget): RegisteredFunction[] {
+    return this.#runner().register(source, budget);
   }
 
   /** @throws whatever `request.call` throws. */

@@ -1,6 +1,5 @@
 /** A Lua state with everything that a script may use and nothing else, to which the interpreter returns before each compilation. */
 
-import { REDIS_7_4, type RedisVersion } from '../base/redis-version.js';
 import { GC, GLOBALS } from './interpreter/c-api.js';
 import { LuaStack, SCRATCH_BYTES } from './interpreter/lua-stack.js';
 import type { Image, Machine } from './interpreter/machine.js';
@@ -16,7 +15,7 @@ import {
   type RunState,
   type Wrapper,
 } from './libraries/library.js';
-import { REDIS, versionFields } from './libraries/redis.js';
+import { REDIS, VERSION_FIELDS } from './libraries/redis.js';
 import { REDIS_WHILE_LOADING } from './libraries/registration.js';
 import { BASE, GLOBALS_GUARD, MATH, OS, STRING } from './libraries/standard.js';
 import { STRUCT } from './libraries/struct.js';
@@ -54,9 +53,7 @@ export class Sandbox {
   readonly #machine: Machine;
   readonly #state: number;
   readonly #scratch: number;
-  readonly #withoutVersion: Image;
-  #version = REDIS_7_4;
-  #empty: Image;
+  readonly #empty: Image;
   /** By the host's function, because the function table never shrinks. */
   readonly #pointers = new Map<HostFunction, number>();
 
@@ -71,17 +68,7 @@ export class Sandbox {
     const pause = lua.api.lua_gc(lua.state, GC.setPause, FIRST_GC_PAUSE);
     lua.api.lua_gc(lua.state, GC.collect, 0);
     lua.api.lua_gc(lua.state, GC.setPause, pause);
-    this.#withoutVersion = machine.takeImage();
-    this.#empty = this.#imageWithVersion();
-  }
-
-  get version(): RedisVersion {
-    return this.#version;
-  }
-
-  setVersion(version: RedisVersion): void {
-    this.#version = version;
-    this.#empty = this.#imageWithVersion();
+    this.#empty = machine.takeImage();
   }
 
   /** The main thread's stack, valid until the machine next restores an image. */
@@ -102,22 +89,13 @@ export class Sandbox {
     }
     lua.pushField(GLOBALS, 'redis');
     lua.pushTable();
-    this.#fill(lua, { ...REDIS_WHILE_LOADING, ...versionFields(this.#version) });
+    this.#fill(lua, { ...REDIS_WHILE_LOADING, ...VERSION_FIELDS });
     lua.pushTable();
     this.#fill(lua, GLOBALS_GUARD);
     lua.api.lua_setmetatable(lua.state, -2);
     lua.setField(GLOBALS, 'redis');
     runTopLevel();
     lua.setField(GLOBALS, 'redis');
-  }
-
-  #imageWithVersion(): Image {
-    this.#machine.restore(this.#withoutVersion);
-    const lua = this.stack();
-    lua.pushField(GLOBALS, 'redis');
-    this.#fill(lua, versionFields(this.#version));
-    lua.pop();
-    return this.#machine.takeImage();
   }
 
   #openLibraries(lua: LuaStack): void {

@@ -5,7 +5,6 @@
 
 import { assert } from '../base/errors.js';
 import { RecencyMap } from '../base/recency-map.js';
-import type { RedisVersion } from '../base/redis-version.js';
 import { GLOBALS, STATUS, TYPE } from './interpreter/c-api.js';
 import type { LuaStack } from './interpreter/lua-stack.js';
 import { IMAGE_HEAP_BYTES_MAX, type Image, Machine } from './interpreter/machine.js';
@@ -66,9 +65,8 @@ export class ScriptRunner {
   }
 
   /** Runs the top level of a function library. @throws CompileError */
-  register(source: Uint8Array, budget: CompileBudget, version: RedisVersion): RegisteredFunction[] {
+  register(source: Uint8Array, budget: CompileBudget): RegisteredFunction[] {
     this.#assertIdle();
-    this.#useVersion(version);
     try {
       return this.#loadLibrary(source, budget.stepsMax);
     } catch (error) {
@@ -81,7 +79,6 @@ export class ScriptRunner {
 
   run(script: Script, run: RunState): RunResult {
     this.#assertIdle();
-    this.#useVersion(run.request.version);
     this.#sandbox.run = run;
     let loadSteps = 0;
     try {
@@ -102,13 +99,6 @@ export class ScriptRunner {
     } finally {
       this.#sandbox.run = undefined;
     }
-  }
-
-  /** Every image holds the version, and a library's top level may have read it. It changes only with the feature level. */
-  #useVersion(version: RedisVersion): void {
-    if (version === this.#sandbox.version) return;
-    this.#sandbox.setVersion(version);
-    this.#shrinkImagesTo(0);
   }
 
   #assertIdle(): void {
@@ -147,7 +137,7 @@ export class ScriptRunner {
       throw new CompileError(errorReply(`${COMPILE_FAILED} ${cString(lineAt(lua, -1))}`).text);
   }
 
-  /** The result depends only on the source and the version, so every node and every reload gets the same functions. */
+  /** The result depends only on the source, so every node and every reload gets the same functions. */
   #loadLibrary(source: Uint8Array, stepsMax: number | undefined): RegisteredFunction[] {
     const sandbox = this.#sandbox;
     const { run } = sandbox;
@@ -155,7 +145,7 @@ export class ScriptRunner {
     sandbox.reset();
     this.#machine.resetSteps(stepsMax);
     const lua = sandbox.stack();
-    const request = { keys: [], argv: [], seed: 0, version: sandbox.version, call: unavailable };
+    const request = { keys: [], argv: [], seed: 0, call: unavailable };
     sandbox.run = { request, sha1Hex: unavailable, protocol: 2, random: undefined, registered };
     try {
       sandbox.whileLoading(lua, () => runTopLevel(lua, parseLibraryShebang(source).code));
@@ -169,11 +159,7 @@ export class ScriptRunner {
   #keep(sha: string, image: Image): void {
     this.#images.set(sha, image);
     this.#imagesBytes += bytesOf(image);
-    this.#shrinkImagesTo(IMAGES_BYTES_MAX);
-  }
-
-  #shrinkImagesTo(bytesMax: number): void {
-    while (this.#imagesBytes > bytesMax) {
+    while (this.#imagesBytes > IMAGES_BYTES_MAX) {
       const { key, value } = this.#images.oldest!;
       this.#images.delete(key);
       this.#imagesBytes -= bytesOf(value);

@@ -2,9 +2,7 @@
 
 import type { TransactionCounters } from '../base/counters.js';
 import type { Origin } from '../base/origin.js';
-import { requireFeature } from '../membership/availability.js';
 import { majority, quorumOf } from '../membership/config/cluster-config.js';
-import { LEASES_LEVEL, RECEIPTS_LEVEL } from '../membership/config/feature-level.js';
 import type { AdmissionControl } from '../replication/coordinator/admission/admission-control.js';
 import type { MemoryBudget } from '../scheduling/memory/budget.js';
 import type { WorkBudget } from '../scheduling/work-budget.js';
@@ -151,10 +149,6 @@ export class Service {
     return this.#backend.transactions.longQueue.runningFunction;
   }
 
-  get featureLevel(): number {
-    return this.#backend.executor.coordinator.placement.featureLevel;
-  }
-
   /** Requests in flight hold as much memory as they may. */
   get isFull(): boolean {
     return this.#backend.executor.coordinator.isFull;
@@ -170,12 +164,11 @@ export class Service {
   }
 
   /**
-   * Whether a session's requests on one key may run as a sequence instead. It must be possible to forward one, and its majority must be at
-   * least the session's quorums.
+   * Whether a session's requests on one key may run as a sequence instead. Its majority must be at least the session's quorums.
    */
   mayBatch({ r, w }: ServiceSession): boolean {
     const { placement } = this.#backend.executor.coordinator;
-    if (placement.featureLevel < RECEIPTS_LEVEL) return false;
+    if (placement.epoch === 0) return false;
     const replicas = placement.owners(0).length;
     const { readQuorum, writeQuorum } = placement;
     return (
@@ -208,15 +201,6 @@ export class Service {
     if (quorum <= executor.coordinator.placement.owners(0).length) return undefined;
     const { replicas } = monitor.status();
     return replicas !== undefined && quorum > replicas ? replicas : undefined;
-  }
-
-  /** @throws KvError if older nodes may still be members. */
-  requireLeases(): void {
-    requireFeature(
-      'leases, elections and self-renewing locks',
-      LEASES_LEVEL,
-      this.#backend.executor.coordinator.placement,
-    );
   }
 
   /** The `clock` field from which native clients choose stamps; empty while the node accepts no request ids. */

@@ -12,7 +12,7 @@ import { assert, type KvError, overloadedError } from '../base/errors.js';
 import { FROM_FRAME, FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { requireMembership } from '../membership/availability.js';
 import { majority, quorumOf } from '../membership/config/cluster-config.js';
-import { LARGE_TRANSACTIONS_LEVEL, ORDERED_KEYS_LEVEL } from '../membership/config/feature-level.js';
+import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
@@ -53,14 +53,8 @@ import type { ScanHandles } from './execution/scan-handles.js';
 import type { WriteOrder } from './execution/write-order.js';
 import { FaultBoundary } from './fault-boundary.js';
 import type { Flushes, FlushRequest } from './flush/flushes.js';
-import {
-  type ListPage,
-  type ListPagesRequest,
-  type ListRange,
-  type ListRequest,
-  rangeOf,
-} from './listing/request.js';
-import { listPage, listPages, mayReadRange } from './listing/session-listing.js';
+import type { ListPage, ListPagesRequest, ListRequest } from './listing/request.js';
+import { listPage, listPages } from './listing/session-listing.js';
 import type { ClientLabel } from './load/load-table.js';
 import { labelOf } from './load/sender.js';
 import type { ProgramNode } from './program-node.js';
@@ -155,7 +149,7 @@ export class ServiceSession extends ClusterSession {
     this.terms = new RequestTerms(this.origin, this.#coordinator.memory.nodeAccount, 'chosen', stage);
     this.#claims = backend.transactions.claims;
     this.#gate = new WaiterGate(backend.blocking.barriers, backend.executor.clock);
-    this.#checks = new KeyChecks(this.access, this.checksCommands, this.#coordinator);
+    this.#checks = new KeyChecks(this.access, this.checksCommands);
     this.#wantsVersions = caller.origin !== FROM_REDIS;
   }
 
@@ -565,13 +559,7 @@ export class ServiceSession extends ClusterSession {
     return listPages(this, request);
   }
 
-  /** Whether the cluster has ordered keys, and the caller may read all of the range. */
-  mayList(range: ListRange): boolean {
-    const { featureLevel } = this.#coordinator.placement;
-    return featureLevel >= ORDERED_KEYS_LEVEL && mayReadRange(this.access, rangeOf(range, this.database));
-  }
-
-  /** The error if the caller may not use the database, or older nodes may still be members. */
+  /** The error if the caller may not use the database. */
   databaseProblem(database: number): KvError | undefined {
     return this.#checks.databaseProblem(database);
   }

@@ -39,17 +39,17 @@ const PART = 4;
 const FIRST = 2;
 const LAST = 1;
 
-/** Whether the record is a string of database 0, which is all that releases before feature level 6 know. */
+/** Whether the record is a string of database 0, which is all that the first backup format holds. */
 export function isPlainRecord({ key, value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
   return !isCollection(value) && part === undefined && databaseOf(key) === 0;
 }
 
-/** Whether the record is a stream or a part, which releases before feature level 7 cannot store. */
+/** Whether the record is a stream or a part. */
 export function isStreamOrPart({ value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
   return part !== undefined || typeOf(value) === 'stream';
 }
 
-/** Whether the record is a hash with field TTLs or a part of one, which releases before feature level 9 cannot store. */
+/** Whether the record is a hash with field TTLs or a part of one. */
 export function isTimedHash({ value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
   return (part !== undefined || isCollection(value)) && codeIn(encodeValue(value)) === TIMED_HASH_CODE;
 }

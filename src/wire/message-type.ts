@@ -108,9 +108,9 @@ export const FLAG_VERSION_ONLY = 1;
 export const FLAG_WITHOUT_VOTE = 2;
 /** REPLICA_READ: the first phase of a write. For a corrupt record, an upper bound on its version is enough. */
 export const FLAG_FOR_WRITE = 4;
-/** REPLICA_READ, with WITHOUT_VOTE: refuse if the replica may have lost data of the slot. Sent from feature level 8 on. */
+/** REPLICA_READ, with WITHOUT_VOTE: refuse if the replica may have lost data of the slot. */
 export const FLAG_IF_INTACT = 8;
-/** REPLICA_READ: reply with the slot's tombstone GC watermark too. Sent from feature level 8 on. */
+/** REPLICA_READ: reply with the slot's tombstone GC watermark too. */
 export const FLAG_WITH_WATERMARK = 16;
 /** REPLICA_APPLY: the record comes from read repair, a hint or anti-entropy, not from the coordinator's own write. */
 export const FLAG_REPAIR = 1;

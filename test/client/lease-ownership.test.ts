@@ -140,11 +140,8 @@ t.test('a snapshot has the new expiry of a key that was renewed between its pass
   t.ok(passes > 1);
 });
 
-t.test('leases are refused below their feature level, and inside a transaction', async (t) => {
-  const { cluster, kv, see } = await leaseRig({ nodes: ['a'], options: { featureLevelMax: 6 } });
-  const refusal = { code: 'BAD_REQUEST', message: /need cluster feature level 7/ };
-  await t.rejects(see((await kv.lease()).set('k', 'v')), refusal);
-  await t.rejects(see(kv.election('k').campaign('v')), refusal);
+t.test('leases are refused inside a transaction', async (t) => {
+  const { cluster, see } = await leaseRig({ nodes: ['a'] });
   const step = { key: Buffer.from('k'), value: Buffer.from('v'), ttl: 1000, if: [5, 2] };
   for (const op of ['setLeased', 'renew']) {
     const reply = await see(

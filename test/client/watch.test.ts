@@ -142,14 +142,6 @@ t.test('a watch survives the graceful shutdown of each node, and does not delay 
   t.strictSame(follower.news(), ['rolling=null', ...cluster.names.map((name) => `rolling=${name}`)]);
 });
 
-t.test('a cluster below feature level 6 refuses a watch, and lock waiters poll', async (t) => {
-  const old = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: 5 } });
-  const client = await connected(old);
-  await t.rejects(old.until(client.watch('k').next()), { code: 'BAD_REQUEST', message: /feature level 6/ });
-  await old.until(client.lock('l', { ttlMs: 500 }));
-  t.ok(await old.until(client.lock('l', { ttlMs: 500, waitMs: 1000 })));
-});
-
 t.test('a watch needs permission, ends when its user is disabled, and is optional for locks', async (t) => {
   const rig = await AccessRig.formed({ nodes: ['a'] });
   const { cluster } = rig;

@@ -6,8 +6,7 @@ import { parseCollection } from '../../src/collections/parse.js';
 import { decodePart } from '../../src/collections/parts.js';
 import { pause } from '../../src/ports/pause.js';
 import { packRecords } from '../../src/wire/backup-records.js';
-import { connected, outcome } from '../client/on-cluster.js';
-import { Cluster } from '../support/cluster.js';
+import { connected } from '../client/on-cluster.js';
 import { HttpRig } from './http/rig.js';
 import { all, backUp, VALUES, WHOLE_READS, withoutDeclaration } from './whole-reads.js';
 
@@ -158,19 +157,4 @@ t.test('a restore counts a hash as expired only if all its fields are', async (t
     { done: 3, expired: 1 },
   );
   t.strictSame(await run(Promise.all(records.map(({ key }) => kv.hashFields(key)))), [[], ['b'], ['b']]);
-});
-
-t.test('below their feature level, field TTLs are neither offered nor stored', async (t) => {
-  const held = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: 8 } });
-  const client = await connected(held);
-  t.strictSame(
-    [(await run(kv.storeLimits())).fieldTtls, (await held.until(client.storeLimits())).fieldTtls],
-    [true, undefined],
-  );
-  t.equal((await held.until(client.beginBackup())).cut.fieldTtls, undefined);
-  for (const write of [
-    () => client.setCollection('h', { type: 'hash', value: { a: '' }, fieldExpiresAt: { a: LATER_MS } }),
-    () => client.writeParts('h', 'hash', [], { fieldTtls: true }),
-  ])
-    t.matchStrict(await outcome(held, write()), /feature level 9/);
 });

@@ -3,7 +3,7 @@ import t from 'tap';
 import { toBytes } from '../../src/base/bytes.js';
 import { collectionFromJson } from '../../src/collections/json.js';
 import { CHANGE, COMMAND, HELLO, SCAN, TRANSACT } from '../../src/wire/message-type.js';
-import { connected, outcome } from '../client/on-cluster.js';
+import { connected } from '../client/on-cluster.js';
 import { AccessRig } from '../service/access/rig.js';
 import { Cluster } from '../support/cluster.js';
 import { type Answer, brief } from '../support/frame-client.js';
@@ -67,18 +67,6 @@ t.test('malformed collections, and operations with limits of their own, are refu
   }
   t.equal(await see(newer.call(COMMAND, { command: 'hlen', args: [key], r: 99 })), 'BAD_REQUEST!');
   t.equal(await see(newer.exists('h')), 'absent');
-});
-
-t.test('below the feature level, the library can read but not create collections', async (t) => {
-  const old = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: 5 } });
-  const kv = await connected(old);
-  const writes = [
-    () => kv.hashSet('k', 'f', 'v'),
-    () => kv.setCollection('k', { type: 'set', value: ['a'] }),
-    () => kv.command('SMOVE', 'j', 'k', 'a'),
-  ];
-  for (const write of writes) t.matchStrict(await outcome(old, write()), /^\w+: .*feature level 6/);
-  t.equal(await outcome(old, kv.hashGet('k', 'f')), null);
 });
 
 t.test("a command needs the permission of its name, and Redis's access to each key", async (t) => {

@@ -1,8 +1,6 @@
 /** What follows from a command's entry: its arity, the positions of its keys, and the level at which it is forwarded. */
 import t from 'tap';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import { type KeyPositions, parseSyntax } from '../../src/ops/syntax.js';
-import { featureLevelFor } from '../../src/ops/table.js';
 
 t.test('the arity and the keys follow from the syntax', async (t) => {
   const cases: [syntax: string, arity: number, keys?: KeyPositions][] = [
@@ -53,25 +51,4 @@ t.test('a malformed syntax is rejected, and so is one whose keys have no known p
     '<a key ...>',
   ];
   for (const syntax of [...malformed, ...unplaced]) t.throws(() => parseSyntax(syntax), /a syntax/, syntax);
-});
-
-t.test('each command on collections has its own feature level, also in a sequence', async (t) => {
-  t.intercept(COLLECTION_COMMANDS.get('hdel')!, 'featureLevel', { value: 99 });
-  const operations = ['hset', 'hdel'].map((command) => ({ op: 'changeCollection', command }));
-  t.strictSame([...operations, { op: 'sequence', operations }].map(featureLevelFor), [6, 99, 99]);
-  t.equal(featureLevelFor({ ...operations[0], expiry: 1 }), 7, 'an older member would drop the expiry');
-});
-
-t.test('an option that older members lack raises the level of its command', async (t) => {
-  const levels = [
-    'zrank a',
-    'zrank a WithScore',
-    'zrevrank a withscore',
-    'hscan 0',
-    'hscan 0 novalues count 1',
-  ].map((line) => {
-    const [command, ...args] = line.split(' ');
-    return featureLevelFor({ op: 'readCollection', command, args: args.map((arg) => Buffer.from(arg)) });
-  });
-  t.strictSame(levels, [6, 8, 8, 6, 8]);
 });

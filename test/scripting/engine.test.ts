@@ -2,7 +2,6 @@
 
 import t, { type Test } from 'tap';
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { REDIS_7_0 } from '../../src/base/redis-version.js';
 import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import { LuaEngine } from '../../src/scripting/lua-engine.js';
@@ -42,7 +41,7 @@ t.test('a script has its SHA-1, its flags and a copy of its source', async (t) =
 
 t.test('a script still runs after many others have displaced its image', async (t) => {
   const first = engine.compile(latin1Bytes('return tostring({}) .. #ARGV'));
-  const request = { keys: [], argv: [], seed: 1, version: REDIS_7_0, call: () => null };
+  const request = { keys: [], argv: [], seed: 1, call: () => null };
   // A first run may change the version, and so compile the script again.
   engine.run(first, request);
   const before = engine.run(first, request);

@@ -1,7 +1,6 @@
 /** Runs Lua source in the engine, with canned commands, and shows replies as one line of text. */
 
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { REDIS_7_0 } from '../../src/base/redis-version.js';
 import { installedLuaBinary } from '../../src/os/lua-binary.js';
 import { systemCrypto } from '../../src/os/system-crypto.js';
 import { LuaEngine } from '../../src/scripting/lua-engine.js';
@@ -43,7 +42,7 @@ function cannedCall(args: RequestArguments, protocol: 2 | 3): ScriptValue {
   return replies[args.text(0)] ?? null;
 }
 
-export const REQUEST: RunRequest = { keys: [], argv: [], seed: 1, version: REDIS_7_0, call: cannedCall };
+export const REQUEST: RunRequest = { keys: [], argv: [], seed: 1, call: cannedCall };
 
 export function run(source: string, request: Partial<RunRequest> = {}): RunResult {
   return engine.run(engine.compile(latin1Bytes(source)), { ...REQUEST, ...request });

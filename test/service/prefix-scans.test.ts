@@ -3,7 +3,6 @@ import t, { type Test } from 'tap';
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
 import { storedKey } from '../../src/base/databases.js';
 import type { ScanOptions } from '../../src/client/index.js';
-import { ORDERED_KEYS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
 import { decodeCursor, encodeCursor, slotCursor } from '../../src/service/scan/cursor.js';
 import type { ScanRequest } from '../../src/service/scan/scan-order.js';
@@ -138,12 +137,11 @@ t.test('the records read do not depend on the size of the store', async (t) => {
   }
 });
 
-for (const featureLevelMax of [ORDERED_KEYS_LEVEL - 1, ORDERED_KEYS_LEVEL])
-  t.test(`every operation works without an index at feature level ${featureLevelMax}`, async (t) => {
-    const cluster = await filled([...KEYS, ...keysOf('q:', 10, 2)], { options: { featureLevelMax } });
-    meterReads(t).indexedMax = 0;
-    for (const [name, run] of Object.entries(await operationsOn(cluster))) t.equal(await run(), 10, name);
-  });
+t.test('every operation works without an index', async (t) => {
+  const cluster = await filled([...KEYS, ...keysOf('q:', 10, 2)]);
+  meterReads(t).indexedMax = 0;
+  for (const [name, run] of Object.entries(await operationsOn(cluster))) t.equal(await run(), 10, name);
+});
 
 longTest('a scan returns each key once if the indexes fail for any one page', async (t) => {
   const keys = [

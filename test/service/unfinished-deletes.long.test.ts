@@ -1,6 +1,6 @@
 /** Whatever skips a key because of a delete that reached one replica must first commit that delete. */
 import t from 'tap';
-import { ORDERED_KEYS_LEVEL } from '../../src/membership/config/feature-level.js';
+import { Fence } from '../../src/service/flush/fence.js';
 import { listerOn, numberedKeys } from '../replication/listing/rig.js';
 import { Cluster } from '../support/cluster.js';
 import { RespClient } from '../support/resp-client.js';
@@ -41,13 +41,13 @@ for (const [name, [, gone]] of Object.entries(SKIPPERS))
     t.strictSame(await check(name, await Cluster.formed(), 'ac'), [['-', '', 'old'], gone, undefined]);
   });
 
-for (const featureLevelMax of [ORDERED_KEYS_LEVEL - 1, ORDERED_KEYS_LEVEL])
-  t.test(`the same holds for a flush at feature level ${featureLevelMax}`, async (t) => {
-    for (const name of ['FLUSHALL', 'FLUSHDB']) {
-      const cluster = await Cluster.formed({ options: { featureLevelMax } });
-      t.strictSame(await check(name, cluster, 'ac'), [['-', '', 'old'], '+OK', undefined]);
-    }
-  });
+t.test('the same holds for a flush that gets no fence', async (t) => {
+  t.capture(Fence, 'hold', async () => undefined);
+  for (const name of ['FLUSHALL', 'FLUSHDB']) {
+    const cluster = await Cluster.formed();
+    t.strictSame(await check(name, cluster, 'ac'), [['-', '', 'old'], '+OK', undefined]);
+  }
+});
 
 for (const name of ['FLUSHALL', 'SCAN'])
   t.test(`${name} also commits an expired record that one replica has`, async (t) => {

@@ -61,7 +61,7 @@ import { SERVE_WAITERS, WAITED_KEYS } from '../../src/service/blocking/rpcs.js';
 import { EVENT_HISTORY } from '../../src/service/cluster/cluster-events.js';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
 import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/service/command-feed/rpcs.js';
-import { AWAIT_LAPSE, CONFIRM_LAPSES, EXPIRED_KEYS, LAPSES } from '../../src/service/events/rpcs.js';
+import { AWAIT_LAPSE, CONFIRM_LAPSES, LAPSES } from '../../src/service/events/rpcs.js';
 import { EVICT_KEYS } from '../../src/service/eviction/early-expiry.js';
 import { KEY_AGES } from '../../src/service/eviction/recency.js';
 import { CHANGES } from '../../src/service/execution/forwarded-batch.js';
@@ -320,7 +320,6 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   OFFER: map(OFFER.type, { call: '7', id: Buffer.alloc(20), round: 1, result: Buffer.of(1) }),
   OPEN_SESSION: map(OPEN_SESSION.type, {}),
   INQUIRE: map(INQUIRE.type, { sender: 'b', target: 'a', session: '7', number: 1 }),
-  EXPIRED_KEYS: map(EXPIRED_KEYS.type, { keys: [[Buffer.from('k'), 5, 9, 1]] }),
   LAPSES: map(LAPSES.type, { reports: [[Buffer.from('k'), 5, 9, 1, ['a'], 2]] }),
   AWAIT_LAPSE: map(AWAIT_LAPSE.type, { report: [Buffer.from('k'), 5, 9, 1, ['a'], 2] }),
   CONFIRM_LAPSES: map(CONFIRM_LAPSES.type, { reports: [[Buffer.from('k'), 5, 9, 1, ['a'], 2]] }),

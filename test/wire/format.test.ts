@@ -125,7 +125,6 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   INQUIRE: 0x99,
   RELOAD: 0xa0,
   SCAN_HANDLE: 0xab,
-  EXPIRED_KEYS: 0xa1,
   LAPSES: 0xa2,
   AWAIT_LAPSE: 0xa3,
   CONFIRM_LAPSES: 0xa6,

@@ -1,5 +1,3 @@
-/** Finds what the source's applications use that Quoral lacks or does differently. It only reads, on both sides. */
-import type { StoreLimits } from '../../../src/client/requests/store-limits.js';
 import type { Session } from '../../session.js';
 import { UsageError } from '../../usage-error.js';
 import { Cluster } from './cluster.js';
@@ -28,12 +26,8 @@ const CHECKS: readonly ((source: Source, cluster: Cluster) => Promise<Finding[]>
  * Whatever either side refuses goes into `unchecked`, as does a UsageError from `ask`. Some proxies close the connection at a command
  * that they do not know, so call this after the other uses of that connection.
  */
-export async function checkCompatibility(
-  ask: Ask,
-  session: Session,
-  limits: Pick<StoreLimits, 'fieldTtls'>,
-): Promise<Compatibility> {
-  const cluster = new Cluster(session, limits.fieldTtls === true);
+export async function checkCompatibility(ask: Ask, session: Session): Promise<Compatibility> {
+  const cluster = new Cluster(session);
   const findings: Finding[] = [];
   try {
     const source = await Source.open(ask);

@@ -16,15 +16,12 @@ const TIMEOUT_MS = 5000;
 export class Cluster {
   /** The database that `--db` sends all keys to. */
   readonly database: number | undefined;
-  /** Whether it has the feature level for all commands. */
-  readonly isUpgraded: boolean;
   readonly #session: Session;
   readonly #causes = new Set<string>();
   #connection: RedisConnection | undefined;
   #hasFailed = false;
 
-  constructor(session: Session, isUpgraded: boolean) {
-    this.isUpgraded = isUpgraded;
+  constructor(session: Session) {
     this.#session = session;
     this.database = session.db;
   }

@@ -1,5 +1,3 @@
-/** What to tell about each command that Quoral lacks or runs differently. Names are as in INFO commandstats, in lower case. */
-import { FIELD_TTLS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import type { Topic } from './compatibility.js';
 
 /** The commands that share an advice are reported together. */
@@ -24,16 +22,6 @@ const IGNORED = anyOf(`psync sync replconf replicaof slaveof failover restore-as
 
 /** A node has these, but refuses them or does something else. */
 const DIFFERING = anyOf('mset swapdb wait debug config|rewrite acl|save acl|load object|(freq|idletime)');
-
-/** Older nodes lack these. The import itself sends HPTTL and HPEXPIRETIME, and an application that needs those also sets TTLs. */
-const RECENT = anyOf('hp?expire(at)? hexpiretime httl hpersist hgetex hsetex hgetdel delex delifeq');
-
-export const UPGRADE: Advice = {
-  topic: 'commands',
-  subject: 'feature level',
-  problem: `but the cluster is below feature level ${FIELD_TTLS_LEVEL}`,
-  remedy: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back',
-};
 
 export const MSET: Advice = {
   topic: 'multikey',
@@ -104,10 +92,8 @@ const ADVICE: readonly (readonly [RegExp, Advice])[] = [
  * Undefined if the command is no concern.
  * @param name must be safe on a terminal.
  * @param isKnown whether a node has the command.
- * @param isUpgraded whether the cluster has the feature level for all commands.
  */
-export function adviceOn(name: string, isKnown: boolean, isUpgraded: boolean): Advice | undefined {
-  if (!isUpgraded && RECENT.test(name)) return UPGRADE;
+export function adviceOn(name: string, isKnown: boolean): Advice | undefined {
   if (isKnown ? !DIFFERING.test(name) : IGNORED.test(name)) return undefined;
   const advice = ADVICE.find(([pattern]) => pattern.test(name))?.[1];
   if (advice !== undefined) return advice;

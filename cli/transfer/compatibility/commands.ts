@@ -2,7 +2,7 @@
 import { formatDuration } from '../../../src/base/duration.js';
 import { plural } from '../../../src/base/quantity.js';
 import type { Cluster } from './cluster.js';
-import { type Advice, adviceOn, MSET, spelling, UPGRADE } from './command-advice.js';
+import { type Advice, adviceOn, MSET, spelling } from './command-advice.js';
 import { COMMAND_NAMES } from './command-names.js';
 import type { Difference, Finding, Unchecked } from './compatibility.js';
 import { showList, showName } from './names.js';
@@ -28,13 +28,13 @@ export async function checkCommands(source: Source, cluster: Cluster): Promise<F
     return [{ topic: 'commands', message }];
   }
   const uses = usesIn(statistics);
-  const differences = differencesOf(uses, cluster);
+  const differences = differencesOf(uses);
   const isMsetAtomic =
     differences.some(({ topic }) => topic === MSET.topic) &&
     textIn(await cluster.send('QUORAL', 'MULTIKEY')) === 'atomic';
   return [
     ...differences.filter(({ topic }) => !(isMsetAtomic && topic === MSET.topic)),
-    ...blindSpots(source, uses, cluster),
+    ...blindSpots(source, uses),
   ];
 }
 
@@ -46,10 +46,10 @@ function usesIn(statistics: string): Use[] {
     .sort((a, b) => b.calls - a.calls || a.name.localeCompare(b.name));
 }
 
-function differencesOf(uses: readonly Use[], { isUpgraded }: Cluster): Difference[] {
+function differencesOf(uses: readonly Use[]): Difference[] {
   const groups = new Map<string, Advice & { readonly counts: string[] }>();
   for (const { name, calls } of uses) {
-    const advice = adviceOn(name, COMMAND_NAMES.has(name), isUpgraded);
+    const advice = adviceOn(name, COMMAND_NAMES.has(name));
     if (advice === undefined) continue;
     const group = groups.get(advice.subject) ?? { ...advice, counts: [] };
     group.counts.push(`${spelling(name)} (${plural(calls, 'call')})`);
@@ -64,7 +64,7 @@ function differencesOf(uses: readonly Use[], { isUpgraded }: Cluster): Differenc
 }
 
 /** What the statistics cannot show. */
-function blindSpots(source: Source, uses: readonly Use[], { isUpgraded }: Cluster): Unchecked[] {
+function blindSpots(source: Source, uses: readonly Use[]): Unchecked[] {
   const seconds = Number(source.info('uptime_in_seconds'));
   const uptime = seconds < SHORT_UPTIME_SECONDS ? ` (${formatDuration(seconds * 1000)} ago)` : '';
   const messages = [
@@ -75,12 +75,7 @@ function blindSpots(source: Source, uses: readonly Use[], { isUpgraded }: Cluste
       "the commands of the primary's clients, because a replica sees only the effects of their writes; repeat the dry run on the primary",
     );
   const hasRun = (command: string) => uses.some(({ name }) => name === command);
-  const hasDigests = source.isAtLeast('redis', '8.4');
-  if (!isUpgraded && hasRun('set') && (hasDigests || source.isAtLeast('valkey', '8.1')))
-    messages.push(
-      `whether SET ran with IFEQ or IFNE, which the source allows, ${UPGRADE.problem}; ${UPGRADE.remedy}`,
-    );
-  if (hasDigests && (hasRun('set') || hasRun('delex')))
+  if (source.isAtLeast('redis', '8.4') && (hasRun('set') || hasRun('delex')))
     messages.push('whether SET or DELEX ran with IFDEQ or IFDNE, which Quoral refuses; use IFEQ or IFNE');
   if (hasRun('object'))
     messages.push(

@@ -8,11 +8,6 @@ import { Semaphore } from '../../../src/base/semaphore.js';
 import { isSystemKey } from '../../../src/base/system-keys.js';
 import type { StoreLimits } from '../../../src/client/requests/store-limits.js';
 import { Collection } from '../../../src/collections/collection.js';
-import {
-  COLLECTIONS_LEVEL,
-  FIELD_TTLS_LEVEL,
-  STREAMS_LEVEL,
-} from '../../../src/membership/config/feature-level.js';
 import type { CliClient, RequestOptions } from '../../client.js';
 import { errorLine, viewError } from '../../output/error-view.js';
 import type { OnBytes } from '../../output/large-values.js';
@@ -20,12 +15,12 @@ import { readOptions, type Session } from '../../session.js';
 import { clientKey, type Retries, scanCluster, withAttempts } from '../cluster-keys.js';
 import { readWhole } from '../cluster-values.js';
 import { ClusterWriter } from '../cluster-writer.js';
-import { closeValue, typeOfAny } from '../large/spooled-collection.js';
-import { hasFieldTtls, withoutFieldTtls } from '../large/timed-hash.js';
+import { closeValue } from '../large/spooled-collection.js';
+import { withoutFieldTtls } from '../large/timed-hash.js';
 import { RemoteClock } from '../remote-clock.js';
 import { isTransient } from '../retry.js';
 import { CAPPED_FROM_MS } from './difference.js';
-import { fieldTtlProblem, KeyProblem } from './findings.js';
+import { KeyProblem } from './findings.js';
 import { ClusterFeed } from './follow/cluster-feed.js';
 import { KeyRefused } from './key-refused.js';
 import {
@@ -145,12 +140,8 @@ export class ClusterStore implements Target {
     });
   }
 
-  async requireStorable(key: StoreKey, { value }: KeyState): Promise<void> {
-    const { parts, anyType, fieldTtls } = this.#options.limits;
+  async requireStorable(key: StoreKey, _state: KeyState): Promise<void> {
     this.#require(key);
-    if (typeOfAny(value) === 'stream' && !parts) throw levelProblem('streams', STREAMS_LEVEL);
-    if (!(value instanceof Uint8Array) && !anyType) throw levelProblem('collections');
-    if (!fieldTtls && hasFieldTtls(value)) throw fieldTtlProblem(`cluster feature level ${FIELD_TTLS_LEVEL}`);
   }
 
   async write(
@@ -213,7 +204,6 @@ export class ClusterStore implements Target {
       const remedy = `copy it into another with redis://HOST/${inRedis} and --db`;
       return new KeyProblem('database', `Quoral has databases 0 to ${DATABASE_COUNT - 1} only; ${remedy}`);
     }
-    if (database !== 0 && !this.#options.limits.anyType) return levelProblem('databases other than 0');
     const stored = storedKey(database, key);
     const problem = storedLengthProblem(database, stored.length);
     if (problem !== undefined) return new KeyProblem('key', problem.message);
@@ -252,8 +242,4 @@ export class ClusterStore implements Target {
       throw new Problem('cluster', errorLine(viewError(error, effect), effect));
     }
   }
-}
-
-function levelProblem(features: string, level = COLLECTIONS_LEVEL): KeyProblem {
-  return new KeyProblem('level', `${features} need cluster feature level ${level}`);
 }

@@ -16,7 +16,6 @@ export type Reason =
   | 'size'
   | 'expiry'
   | 'database'
-  | 'level'
   | 'source'
   | 'target'
   | 'cluster'
@@ -56,14 +55,6 @@ export class KeyProblem extends Error implements Problem {
     super(message);
     this.reason = reason;
   }
-}
-
-/** @param needs what the target lacks. */
-export function fieldTtlProblem(needs: string): KeyProblem {
-  return new KeyProblem(
-    'field-ttl',
-    `TTLs of fields need ${needs}; upgrade, or copy the hash without them with --drop-field-ttls`,
-  );
 }
 
 /** The key cannot be read at one instant while its writers are active. */

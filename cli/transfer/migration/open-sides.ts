@@ -1,16 +1,14 @@
 /** Connects to Redis and to the cluster, and makes one the source and the other the target. */
 import { toBytes } from '../../../src/base/bytes.js';
-import { DATABASE_COUNT } from '../../../src/base/databases.js';
 import { KvError } from '../../../src/base/errors.js';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../../../src/base/limits.js';
-import { VALUE_TYPES } from '../../../src/collections/collection.js';
 import { effectiveReplicas, majority, quorumOf } from '../../../src/membership/config/cluster-config.js';
 import { readPassword, resolveTls, type TlsFlags } from '../../access.js';
 import type { Session } from '../../session.js';
 import { UsageError } from '../../usage-error.js';
-import { levelError, type Retries } from '../cluster-keys.js';
+import type { Retries } from '../cluster-keys.js';
 import { userWithRules } from '../cluster-view.js';
-import { type Role, stringIn } from '../redis/pipeline.js';
+import type { Role } from '../redis/pipeline.js';
 import { RedisStore } from '../redis/redis-store.js';
 import { RedisTarget } from '../redis/redis-target.js';
 import { RedisServer, type ServerOptions } from '../redis/server.js';
@@ -42,7 +40,6 @@ export interface OpenSides extends Sides {
   readonly redis: RedisServer;
   /** False only in the dry run of an import, which then assumes the default limits. */
   readonly hasCluster: boolean;
-  readonly limits: typeof DEFAULT_LIMITS;
 }
 
 /**
@@ -81,9 +78,8 @@ export async function openSides(
     const clocks = [redis.clock, hasCluster || !redis.clock ? cluster.clock : undefined].filter(
       (clock) => clock !== undefined,
     );
-    const common = { redis, hasCluster, limits, close, clocksMs: () => clocks.map(({ nowMs }) => nowMs) };
+    const common = { redis, hasCluster, close, clocksMs: () => clocks.map(({ nowMs }) => nowMs) };
     if (role === 'source') {
-      if (mode === 'copy' && !limits.anyType) await requirePlainSource(redis, cluster);
       const precision = { hasStreamCounters: true, hasDeliveryTimes: true };
       return { ...common, source: new RedisStore(session, redis, reading), target: cluster, precision };
     }
@@ -158,19 +154,4 @@ async function withMajorityReads(session: Session): Promise<Session> {
   return (session.settings.r ?? quorumOf(ring.readQuorum, replicas)) >= r
     ? session
     : { ...session, settings: { ...session.settings, r } };
-}
-
-/** @throws UsageError if the source has more than strings of database 0. */
-async function requirePlainSource(source: RedisServer, cluster: ClusterStore): Promise<void> {
-  for await (const page of source.pages()) {
-    const database = page[0]?.database;
-    if (database === undefined || cluster.databaseFor(database) >= DATABASE_COUNT) continue;
-    if (cluster.databaseFor(database) !== 0) throw levelError('the source');
-    const replies = await source.send(
-      database,
-      page.map(({ name }) => ['TYPE', name]),
-    );
-    const types = replies.filter(({ type }) => type !== 'error').map(stringIn);
-    if (VALUE_TYPES.some((type) => type !== 'string' && types.includes(type))) throw levelError('the source');
-  }
 }

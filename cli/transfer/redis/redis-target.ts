@@ -9,7 +9,7 @@ import type { OnBytes } from '../../output/large-values.js';
 import type { Session } from '../../session.js';
 import { type AnyValue, typeOfAny } from '../large/spooled-collection.js';
 import { hasFieldTtls, lastDeadlineOf } from '../large/timed-hash.js';
-import { fieldTtlProblem, KeyProblem } from '../migration/findings.js';
+import { KeyProblem } from '../migration/findings.js';
 import type { Guard, KeyState, StoreKey, Target } from '../migration/store.js';
 import { CLOCK_ERROR_MS } from '../remote-clock.js';
 import { type Command, integerIn } from './pipeline.js';
@@ -38,7 +38,6 @@ const STEP_BYTES = 256 * 1024;
 /** XGROUP CREATECONSUMER and XTRIM MINID. */
 const STREAMS_VERSION_MIN = 6.2;
 const STREAM_COUNTERS_VERSION_MIN = 7;
-const FIELD_TTLS_VERSION_MIN = 7.4;
 
 export class RedisTarget extends RedisStore implements Target {
   readonly replaces: boolean;
@@ -58,9 +57,7 @@ export class RedisTarget extends RedisStore implements Target {
     this.replaces = options.replaces;
     this.#version = server.survey.version ?? STREAM_COUNTERS_VERSION_MIN;
     this.hasStreamCounters = this.#version >= STREAM_COUNTERS_VERSION_MIN;
-    // A node knows the commands before its feature level admits them. Valkey reports an older version than it has.
-    this.#hasFieldTtls =
-      server.survey.hasFieldTtls && (!server.survey.isNode || this.#version >= FIELD_TTLS_VERSION_MIN);
+    this.#hasFieldTtls = server.survey.hasFieldTtls;
     this.#clock = session.clock;
     this.#writer = options.writer;
     this.#leftovers = options.leftovers.temporaries;
@@ -74,7 +71,11 @@ export class RedisTarget extends RedisStore implements Target {
     const [{ database }, { value }] = [key, state];
     if (typeOfAny(value) === 'stream' && this.#version < STREAMS_VERSION_MIN)
       throw new KeyProblem('type', `a stream needs Redis ${STREAMS_VERSION_MIN} or later`);
-    if (!this.#hasFieldTtls && hasFieldTtls(value)) throw fieldTtlProblem('Redis 7.4 or Valkey 9');
+    if (!this.#hasFieldTtls && hasFieldTtls(value))
+      throw new KeyProblem(
+        'field-ttl',
+        'TTLs of fields need Redis 7.4 or Valkey 9; upgrade, or copy the hash without them with --drop-field-ttls',
+      );
     if (await this.server.canSelect(database))
       return this.#trial?.require(key, this.#trialCommands(key, state));
     const remedy = `copy it into another with --db ${database} and redis://HOST/DATABASE`;

@@ -1,6 +1,5 @@
 /** The operations that a native client may send in a CHANGE or a TRANSACT. */
 
-import { isLeaseOperation } from '../../ops/leases.js';
 import { type Operation, parseOperation, unknownOperation } from '../../ops/table.js';
 import { ttlStartMs } from '../../ports/clock.js';
 import type { Body } from '../../wire/body.js';
@@ -17,7 +16,6 @@ const BETWEEN_NODES: ReadonlySet<unknown> = new Set(['sequence', 'readCollection
 export function operationFrom(host: GatewayHost, body: Body, startMs = ttlStartMs(host.clock)): Operation {
   if (BETWEEN_NODES.has(body.op)) throw unknownOperation(body);
   if (body.op === 'command') return commandOperation(host, body, startMs);
-  if (isLeaseOperation(body)) host.service.requireLeases();
   const operation = parseOperation(body, startMs);
   return operation.op === 'setCollection' ? host.service.collections.setOperation(operation) : operation;
 }

@@ -20,6 +20,7 @@ import {
   TRANSACT,
   typeName,
 } from '../../wire/message-type.js';
+import { BACKUP_FLAGS } from '../../wire/previous-release.js';
 import {
   EVENTS_RPC,
   type LIMITS_RPC,
@@ -174,19 +175,11 @@ async function ring(
 ): Promise<ReplyOf<typeof RING_RPC> & ReplyOf<typeof LIMITS_RPC>> {
   const reply = await store.ring();
   if (limits !== true) return reply;
-  const {
-    isEnabled: anyType,
-    mayPage: parts,
-    hasFieldTtls: fieldTtls,
-    hasFieldOrder: fieldOrder,
-    bytesMax: collectionBytesMax,
-  } = host.service.collections;
+  const { hasFieldOrder: fieldOrder, bytesMax: collectionBytesMax } = host.service.collections;
   return {
     ...reply,
     limits: {
-      anyType,
-      parts,
-      fieldTtls,
+      ...BACKUP_FLAGS,
       fieldOrder,
       collectionBytesMax,
       nowMs: Math.floor(host.clock.wallMs()),

@@ -7,8 +7,6 @@ export const BASE_LEVEL = 1;
 export const FLOOR_LEVEL = 11;
 /** Records may carry retry receipts. */
 export const RECEIPTS_LEVEL = 2;
-/** The system keyspace may hold records. */
-export const SYSTEM_KEYSPACE_LEVEL = 3;
 /** The configuration names its acceptors, which are spread over zones. */
 export const STORED_ACCEPTORS_LEVEL = 4;
 /** Records may hold the intents and marks of multi-key transactions, and members exchange scripts. */
@@ -25,28 +23,12 @@ export const ORDERED_KEYS_LEVEL = 7;
 export const LEASES_LEVEL = 7;
 /** A record may hold the root of a collection whose pages are stored beside it. */
 export const PAGES_LEVEL = 7;
-/** Records may hold streams. */
-export const STREAMS_LEVEL = 7;
 /** The stored recovery state may say that configurations were lost. An older release would take that for a full loss. */
 export const LOST_CONFIGS_LEVEL = 7;
-/** A flush fences every slot, and spares later writes. An older release would not pass the fence on. */
-export const FENCED_FLUSH_LEVEL = 8;
-/** The system keyspace may hold settings, which every member must obey. */
-export const SETTINGS_LEVEL = 8;
-/** Members tell each other when they last used the keys of a cache. */
-export const EVICTION_LEVEL = 8;
 /** Members store their peers' log positions, and vote only with a stored grant, which older releases do not always write. */
 export const WITNESS_LEVEL = 8;
-/** Members discard a forwarded MULTI whose scripts exceed their common limit. An older release would commit a part of it. */
-export const WHOLE_LIMITS_LEVEL = 8;
-/** The system keyspace may hold function libraries, and members run forwarded calls of them. */
-export const FUNCTIONS_LEVEL = 8;
 /** The sender of a forwarded request can ask for its outcome through a third member. */
 export const INQUIRIES_LEVEL = 8;
-/** Members announce the keys of their blocked clients, and serve those on request. */
-export const WAITERS_FIRST_LEVEL = 8;
-/** Members name a common Sentinel master, and list each other's Redis clients. */
-export const SHARED_CLIENTS_LEVEL = 8;
 /** Replicas report their GC watermark to a read, so a transaction need not lock a key that it only reads. */
 export const UNLOCKED_READS_LEVEL = 8;
 /**
@@ -54,14 +36,8 @@ export const UNLOCKED_READS_LEVEL = 8;
  * intents, and could not read the record.
  */
 export const LARGE_TRANSACTIONS_LEVEL = 8;
-/** Members evict a key by storing its expired form. An older release would report it as expired. */
-export const EARLY_EXPIRY_LEVEL = 9;
 /** Members collect tombstones without an absent one, and expire keys in moving slots. An older release would drop its mark. */
 export const ABSENCE_LEVEL = 9;
-/** Each node with subscribers counts the reports of expired keys for itself. */
-export const LAPSES_LEVEL = 9;
-/** A pattern of `cache-keys` may have options. An older release would take the whole setting for empty. */
-export const CACHE_OPTIONS_LEVEL = 9;
 /** A DEL may reply before it has released its keys. An older release would not wait for that before it counts keys. */
 export const LATE_RELEASES_LEVEL = 9;
 /** Heartbeats may carry the pace of cache writes. */
@@ -70,8 +46,6 @@ export const CACHE_PACE_LEVEL = 9;
 export const ABSTENTION_LEVEL = 9;
 /** Members handle REPLICA_COMPARE_KEYS. */
 export const COMPARE_KEYS_LEVEL = 9;
-/** The fields of a hash may have TTLs. An older release could read neither such a value nor its record's header. */
-export const FIELD_TTLS_LEVEL = 9;
 /** An absence mark may list single slots. An older release would drop them, and take the member for resynced there. */
 export const SLOTS_LEFT_LEVEL = 10;
 /**
@@ -81,12 +55,6 @@ export const SLOTS_LEFT_LEVEL = 10;
 export const SKIPPED_MEMBERS_LEVEL = 10;
 /** The configuration may select the behaviour of Redis 7.4. An older release would drop that field. */
 export const REDIS_BEHAVIOR_LEVEL = 10;
-/** Members tell each other the cursors behind their scan handles. */
-export const SHARED_HANDLES_LEVEL = 10;
-/** A stream's consumer may have a second time. An older release could not read it. */
-export const CONSUMER_TIMES_LEVEL = 10;
-/** A scan may ask for a part of a slot. An older release would read and send the whole slot for each part. */
-export const SLOT_PARTS_LEVEL = 11;
 /** Members store the progress of a long scrub. */
 export const SCRUB_PROGRESS_LEVEL = 11;
 /** A large string may be stored as pages. An older release could not read it. */

@@ -17,7 +17,7 @@ interface Pop extends ReturnType<typeof parseMultiPop> {
   readonly isMulti: boolean;
 }
 
-const WRITE = { featureLevel: 7, access: 'write' } as const;
+const WRITE = { access: 'write' } as const;
 /** Of a pop from the first and from the last end. */
 const POP_EVENTS = { list: ['lpop', 'rpop'], zset: ['zpopmin', 'zpopmax'] } as const;
 

@@ -27,10 +27,6 @@ export interface CollectionDefinition {
   readonly name: string;
   /** The arguments after the name, in the notation of `ops/syntax.ts`. The arity and the positions of the keys follow from it. */
   readonly syntax: string;
-  /** The lowest cluster feature level at which every node knows it. Below that level, it runs without being forwarded. */
-  readonly featureLevel: number;
-  /** A keyword that members know only from a later level on. */
-  readonly laterOption?: { readonly keyword: string; readonly featureLevel: number } | undefined;
   /** `blind` is a write whose reply reveals no element, so it needs no read access. */
   readonly access: 'read' | 'write' | 'blind';
   /** For a `blind` write: whether its options make it reveal an element after all. */
@@ -39,6 +35,8 @@ export interface CollectionDefinition {
   readonly isFast?: boolean;
   /** It can add data. */
   readonly grows?: boolean;
+  /** It is about the TTLs of hash fields, so a write needs `ttlLeadMs`. */
+  readonly usesFieldTtls?: boolean;
   /** Its errors quote its only key, if the operation carries that. */
   readonly quotesKey?: boolean;
   /** Required if the syntax allows several keys. */
@@ -90,11 +88,10 @@ export function inGroup(
       quotesKey: definition.quotesKey === true,
       isFast: definition.isFast === true,
       grows: definition.grows === true,
+      usesFieldTtls: definition.usesFieldTtls === true,
       reveals: definition.reveals,
       wait: definition.wait,
       keyUse: use,
-      featureLevel: definition.featureLevel,
-      laterOption: definition.laterOption,
       syntax: definition.syntax,
       since: definition.since,
       summary: definition.summary,

@@ -14,7 +14,7 @@ import type { Workspace } from './workspace.js';
 
 const FIELDS = '<fields: FIELDS numfields:integer field [field ...]>';
 const TIMES = 'EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds';
-const COMMON = { featureLevel: 9, isFast: true, since: '7.4.0' } as const;
+const COMMON = { usesFieldTtls: true, isFast: true, since: '7.4.0' } as const;
 
 // The replies for one field.
 const NO_FIELD = -2;

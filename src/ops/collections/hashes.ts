@@ -1,7 +1,6 @@
 /** The commands on hashes. */
 import { addDecimals, formatDecimal, parseDecimal } from '../decimal.js';
 import { isInt64, NOT_AN_INTEGER, parseInt64 } from '../fields.js';
-import { ADDED_COMMANDS_LEVEL } from '../operation-type.js';
 import { badArgument, wrongArity } from './arguments.js';
 import { inGroup } from './command.js';
 import { type RankedRows, rangeReply } from './long-replies.js';
@@ -33,7 +32,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hset',
     syntax: 'key field value [field value ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -44,7 +42,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hmset',
     syntax: 'key field value [field value ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -58,7 +55,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hsetnx',
     syntax: 'key field value',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -74,7 +70,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hget',
     syntax: 'key field',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -84,7 +79,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hmget',
     syntax: 'key field [field ...]',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -98,7 +92,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hgetall',
     syntax: 'key',
-    featureLevel: 6,
     access: 'read',
     since: '2.0.0',
     summary: 'Returns all fields and their values.',
@@ -107,7 +100,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hkeys',
     syntax: 'key',
-    featureLevel: 6,
     access: 'read',
     since: '2.0.0',
     summary: 'Returns all fields.',
@@ -116,7 +108,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hvals',
     syntax: 'key',
-    featureLevel: 6,
     access: 'read',
     since: '2.0.0',
     summary: 'Returns all values, in the order of their fields.',
@@ -125,7 +116,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hlen',
     syntax: 'key',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -135,7 +125,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hexists',
     syntax: 'key field',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -145,7 +134,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hstrlen',
     syntax: 'key field',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '3.2.0',
@@ -155,7 +143,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hdel',
     syntax: 'key field [field ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     since: '2.0.0',
@@ -169,7 +156,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hincrby',
     syntax: 'key field increment',
-    featureLevel: 6,
     access: 'write',
     isFast: true,
     grows: true,
@@ -180,7 +166,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hincrbyfloat',
     syntax: 'key field increment',
-    featureLevel: 6,
     access: 'write',
     isFast: true,
     grows: true,
@@ -191,7 +176,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hrandfield',
     syntax: 'key [count [WITHVALUES]]',
-    featureLevel: 6,
     access: 'read',
     since: '6.2.0',
     summary: 'Returns random fields. With a negative count, they may repeat.',
@@ -200,8 +184,6 @@ export const HASH_COMMANDS = inGroup('hash', [
   {
     name: 'hscan',
     syntax: `${SCAN_SYNTAX} [NOVALUES]`,
-    featureLevel: 6,
-    laterOption: { keyword: 'NOVALUES', featureLevel: ADDED_COMMANDS_LEVEL },
     access: 'read',
     since: '2.8.0',
     summary: 'Iterates over the matching fields and their values.',

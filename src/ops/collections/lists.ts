@@ -32,7 +32,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lpush',
     syntax: 'key element [element ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -43,7 +42,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lpushx',
     syntax: 'key element [element ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -55,7 +53,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lpop',
     syntax: 'key [count]',
-    featureLevel: 6,
     access: 'write',
     isFast: true,
     since: '1.0.0',
@@ -65,7 +62,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'rpush',
     syntax: 'key element [element ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -76,7 +72,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'rpushx',
     syntax: 'key element [element ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -88,7 +83,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'rpop',
     syntax: 'key [count]',
-    featureLevel: 6,
     access: 'write',
     isFast: true,
     since: '1.0.0',
@@ -98,7 +92,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'llen',
     syntax: 'key',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '1.0.0',
@@ -108,7 +101,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lindex',
     syntax: 'key index',
-    featureLevel: 6,
     access: 'read',
     since: '1.0.0',
     summary: 'Returns the element at an index. A negative index counts from the tail.',
@@ -121,7 +113,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lrange',
     syntax: 'key start stop',
-    featureLevel: 6,
     access: 'read',
     since: '1.0.0',
     summary: 'Returns the elements from start to stop, inclusive.',
@@ -134,7 +125,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lpos',
     syntax: 'key element [RANK rank] [COUNT num-matches] [MAXLEN len]',
-    featureLevel: 6,
     access: 'read',
     since: '6.0.6',
     summary: 'Returns the indexes of matching elements.',
@@ -143,7 +133,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lset',
     syntax: 'key index element',
-    featureLevel: 6,
     access: 'blind',
     grows: true,
     since: '1.0.0',
@@ -153,7 +142,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'linsert',
     syntax: 'key BEFORE|AFTER pivot element',
-    featureLevel: 6,
     access: 'blind',
     grows: true,
     since: '2.2.0',
@@ -163,7 +151,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lrem',
     syntax: 'key count element',
-    featureLevel: 6,
     access: 'blind',
     since: '1.0.0',
     summary: 'Removes matching elements: all for 0, and from the tail for a negative count.',
@@ -172,7 +159,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'ltrim',
     syntax: 'key start stop',
-    featureLevel: 6,
     access: 'blind',
     since: '1.0.0',
     summary: 'Keeps only the elements from start to stop, inclusive.',
@@ -181,7 +167,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lmove',
     syntax: 'source destination LEFT|RIGHT LEFT|RIGHT',
-    featureLevel: 6,
     access: 'write',
     grows: true,
     keyUse: 'move',
@@ -193,7 +178,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'rpoplpush',
     syntax: 'source destination',
-    featureLevel: 6,
     access: 'write',
     grows: true,
     keyUse: 'move',
@@ -204,7 +188,6 @@ export const LIST_COMMANDS = inGroup('list', [
   {
     name: 'lmpop',
     syntax: 'numkeys key [key ...] LEFT|RIGHT [COUNT count]',
-    featureLevel: 6,
     access: 'write',
     keyUse: 'pop',
     since: '7.0.0',

@@ -8,17 +8,16 @@ import { definite } from '../../base/errors.js';
 import { COLLECTION_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
 import { Collection, isPaged } from '../../collections/collection.js';
-import { arrayField, type Body, bytesField, integerField } from '../../wire/body.js';
+import { arrayField, bytesField, integerField } from '../../wire/body.js';
 import { EXPIRE } from '../expiry.js';
 import { expiryField, requireInteger, requireValueSize } from '../fields.js';
 import { SET, type SetArgs, setValue } from '../keys.js';
 import type { Done, OperationType } from '../operation-type.js';
 import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.js';
 import { COLLECTION_COMMANDS } from './all.js';
-import { keyword, wrongArity } from './arguments.js';
+import { wrongArity } from './arguments.js';
 import type { CollectionCommand } from './command.js';
 import { encodeReply, REPLY_BYTES_MAX } from './reply.js';
-import { isScan, isTextualCursor } from './scanning.js';
 import { type Continuation, type RunSettings, Workspace } from './workspace.js';
 
 export type CommandArgs = RunSettings & {
@@ -58,8 +57,6 @@ export type NextPiece = (collection: Collection) => CommandResult;
 /** An operation does not know its key, and these commands only pass it to the workspace. */
 const THE_KEY = '';
 const ARGUMENT_STEPS = 12;
-/** Below this feature level, a member may ignore `expiry`, and refuse a textual cursor. */
-const EXTENSIONS_LEVEL = 7;
 
 export const READ_COLLECTION = commandOperation('read');
 export const CHANGE_COLLECTION = commandOperation('write');
@@ -68,7 +65,6 @@ export const CHANGE_COLLECTION = commandOperation('write');
 export const SET_COLLECTION: OperationType<SetArgs, Done> = {
   access: 'write',
   events: () => ['restore'],
-  featureLevel: 6,
   parse: SET.parse,
   apply: (args, found, nowMs) => setValue(Collection.decode(args.value), args, found, nowMs),
 };
@@ -121,26 +117,9 @@ function wordsOf({ keyName, args, packed }: CommandArgs): string[] {
   return words;
 }
 
-function levelOf({ command: name, args, expiry }: Body): number {
-  const command = COLLECTION_COMMANDS.get(name);
-  if (command === undefined) return Number.POSITIVE_INFINITY;
-  const isExtended =
-    expiry !== undefined || (isScan(command) && Array.isArray(args) && isTextualCursor(args[0]));
-  return Math.max(command.featureLevel, isExtended ? EXTENSIONS_LEVEL : 0, optionLevelOf(command, args));
-}
-
-/** A member or a pattern that looks like the option only keeps the command from being forwarded. */
-function optionLevelOf({ laterOption: option }: CollectionCommand, args: unknown): number {
-  if (option === undefined || !Array.isArray(args)) return 0;
-  const isOption = (arg: Uint8Array) =>
-    arg.length === option.keyword.length && keyword(latin1(arg)) === option.keyword;
-  return args.some(isOption) ? option.featureLevel : 0;
-}
-
 function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, CommandResult> {
   return {
     access,
-    featureLevel: levelOf,
     parse(body, nowMs) {
       const [command, args] = [COLLECTION_COMMANDS.get(body.command), arrayField(body, 'args')];
       const isValid =
@@ -162,7 +141,6 @@ function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, 
         expiry: expiryField(body, nowMs),
         ...(body.ttlLeadMs !== undefined && { ttlLeadMs: requireInteger(body, 'ttlLeadMs', 0) }),
         ...(body.obeysCount === true && { obeysCount: true }),
-        ...(body.hasConsumerTimes === true && { hasConsumerTimes: true }),
         ...(body.keepsOrder === true && { keepsOrder: true }),
         ...(body.isSorted === true && { isSorted: true }),
         ...packedField(body),

@@ -32,7 +32,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sadd',
     syntax: 'key member [member ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     grows: true,
@@ -47,7 +46,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'srem',
     syntax: 'key member [member ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     since: '1.0.0',
@@ -61,7 +59,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'scard',
     syntax: 'key',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '1.0.0',
@@ -71,7 +68,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sismember',
     syntax: 'key member',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '1.0.0',
@@ -81,7 +77,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'smismember',
     syntax: 'key member [member ...]',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '6.2.0',
@@ -95,7 +90,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'smembers',
     syntax: 'key',
-    featureLevel: 6,
     access: 'read',
     since: '1.0.0',
     summary: 'Returns all members.',
@@ -104,7 +98,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'spop',
     syntax: 'key [count]',
-    featureLevel: 6,
     access: 'write',
     isFast: true,
     since: '1.0.0',
@@ -114,7 +107,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'srandmember',
     syntax: 'key [count]',
-    featureLevel: 6,
     access: 'read',
     since: '1.0.0',
     summary: 'Returns random members. With a negative count, they may repeat.',
@@ -123,7 +115,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sscan',
     syntax: SCAN_SYNTAX,
-    featureLevel: 6,
     access: 'read',
     since: '2.8.0',
     summary: 'Iterates over the matching members.',
@@ -139,7 +130,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'smove',
     syntax: 'source destination member',
-    featureLevel: 6,
     access: 'write',
     isFast: true,
     keyUse: 'move',
@@ -150,7 +140,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sinter',
     syntax: 'key [key ...]',
-    featureLevel: 6,
     access: 'read',
     keyUse: 'read',
     since: '1.0.0',
@@ -160,7 +149,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sinterstore',
     syntax: 'destination key [key ...]',
-    featureLevel: 6,
     access: 'write',
     grows: true,
     keyUse: 'store',
@@ -171,7 +159,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sunion',
     syntax: 'key [key ...]',
-    featureLevel: 6,
     access: 'read',
     keyUse: 'read',
     since: '1.0.0',
@@ -181,7 +168,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sunionstore',
     syntax: 'destination key [key ...]',
-    featureLevel: 6,
     access: 'write',
     grows: true,
     keyUse: 'store',
@@ -192,7 +178,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sdiff',
     syntax: 'key [key ...]',
-    featureLevel: 6,
     access: 'read',
     keyUse: 'read',
     since: '1.0.0',
@@ -202,7 +187,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sdiffstore',
     syntax: 'destination key [key ...]',
-    featureLevel: 6,
     access: 'write',
     grows: true,
     keyUse: 'store',
@@ -213,7 +197,6 @@ export const SET_COMMANDS = inGroup('set', [
   {
     name: 'sintercard',
     syntax: 'numkeys key [key ...] [LIMIT limit]',
-    featureLevel: 6,
     access: 'read',
     keyUse: 'read',
     since: '7.0.0',

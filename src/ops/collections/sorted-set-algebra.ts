@@ -42,7 +42,6 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zunion',
     syntax: 'numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]',
-    featureLevel: 6,
     access: 'read',
     keyUse: 'read',
     since: '6.2.0',
@@ -52,7 +51,6 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zunionstore',
     syntax: 'destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX]',
-    featureLevel: 6,
     access: 'write',
     grows: true,
     keyUse: 'store',
@@ -63,7 +61,6 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zinter',
     syntax: 'numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]',
-    featureLevel: 6,
     access: 'read',
     keyUse: 'read',
     since: '6.2.0',
@@ -73,7 +70,6 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zinterstore',
     syntax: 'destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX]',
-    featureLevel: 6,
     access: 'write',
     grows: true,
     keyUse: 'store',
@@ -84,7 +80,6 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zdiff',
     syntax: 'numkeys key [key ...] [WITHSCORES]',
-    featureLevel: 6,
     access: 'read',
     keyUse: 'read',
     since: '6.2.0',
@@ -94,7 +89,6 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zdiffstore',
     syntax: 'destination numkeys key [key ...]',
-    featureLevel: 6,
     access: 'write',
     grows: true,
     keyUse: 'store',
@@ -105,7 +99,6 @@ export const SORTED_SET_ALGEBRA_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zintercard',
     syntax: 'numkeys key [key ...] [LIMIT limit]',
-    featureLevel: 6,
     access: 'read',
     keyUse: 'read',
     since: '7.0.0',

@@ -24,7 +24,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrange',
     syntax: 'key start stop [BYSCORE|BYLEX] [REV] [LIMIT offset count] [WITHSCORES]',
-    featureLevel: 6,
     access: 'read',
     since: '1.2.0',
     summary: 'Returns a range of members by rank, by score or in byte order.',
@@ -33,7 +32,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrevrange',
     syntax: 'key start stop [WITHSCORES]',
-    featureLevel: 6,
     access: 'read',
     since: '1.2.0',
     summary: 'Same as ZRANGE with REV.',
@@ -42,7 +40,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrangebyscore',
     syntax: 'key min max [WITHSCORES] [LIMIT offset count]',
-    featureLevel: 6,
     access: 'read',
     since: '1.0.5',
     summary: 'Same as ZRANGE with BYSCORE.',
@@ -51,7 +48,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrevrangebyscore',
     syntax: 'key max min [WITHSCORES] [LIMIT offset count]',
-    featureLevel: 6,
     access: 'read',
     since: '2.2.0',
     summary: 'Same as ZRANGE with BYSCORE REV.',
@@ -60,7 +56,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrangebylex',
     syntax: 'key min max [LIMIT offset count]',
-    featureLevel: 6,
     access: 'read',
     since: '2.8.9',
     summary: 'Same as ZRANGE with BYLEX.',
@@ -69,7 +64,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrevrangebylex',
     syntax: 'key max min [LIMIT offset count]',
-    featureLevel: 6,
     access: 'read',
     since: '2.8.9',
     summary: 'Same as ZRANGE with BYLEX REV.',
@@ -78,7 +72,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrangestore',
     syntax: 'dst src min max [BYSCORE|BYLEX] [REV] [LIMIT offset count]',
-    featureLevel: 6,
     access: 'write',
     grows: true,
     keyUse: 'store',
@@ -92,7 +85,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zcount',
     syntax: 'key min max',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -102,7 +94,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zlexcount',
     syntax: 'key min max',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '2.8.9',
@@ -112,7 +103,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zremrangebyrank',
     syntax: 'key start stop',
-    featureLevel: 6,
     access: 'blind',
     since: '2.0.0',
     summary: 'Removes a range of ranks. Returns how many members it had.',
@@ -121,7 +111,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zremrangebyscore',
     syntax: 'key min max',
-    featureLevel: 6,
     access: 'blind',
     since: '1.2.0',
     summary: 'Removes a range of scores. Returns how many members it had.',
@@ -130,7 +119,6 @@ export const SORTED_SET_RANGE_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zremrangebylex',
     syntax: 'key min max',
-    featureLevel: 6,
     access: 'blind',
     since: '2.8.9',
     summary: 'Removes a range in byte order. Returns how many members it had.',

@@ -2,7 +2,6 @@
 import { latin1 } from '../../base/bytes.js';
 import type { Scored, SortedSetEditor } from '../../collections/editors.js';
 import { doubleText } from '../../wire/resp/double-text.js';
-import { ADDED_COMMANDS_LEVEL } from '../operation-type.js';
 import {
   badArgument,
   keyword,
@@ -21,13 +20,11 @@ import { memberRows, membersReply, score, scoredPair } from './scores.js';
 import type { Workspace } from './workspace.js';
 
 const ADD_OPTIONS = ['NX', 'XX', 'GT', 'LT', 'CH', 'INCR'];
-const WITH_SCORE = { keyword: 'WITHSCORE', featureLevel: ADDED_COMMANDS_LEVEL };
 
 export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zadd',
     syntax: 'key [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...]',
-    featureLevel: 6,
     access: 'blind',
     reveals: hasIncrementOption,
     isFast: true,
@@ -39,7 +36,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zincrby',
     syntax: 'key increment member',
-    featureLevel: 6,
     access: 'write',
     isFast: true,
     grows: true,
@@ -50,7 +46,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrem',
     syntax: 'key member [member ...]',
-    featureLevel: 6,
     access: 'blind',
     isFast: true,
     since: '1.2.0',
@@ -64,7 +59,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zcard',
     syntax: 'key',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '1.2.0',
@@ -74,7 +68,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zscore',
     syntax: 'key member',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '1.2.0',
@@ -84,7 +77,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zmscore',
     syntax: 'key member [member ...]',
-    featureLevel: 6,
     access: 'read',
     isFast: true,
     since: '6.2.0',
@@ -98,8 +90,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrank',
     syntax: 'key member [WITHSCORE]',
-    featureLevel: 6,
-    laterOption: WITH_SCORE,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -109,8 +99,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrevrank',
     syntax: 'key member [WITHSCORE]',
-    featureLevel: 6,
-    laterOption: WITH_SCORE,
     access: 'read',
     isFast: true,
     since: '2.0.0',
@@ -120,7 +108,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zpopmin',
     syntax: 'key [count]',
-    featureLevel: 6,
     access: 'write',
     isFast: true,
     since: '5.0.0',
@@ -130,7 +117,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zpopmax',
     syntax: 'key [count]',
-    featureLevel: 6,
     access: 'write',
     isFast: true,
     since: '5.0.0',
@@ -140,7 +126,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zmpop',
     syntax: 'numkeys key [key ...] MIN|MAX [COUNT count]',
-    featureLevel: 6,
     access: 'write',
     keyUse: 'pop',
     since: '7.0.0',
@@ -150,7 +135,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zrandmember',
     syntax: 'key [count [WITHSCORES]]',
-    featureLevel: 6,
     access: 'read',
     since: '6.2.0',
     summary: 'Returns random members. With a negative count, they may repeat.',
@@ -159,7 +143,6 @@ export const SORTED_SET_COMMANDS = inGroup('sorted-set', [
   {
     name: 'zscan',
     syntax: SCAN_SYNTAX,
-    featureLevel: 6,
     access: 'read',
     since: '2.8.0',
     summary: 'Iterates over the matching members and their scores.',
@@ -252,7 +235,7 @@ function rankReply(
 ): Reply {
   if (extra !== undefined) throw wrongArity(name);
   const hasScore = option !== undefined;
-  if (hasScore && keyword(option) !== WITH_SCORE.keyword) throw syntaxError();
+  if (hasScore && keyword(option) !== 'WITHSCORE') throw syntaxError();
   const set = keys.open(key!, 'zset');
   const below = set.rankOf(member!);
   if (below === undefined) return hasScore ? NIL_ARRAY : undefined;

@@ -17,7 +17,7 @@ import type { Reply } from './reply.js';
 import type { Workspace } from './workspace.js';
 
 /** The defaults of their definitions. */
-export const STREAM_COMMAND = { featureLevel: 7, since: '5.0.0' } as const;
+export const STREAM_COMMAND = { since: '5.0.0' } as const;
 
 const ID_STEPS = 50;
 const QUOTED_BYTES_MAX = 128;

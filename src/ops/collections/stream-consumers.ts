@@ -14,11 +14,11 @@ export function activeMsOf({ seenMs, activeMs = seenMs }: Consumer): number | un
 
 /** Adds a consumer that has not got an entry yet. */
 export function createConsumer(keys: Workspace, group: GroupEditor, name: string): void {
-  group.touchConsumer(name, keys.nowMs, keys.hasConsumerTimes ? NEVER : undefined);
+  group.touchConsumer(name, keys.nowMs, NEVER);
 }
 
 /**
- * For an attempt that has got no new entry. It does nothing while older nodes may be members.
+ * For an attempt that has got no new entry.
  * @param intervalMs a consumer that was seen more recently stays as it is.
  * @returns whether the consumer is new.
  */
@@ -28,7 +28,6 @@ export function recordPoll(
   name: string,
   intervalMs = POLL_INTERVAL_MS,
 ): boolean {
-  if (!keys.hasConsumerTimes) return false;
   const known = group.consumer(name);
   if (known !== undefined && keys.nowMs - known.seenMs < intervalMs) return false;
   return group.touchConsumer(name, keys.nowMs, (known && activeMsOf(known)) ?? NEVER);

@@ -227,8 +227,7 @@ function deliverNew(
 function deliverAgain({ stream, group, consumer, keys }: Delivery, after: StreamId, count: number): Reply {
   const { nowMs } = keys;
   const pending = group.pending({ from: justAfter(after), count, consumer });
-  if (keys.hasConsumerTimes) recordPoll(keys, group, consumer, pending.length > 0 ? 0 : undefined);
-  else if (pending.length > 0 || group.consumer(consumer) === undefined) group.touchConsumer(consumer, nowMs);
+  recordPoll(keys, group, consumer, pending.length > 0 ? 0 : undefined);
   stream.prefetch(pending.map(({ id }) => id));
   const entries = pending.map(({ id }) => stream.get(id));
   const delivered = pending.filter((_, i) => entries[i] !== undefined);

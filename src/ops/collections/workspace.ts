@@ -26,7 +26,7 @@ export type RunSettings = {
   readonly ttlLeadMs?: number | undefined;
   /** A scan with COUNT gives pages even of a collection that fits in one reply. */
   readonly obeysCount?: boolean;
-  /** Every member can read a stream's consumer with an active time. */
+  /** Only for a peer of the previous release, which otherwise records no polls of a stream's consumers. */
   readonly hasConsumerTimes?: boolean | undefined;
   /** Every member can read a hash that remembers the order of its fields. */
   readonly keepsOrder?: boolean | undefined;
@@ -73,10 +73,6 @@ export class Workspace {
 
   get obeysCount(): boolean {
     return this.#settings.obeysCount === true;
-  }
-
-  get hasConsumerTimes(): boolean {
-    return this.#settings.hasConsumerTimes === true;
   }
 
   get isSorted(): boolean {

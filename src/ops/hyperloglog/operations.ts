@@ -2,13 +2,7 @@
 
 import { definite } from '../../base/errors.js';
 import { arrayField } from '../../wire/body.js';
-import {
-  ADDED_COMMANDS_LEVEL,
-  type Done,
-  type Exists,
-  type NoArgs,
-  type StringOperation,
-} from '../operation-type.js';
+import type { Done, Exists, NoArgs, StringOperation } from '../operation-type.js';
 import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.js';
 import { Sketch } from './sketch.js';
 
@@ -19,7 +13,6 @@ export const ADD_DISTINCT: StringOperation<
 > = {
   access: 'write',
   events: () => ['pfadd'],
-  featureLevel: ADDED_COMMANDS_LEVEL,
   parse(body) {
     const elements = arrayField(body, 'elements');
     if (elements?.every((element) => element instanceof Uint8Array))
@@ -38,7 +31,6 @@ export const ADD_DISTINCT: StringOperation<
 /** The count has up to 63 bits, so it is a decimal string. */
 export const COUNT_DISTINCT: StringOperation<NoArgs, Exists & { readonly count: string }> = {
   access: 'read',
-  featureLevel: ADDED_COMMANDS_LEVEL,
   parse: () => ({}),
   apply: (_, { value }) => ({
     result: {

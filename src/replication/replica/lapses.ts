@@ -10,9 +10,7 @@ import type { ReplicaOptions } from './replica-options.js';
 export const EARLY_MS = 2000;
 
 /** The version is that of the value's expired form, even if the replica never stores that. */
-export interface Lapse extends Version {
-  readonly isOverwritten: boolean;
-}
+export type Lapse = Version;
 
 export interface LapseListener {
   /** The replica votes on the key, and has queued the record in the log's batch `seq`. Copy the key to keep it. */
@@ -34,11 +32,11 @@ export function lapseBy(record: RecordRef, key: KeyRef, parts: ReplicaOptions): 
   const next = recordVersion(record.bytes, record.start);
   const leftMs = (recordExpiryMs(bytes, start) || Infinity) - clock.wallMs();
   if ((next.node & EXPIRED_BIT) !== 0)
-    return isSameVersion(held, next) && leftMs > EARLY_MS ? undefined : { ...next, isOverwritten: false };
+    return isSameVersion(held, next) && leftMs > EARLY_MS ? undefined : next;
   if (leftMs > 0 || next.node === FLUSH_NODE) return undefined;
   // A proposer that finds the value expired first sends the expired form, so any other proposal has renewed the value in time.
   const isProposal = isInChain(next.node) || promises.isLatest(key, next.time, next.node);
   if (isProposal && !recentRepairs.wasUsedAsBase(key.hashHi, key.hashLo, held.time, held.node))
     return undefined;
-  return { ...held, isOverwritten: true };
+  return held;
 }

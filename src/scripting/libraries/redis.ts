@@ -1,7 +1,7 @@
 /** The `redis` table, with the messages of Redis 7.4. */
 
 import { writeLatin1 } from '../../base/bytes.js';
-import type { RedisVersion } from '../../base/redis-version.js';
+import { REDIS_VERSION, REDIS_VERSION_NUMBER } from '../../base/redis-version.js';
 import { doubleText } from '../../wire/resp/double-text.js';
 import { HeldBytes } from '../../wire/resp/held-bytes.js';
 import { RequestArguments } from '../../wire/resp/request-arguments.js';
@@ -136,6 +136,8 @@ const setRepl: HostFunction = (lua) => {
   return 0;
 };
 
+export const VERSION_FIELDS: Library = { REDIS_VERSION, REDIS_VERSION_NUM: REDIS_VERSION_NUMBER };
+
 export const REDIS: Library = {
   call,
   pcall,
@@ -151,11 +153,8 @@ export const REDIS: Library = {
   debug: () => 0,
   ...LOG_LEVELS,
   ...REPLICATION,
+  ...VERSION_FIELDS,
 };
-
-export function versionFields({ text, number }: RedisVersion): Library {
-  return { REDIS_VERSION: text, REDIS_VERSION_NUM: number };
-}
 
 function isUpTo(x: number, max: number): boolean {
   return Math.trunc(x) >= 0 && Math.trunc(x) <= max;

@@ -1,8 +1,6 @@
-/** Checks one caller's uses of stored keys: the key's length, the caller's access, and the feature level of its database. */
+/** Checks one caller's uses of stored keys: the key's length, and the caller's access. */
 import { databaseOf, storedLengthProblem } from '../../base/databases.js';
 import type { KvError } from '../../base/errors.js';
-import { type Availability, featureProblem } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Operation } from '../../ops/table.js';
 import type { ViewAccess } from '../../transactions/view.js';
 import type { CallerAccess } from './caller-access.js';
@@ -12,13 +10,11 @@ import * as permissions from './permission.js';
 export class KeyChecks implements ViewAccess {
   readonly #access: CallerAccess;
   readonly #checksCommands: boolean;
-  readonly #cluster: { readonly placement: Availability };
 
   /** @param checksCommands false if the gateway has checked each command by its own name. */
-  constructor(access: CallerAccess, checksCommands: boolean, cluster: { readonly placement: Availability }) {
+  constructor(access: CallerAccess, checksCommands: boolean) {
     this.#access = access;
     this.#checksCommands = checksCommands;
-    this.#cluster = cluster;
   }
 
   requireRead(key: Uint8Array): void {
@@ -41,9 +37,7 @@ export class KeyChecks implements ViewAccess {
   }
 
   databaseProblem(database: number): KvError | undefined {
-    return database === 0
-      ? undefined
-      : (this.#access.commandProblem(permissions.SELECT) ?? this.#levelProblem());
+    return database === 0 ? undefined : this.#access.commandProblem(permissions.SELECT);
   }
 
   operationProblem(key: Uint8Array, operation: Operation): KvError | undefined {
@@ -77,14 +71,6 @@ export class KeyChecks implements ViewAccess {
 
   keyProblem(access: KeyAccess, bytes: Uint8Array, start: number, length: number): KvError | undefined {
     const database = databaseOf(bytes, start, length);
-    const problem =
-      storedLengthProblem(database, length) ?? this.#access.keyProblem(access, bytes, start, length);
-    return problem ?? (database === 0 ? undefined : this.#levelProblem());
-  }
-
-  /** Clients send SELECT when they connect, so it succeeds on a node that is no member. The coordinator refuses their requests. */
-  #levelProblem(): KvError | undefined {
-    const problem = featureProblem('databases 1 to 15', COLLECTIONS_LEVEL, this.#cluster.placement);
-    return problem?.code === 'NOT_A_MEMBER' ? undefined : problem;
+    return storedLengthProblem(database, length) ?? this.#access.keyProblem(access, bytes, start, length);
   }
 }

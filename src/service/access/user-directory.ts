@@ -1,7 +1,6 @@
 /** This node's view of the cluster's users, which are one record in the system keyspace. */
 import { definite } from '../../base/errors.js';
 import { USERS_KEY } from '../../base/system-keys.js';
-import { SYSTEM_KEYSPACE_LEVEL } from '../../membership/config/feature-level.js';
 import type { Executor } from '../execution/executor.js';
 import type { RecordSync } from '../system/record-sync.js';
 import { type RecordType, SystemRecord } from '../system/system-record.js';
@@ -13,7 +12,6 @@ const RECORD_BYTES_MAX = 1024 * 1024;
 const USERS: RecordType<Users> = {
   name: 'users',
   key: USERS_KEY,
-  level: SYSTEM_KEYSPACE_LEVEL,
   initial: new Map(),
   decode: decodeUsers,
   encode(users) {

@@ -6,12 +6,7 @@
 import { compareBytes } from '../../base/bytes.js';
 import { asKvError, definite } from '../../base/errors.js';
 import { Collection, isCollection } from '../../collections/collection.js';
-import {
-  COLLECTIONS_LEVEL,
-  FIELD_ORDER_LEVEL,
-  FIELD_TTLS_LEVEL,
-  PAGES_LEVEL,
-} from '../../membership/config/feature-level.js';
+import { FIELD_ORDER_LEVEL } from '../../membership/config/feature-level.js';
 import { randomId } from '../../ports/random-id.js';
 import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
 import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.js';
@@ -93,9 +88,9 @@ export class Backups implements BackupMembers {
     const { clusterId, redisBehavior } = state.config;
     const id = randomId(this.#ports.random);
     const cut = await new CutAttempt(id, placement, this, clock, coordinator).run();
-    const anyType = takes.anyType && coordinator.placement.featureLevel >= COLLECTIONS_LEVEL;
-    const parts = anyType && takes.parts && coordinator.placement.featureLevel >= PAGES_LEVEL;
-    const fieldTtls = parts && takes.fieldTtls && coordinator.placement.featureLevel >= FIELD_TTLS_LEVEL;
+    const { anyType } = takes;
+    const parts = anyType && takes.parts;
+    const fieldTtls = parts && takes.fieldTtls;
     const fieldOrder =
       fieldTtls && takes.fieldOrder && coordinator.placement.featureLevel >= FIELD_ORDER_LEVEL;
     const members: Map<string, RangeMember> = new Map(

@@ -7,8 +7,7 @@ import { databaseOf, isUnderPrefix, storedLengthProblem } from '../../base/datab
 import { definite, type KvError, requireKvError } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection } from '../../collections/collection.js';
-import { membershipProblem, requireFeature } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL, SYSTEM_KEYSPACE_LEVEL } from '../../membership/config/feature-level.js';
+import { membershipProblem } from '../../membership/availability.js';
 import { pairOf, type SetArgs } from '../../ops/keys.js';
 import { COUNTER_LIMIT, type Version } from '../../version/version.js';
 import { unpackRecords } from '../../wire/backup-records.js';
@@ -56,7 +55,7 @@ export class RestoreSteps {
 
   /** Checks the caller's access, and runs the step that the request names. @throws KvError */
   async run(body: Body): Promise<Body> {
-    let problem = this.accessProblem() ?? this.#levelProblem();
+    let problem = this.accessProblem() ?? membershipProblem(this.#backend.executor.coordinator.placement);
     // Otherwise a forged backup could give its sender any permission.
     if (body.step === 'users') problem ??= this.#access.commandProblem(SET_USER);
     if (body.step === 'functions')
@@ -108,15 +107,6 @@ export class RestoreSteps {
     return (await executor.write(key, { op: 'setCollection', value, expiry }, execution)).version;
   }
 
-  /** Older versions would show the marker to clients. */
-  #levelProblem(): KvError | undefined {
-    const { placement } = this.#backend.executor.coordinator;
-    const problem = membershipProblem(placement);
-    if (problem !== undefined || placement.featureLevel >= SYSTEM_KEYSPACE_LEVEL) return problem;
-    const cause = `a restore needs cluster feature level ${SYSTEM_KEYSPACE_LEVEL}`;
-    return definite('BAD_REQUEST', `${cause}; kvcli status shows which nodes hold it back`);
-  }
-
   async #inspect(): Promise<Reply<'inspect'>> {
     const { marker, version } = await readMarker(this.#backend.executor);
     return { marker, version: pairOf(version), redisBehavior: this.#backend.redisBehavior.value };
@@ -163,8 +153,6 @@ export class RestoreSteps {
     if (records.some(({ part }) => part !== undefined)) throw malformed('records');
     if (records.some(({ key }) => isSystemKey(key)))
       throw definite('BAD_REQUEST', 'a key in the system keyspace cannot be restored as a record');
-    if (records.some(({ key }) => databaseOf(key) !== 0))
-      requireFeature('databases 1 to 15', COLLECTIONS_LEVEL, executor.coordinator.placement);
     for (const { key, value } of records) {
       const problem = storedLengthProblem(databaseOf(key), key.length);
       if (problem !== undefined) throw problem;

@@ -88,10 +88,6 @@ export class BlockedCommand {
     return this.#caller.account.isClosed;
   }
 
-  get recordsPolls(): boolean {
-    return this.wait.poll !== undefined && this.#invocation.settings.hasConsumerTimes === true;
-  }
-
   timeoutReply(): Uint8Array {
     return encodeReply(NIL_ARRAY, this.#invocation.settings.protocol);
   }

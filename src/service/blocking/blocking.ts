@@ -2,8 +2,7 @@
 
 import { BLOCKING_COUNTERS, newCounters } from '../../base/counters.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { type Availability, membershipProblem, requireFeature } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import { type Availability, membershipProblem, requireMembership } from '../../membership/availability.js';
 import { within } from '../../ports/pause.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import type { RpcHandler } from '../../wire/peer-rpc.js';
@@ -55,7 +54,7 @@ export class Blocking {
     const steps = new OwnSteps(transactions, memory.nodeAccount);
     this.#options = options;
     this.#invocations = new Invocations(memory, (command) => {
-      requireFeature('blocking commands', COLLECTIONS_LEVEL, options.placement());
+      requireMembership(options.placement());
       return options.collections.settingsFor(command);
     });
     const keys = new WaitedKeys({

@@ -49,7 +49,7 @@ export class PeerInterests {
     this.#hasAnnounced = true;
   }
 
-  /** Catches up with lost and new connections, failed messages and a new feature level. */
+  /** Catches up with lost and new connections, and with failed messages. */
   onTick(): void {
     if (this.#hasAnnounced) this.#announce();
     if (this.byPeer.size === 0) return;

@@ -1,5 +1,3 @@
-/** The peer RPCs with which requests follow the waiters of other nodes. They name a key by its *tag*. */
-import { WAITERS_FIRST_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 
@@ -18,14 +16,12 @@ export function tagOf(hashLo: number): number {
 const tag = s.integer(0, 2 ** 30 - 1);
 
 export const WAITED_KEYS = peerRpc('WAITED_KEYS', 0xa4, {
-  level: WAITERS_FIRST_LEVEL,
   request: s.map({ isFirst: s.flag, keys: s.array(s.tuple(tag, s.integer(NO_INTEREST, TAKING))) }),
   reply: s.empty,
 });
 
 /** Without tags, it covers all keys. */
 export const SERVE_WAITERS = peerRpc('SERVE_WAITERS', 0xa5, {
-  level: WAITERS_FIRST_LEVEL,
   mayWait: true,
   request: s.map({ tags: s.optional(s.array(tag)) }),
   reply: s.empty,

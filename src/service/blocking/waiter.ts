@@ -105,7 +105,7 @@ export class Waiter implements Blocked, LineMember {
   }
 
   onFoundEmpty(): void {
-    if (this.#hasWaited && this.#command.recordsPolls) void this.#recordPoll();
+    if (this.#hasWaited && this.#command.wait.poll !== undefined) void this.#recordPoll();
     this.#endIfDue();
   }
 

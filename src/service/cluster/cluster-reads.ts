@@ -5,7 +5,6 @@ import { definite, type KvError } from '../../base/errors.js';
 import { type JoinWait, waitingLine } from '../../base/join-waits.js';
 import type { KeyRange } from '../../base/key-range.js';
 import { copyValue, withoutContents } from '../../collections/collection.js';
-import { SLOT_PARTS_LEVEL } from '../../membership/config/feature-level.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { pause } from '../../ports/pause.js';
 import { PagesGone } from '../../replication/pages/page-scope.js';
@@ -221,9 +220,7 @@ export class ClusterReads {
 
   /** About the number of records in the slot, if a scan of a part of it reads only that part; otherwise 0. */
   divisibleRecordsIn(slot: number): number {
-    const { coordinator, storage } = this.#parts;
-    const isDivisible =
-      storage.engine.tagKeys !== undefined && coordinator.placement.featureLevel >= SLOT_PARTS_LEVEL;
+    const isDivisible = this.#parts.storage.engine.tagKeys !== undefined;
     return isDivisible ? this.recordsPerSlot(slotRange(slot as Slot).from) : 0;
   }
 

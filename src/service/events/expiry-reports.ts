@@ -4,7 +4,6 @@
  * event of those writes comes first.
  */
 import { isSystemKey } from '../../base/system-keys.js';
-import { LAPSES_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import { hasSelf } from '../../replication/peer.js';
 import type { Lapse, LapseListener } from '../../replication/replica/lapses.js';
@@ -16,7 +15,6 @@ import { slotOf } from '../../ring/slot.js';
 import { handle, type RpcHandler } from '../../wire/peer-rpc.js';
 import { isResponding, type Link } from '../pubsub/link.js';
 import type { PubSub } from '../pubsub/pubsub.js';
-import { LeaderReports } from './leader-reports.js';
 import { MovedLapses, type MovedLapsesOptions } from './moved-lapses.js';
 import { RecentTable } from './recent-table.js';
 import { ReportCalls } from './report-calls.js';
@@ -53,7 +51,6 @@ export class ExpiryReports implements LapseListener {
   readonly #options: ExpiryReportsOptions;
   readonly #tallies: Tallies;
   readonly #calls: ReportCalls;
-  readonly #leaders: LeaderReports;
   readonly #moved: MovedLapses;
   readonly #recent: RecentTable<RecentLapse>;
   readonly #timers = new Set<Timer>();
@@ -65,7 +62,6 @@ export class ExpiryReports implements LapseListener {
     this.#options = options;
     this.#tallies = new Tallies(clock, (events) => coordinator.events?.publish(events, 'node'));
     this.#calls = new ReportCalls(pubsub.counters);
-    this.#leaders = new LeaderReports(options, this.#calls);
     this.#moved = new MovedLapses(options, (reports) => this.#send(reports));
     this.#recent = new RecentTable(clock, CALL_TIMEOUT_MS, RECENT_BYTES_MAX);
     this.handlers = [
@@ -74,26 +70,21 @@ export class ExpiryReports implements LapseListener {
         return {};
       }),
       handle(AWAIT_LAPSE, ({ report }) => this.#tallies.whenClosed(report).then(() => ({}))),
-      this.#leaders.handler,
       this.#moved.handler,
     ];
   }
 
-  onLapse(key: KeyRef, { time, node, isOverwritten }: Lapse, seq: number): void {
+  onLapse(key: KeyRef, { time, node }: Lapse, seq: number): void {
     const { coordinator, pubsub } = this.#options;
     const { placement } = coordinator;
     const slot = slotOf(key.hashHi);
     if (!hasSelf(placement.owners(slot)) || isSystemKey(key.bytes, key.start, key.length)) return;
-    const isOrdered = placement.featureLevel >= LAPSES_LEVEL;
-    // Below that level, the event could follow that of the write, and a live key would seem gone.
-    if (!isOrdered && isOverwritten) return;
-    if (isOrdered && !pubsub.wantsEvents && pubsub.linksWantingEvents().length === 0)
-      return this.#record([key.id()], []);
+    if (!pubsub.wantsEvents && pubsub.linksWantingEvents().length === 0) return this.#record([key.id()], []);
     const owners = placement.owners(slot).map(({ name }) => name);
     const report = { key: key.id(), slot, time, node, owners, since: placement.since(slot) };
     if (this.#queued?.seq !== seq) this.#queued = this.#newBatch(seq);
     this.#queued.reports.push(report);
-    if (isOrdered) this.#recent.set(report.key, { report, sent: this.#queued.sent });
+    this.#recent.set(report.key, { report, sent: this.#queued.sent });
   }
 
   receiverOf(key: KeyRef, client: ReplicaClient): ReplicaClient {
@@ -108,7 +99,8 @@ export class ExpiryReports implements LapseListener {
   }
 
   onTick(nowMs: number): void {
-    for (const part of [this.#tallies, this.#leaders, this.#recent]) part.onTick(nowMs);
+    this.#tallies.onTick(nowMs);
+    this.#recent.onTick(nowMs);
   }
 
   stop(): void {
@@ -126,8 +118,7 @@ export class ExpiryReports implements LapseListener {
   }
 
   #send(all: readonly Report[]): void {
-    const { name, coordinator, peers, pubsub } = this.#options;
-    if (coordinator.placement.featureLevel < LAPSES_LEVEL) return this.#leaders.send(all);
+    const { name, peers, pubsub } = this.#options;
     if (pubsub.wantsEvents) this.#tallies.count(name, all);
     const links = pubsub.linksWantingEvents();
     const targets = links.map((link) => link.name);

@@ -1,7 +1,6 @@
 /** The peer RPCs behind `expired` events. */
 import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { REPLICAS_MAX } from '../../base/limits.js';
-import { LAPSES_LEVEL, SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
 import { slotSchema } from '../../replication/slot-schemas.js';
 import type { Slot } from '../../ring/slot.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
@@ -31,23 +30,15 @@ const report = s.convert(
 );
 const reports = s.map({ reports: s.array(report, REPORTS_PER_CALL) });
 
-export const EXPIRED_KEYS = peerRpc('EXPIRED_KEYS', 0xa1, {
-  level: SETTINGS_LEVEL,
-  request: s.map({ keys: s.array(s.tuple(storedKey, slotSchema, s.count, s.count), REPORTS_PER_CALL) }),
-  reply: s.empty,
-});
-
-export const LAPSES = peerRpc('LAPSES', 0xa2, { level: LAPSES_LEVEL, request: reports, reply: s.empty });
+export const LAPSES = peerRpc('LAPSES', 0xa2, { request: reports, reply: s.empty });
 
 export const AWAIT_LAPSE = peerRpc('AWAIT_LAPSE', 0xa3, {
-  level: LAPSES_LEVEL,
   mayWait: true,
   request: s.map({ report }),
   reply: s.empty,
 });
 
 export const CONFIRM_LAPSES = peerRpc('CONFIRM_LAPSES', 0xa6, {
-  level: LAPSES_LEVEL,
   request: reports,
   reply: s.empty,
 });

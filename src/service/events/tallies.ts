@@ -6,7 +6,7 @@ import { versionId } from '../../version/version.js';
 import { RecentTable } from './recent-table.js';
 import type { Report } from './rpcs.js';
 
-export const TALLY_LIFETIME_MS = 60_000;
+const TALLY_LIFETIME_MS = 60_000;
 /** Holds a round of background expiry from each of about 20 members. */
 const OPEN_BYTES_MAX = 32 * 1024 * 1024;
 const PUBLISHED_BYTES_MAX = 8 * 1024 * 1024;

@@ -3,7 +3,6 @@ import { hasPrefix } from '../../base/bytes.js';
 import { DATABASE_COUNT } from '../../base/databases.js';
 import { type KeyRange, prefixRange, storedKeyAt } from '../../base/key-range.js';
 import { isSystemKey } from '../../base/system-keys.js';
-import { CACHE_OPTIONS_LEVEL, EVICTION_LEVEL } from '../../membership/config/feature-level.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import { type CachePattern, covers, parsePattern } from './cache-pattern.js';
 
@@ -63,12 +62,6 @@ export class CacheKeys {
     return this.#patterns.map(({ name }) => name);
   }
 
-  /** The feature level from which every member can read the declaration. */
-  get level(): number {
-    const hasOptions = this.sized.length > 0 || this.#patterns.some(({ isVolatile }) => isVolatile);
-    return hasOptions ? CACHE_OPTIONS_LEVEL : EVICTION_LEVEL;
-  }
-
   /** Whether a pattern matches the key. Only {@link mayEvict} permits a delete. */
   has(key: KeyRef): boolean {
     return matches(this.#prefixes, key);
@@ -94,10 +87,6 @@ export class CacheKeys {
   patternOf(database: number): CachePattern | undefined {
     return this.#patterns.find(({ from }) => from === String.fromCharCode(database));
   }
-}
-
-export function cacheLevelOf(settings: ReadonlyMap<string, string>): number {
-  return CacheKeys.of(settings.get(CACHE_KEYS_SETTING) ?? '').level;
 }
 
 /** Stored prefixes, by database. */

@@ -2,7 +2,6 @@
 
 import { requireKvError } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
-import { EARLY_EXPIRY_LEVEL } from '../../membership/config/feature-level.js';
 import { ABSENT, type FoundKey } from '../../ops/key-view.js';
 import type { AtomicOperation } from '../../replication/atomic/operation.js';
 import { isBehind, isMoving, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
@@ -85,7 +84,6 @@ export class Deletes {
     const live = owners.filter((owner) => owner.isLive && !isBehind(placement, owner, slot));
     const needed = majority(owners.length);
     const mayExpire =
-      placement.featureLevel >= EARLY_EXPIRY_LEVEL &&
       live.length >= needed &&
       !isMoving(placement, slot) &&
       this.earlyExpiry.allows(victim.version.node, victim.expiryMs);

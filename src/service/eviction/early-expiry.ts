@@ -1,6 +1,5 @@
 /** The replica's side of an eviction without Paxos: replaces given versions with their expired forms (`src/docs/expiry.md`). */
 import { spend } from '../../base/work-meter.js';
-import { EARLY_EXPIRY_LEVEL } from '../../membership/config/feature-level.js';
 import { EARLY_MS } from '../../replication/replica/lapses.js';
 import { Outcomes } from '../../replication/replica/outcomes.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
@@ -28,7 +27,6 @@ const STEPS_PER_KEY = 400;
 export const VERDICT = { refused: 0, replaced: 1, gone: 2 } as const;
 
 export const EVICT_KEYS = peerRpc('EVICT_KEYS', 0xb2, {
-  level: EARLY_EXPIRY_LEVEL,
   /** Each key has the time and the node of its version. */
   request: s.map({ epoch: senderEpoch, keys: s.array(s.tuple(userKey, s.count, s.count), EVICTED_KEYS_MAX) }),
   reply: s.map({ verdicts: s.bytes }),

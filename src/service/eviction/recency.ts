@@ -3,7 +3,6 @@
  * node notes the requests that it coordinates, and a node that evicts asks all members about its candidates.
  */
 import { viewOf } from '../../base/bytes.js';
-import { EVICTION_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Coordinator } from '../../replication/coordinator.js';
 import type { RemotePeer } from '../../replication/peer.js';
@@ -18,7 +17,6 @@ const HASH_BYTES = 8;
 const AGE_BYTES = 4;
 
 export const KEY_AGES = peerRpc('KEY_AGES', 0xb0, {
-  level: EVICTION_LEVEL,
   request: s.map({
     hashes: s.where(
       s.bytes,

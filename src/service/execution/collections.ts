@@ -1,18 +1,9 @@
-/** Builds the operations on collections for all gateways, with this node's size limit and only at their feature level. */
+/** Builds the operations on collections for all gateways, with this node's size limit. */
 
-import { FLAT_COLLECTION_BYTES_MAX_DEFAULT, VALUE_BYTES_MAX } from '../../base/limits.js';
 import { prefixOf } from '../../collections/field-order.js';
 import { parseCollection } from '../../collections/parse.js';
-import { codeIn, TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
-import { type Availability, requireFeature } from '../../membership/availability.js';
-import {
-  COLLECTIONS_LEVEL,
-  CONSUMER_TIMES_LEVEL,
-  FIELD_ORDER_LEVEL,
-  FIELD_TTLS_LEVEL,
-  PAGES_LEVEL,
-  STREAMS_LEVEL,
-} from '../../membership/config/feature-level.js';
+import { type Availability, requireFeature, requireMembership } from '../../membership/availability.js';
+import { FIELD_ORDER_LEVEL } from '../../membership/config/feature-level.js';
 import type { CollectionCommand } from '../../ops/collections/command.js';
 import { requireArity } from '../../ops/collections/operations.js';
 import { type RunSettings, requireWholeSize } from '../../ops/collections/workspace.js';
@@ -20,6 +11,7 @@ import type { SetArgs } from '../../ops/keys.js';
 import type { Operation } from '../../ops/table.js';
 import type { ClusterClock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
+import { CONSUMER_TIMES } from '../../wire/previous-release.js';
 import type { Handles } from './scan-handles.js';
 
 export type CommandOperation = Extract<Operation, { readonly op: 'readCollection' | 'changeCollection' }>;
@@ -41,58 +33,34 @@ export class Collections {
     this.#options = options;
   }
 
-  /** Until the cluster has pages, a limit that no record could hold gives way to the default of older nodes. */
   get bytesMax(): number {
-    const { bytesMax } = this.#options;
-    const isUsable = bytesMax <= VALUE_BYTES_MAX || this.mayPage;
-    return isUsable ? bytesMax : FLAT_COLLECTION_BYTES_MAX_DEFAULT;
-  }
-
-  /** Whether the cluster's feature level allows collections. */
-  get isEnabled(): boolean {
-    return this.#options.placement().featureLevel >= COLLECTIONS_LEVEL;
-  }
-
-  get mayPage(): boolean {
-    return this.#options.placement().featureLevel >= PAGES_LEVEL;
-  }
-
-  get hasFieldTtls(): boolean {
-    return this.#options.placement().featureLevel >= FIELD_TTLS_LEVEL;
+    return this.#options.bytesMax;
   }
 
   get hasFieldOrder(): boolean {
     return this.#options.placement().featureLevel >= FIELD_ORDER_LEVEL;
   }
 
-  /** @throws KvError if older nodes may still be members. */
-  requireFieldTtls(): void {
-    requireFeature('TTLs on hash fields', FIELD_TTLS_LEVEL, this.#options.placement());
-  }
-
-  /** For one run of a command. @throws KvError if it writes, and older nodes may still be members. */
+  /** For one run of a command. @throws KvError if it writes, and this node is no member. */
   settingsFor({
     access,
     group,
-    featureLevel,
+    usesFieldTtls,
     grows,
   }: Pick<CollectionCommand, 'access'> & {
     readonly group: string;
-    readonly featureLevel?: number;
+    readonly usesFieldTtls?: boolean;
     readonly grows?: boolean;
   }): RunSettings {
-    if (access !== 'read') this.#requireLevel(group);
+    if (access !== 'read') requireMembership(this.#options.placement());
     const settings = { bytesMax: this.bytesMax, seed: this.#options.random.u32() };
-    if (group === 'stream' && this.#options.placement().featureLevel >= CONSUMER_TIMES_LEVEL)
-      return { bytesMax: settings.bytesMax, seed: settings.seed, hasConsumerTimes: true };
+    if (group === 'stream') return { bytesMax: settings.bytesMax, seed: settings.seed, ...CONSUMER_TIMES };
     if (group !== 'hash' || access === 'read') return settings;
     const ordered =
       grows && this.hasFieldOrder
         ? { bytesMax: settings.bytesMax, seed: settings.seed, keepsOrder: true }
         : settings;
-    if (featureLevel !== FIELD_TTLS_LEVEL) return ordered;
-    this.requireFieldTtls();
-    return { ...ordered, ttlLeadMs: this.#options.clock.doubtMs };
+    return usesFieldTtls ? { ...ordered, ttlLeadMs: this.#options.clock.doubtMs } : ordered;
   }
 
   /**
@@ -121,17 +89,12 @@ export class Collections {
     return { ...args, op: 'setCollection' };
   }
 
-  /** @throws KvError if the encoding is malformed, or older nodes may still be members. */
+  /** @throws KvError if the encoding is malformed, or this node may not store it. */
   requireStorable(encoded: Uint8Array): void {
+    const placement = this.#options.placement();
+    requireMembership(placement);
     if (prefixOf(encoded) !== undefined)
-      requireFeature('hashes in the order of insertion', FIELD_ORDER_LEVEL, this.#options.placement());
-    if (codeIn(encoded) === TIMED_HASH_CODE) this.requireFieldTtls();
-    this.#requireLevel(VALUE_TYPES[encoded[0] ?? 0]);
+      requireFeature('hashes in the order of insertion', FIELD_ORDER_LEVEL, placement);
     parseCollection(encoded);
-  }
-
-  #requireLevel(kind: string | undefined): void {
-    if (kind === 'stream') requireFeature('streams', STREAMS_LEVEL, this.#options.placement());
-    requireFeature('hashes, sets, sorted sets and lists', COLLECTIONS_LEVEL, this.#options.placement());
   }
 }

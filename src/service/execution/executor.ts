@@ -8,7 +8,6 @@ import { reasonOf } from '../../base/error-reasons.js';
 import { definite, type ErrorCode, errorFor, KvError, messageOf, stackOf } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
-import { LARGE_TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { evaluate } from '../../ops/evaluate.js';
 import { type KeyEvent, onKey } from '../../ops/key-events.js';
 import type { FoundKey, KeyState } from '../../ops/key-view.js';
@@ -62,7 +61,7 @@ export interface Execution {
   readonly timeMax?: number;
   readonly identity?: RetryIdentity | undefined;
   readonly order?: WriteOrder | undefined;
-  /** A long write fails with {@link GAVE_UP}. Ignored below the feature level of large transactions. */
+  /** A long write fails with {@link GAVE_UP}. */
   readonly givesUp?: GiveUp | undefined;
   /** The write stands in for a plain one, which never waits for memory. */
   readonly reservesNothing?: boolean;
@@ -189,8 +188,7 @@ export class Executor {
         resolve,
         reject,
       });
-      if (this.coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL)
-        step.givesUp = execution.givesUp;
+      step.givesUp = execution.givesUp;
       this.coordinator.executeAtomic(this.keyRef(key), step, (memory ?? execution).timeoutMs);
     }) as Promise<Executed<ResultOf<O>>>;
   }

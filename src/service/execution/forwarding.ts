@@ -11,7 +11,7 @@ import { definite, type ErrorCode, indefinite } from '../../base/errors.js';
 import { RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
 import { isVersionPair } from '../../ops/keys.js';
 import { areMaps, encodedBytesMax } from '../../ops/sequence.js';
-import { featureLevelFor, type Operation, type ResultOf } from '../../ops/table.js';
+import type { Operation, ResultOf } from '../../ops/table.js';
 import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import { arrayField, type Body } from '../../wire/body.js';
 import { handle, type RequestOf } from '../../wire/peer-rpc.js';
@@ -117,9 +117,8 @@ export class Forwarding {
       forwardingTarget(this.#executor, key) !== undefined || this.#lacksPages(key, whole, execution);
     if (!hasTarget || this.#unanswered.size >= WAITING_MAX) return undefined;
     if (deadlineMs - this.#executor.clock.monotonicMs() < TIME_LEFT_MS_MIN) return undefined;
-    const operation = partToForward(whole, this.#featureLevel());
-    if (featureLevelFor(operation) > this.#featureLevel() || encodedBytesMax(operation) > OPERATION_BYTES_MAX)
-      return undefined;
+    const operation = partToForward(whole);
+    if (encodedBytesMax(operation) > OPERATION_BYTES_MAX) return undefined;
     // A released node returns every result, however large.
     if (operation.get === true && this.#featureLevel() < RECEIPTS_LEVEL) return undefined;
     // Nodes remember a legacy id only for a fixed time.
@@ -242,12 +241,12 @@ export class Forwarding {
 }
 
 /** A sequence that may end early is cut to what can be forwarded, unless nothing of it can. */
-function partToForward(operation: Operation, featureLevel: number): Operation {
+function partToForward(operation: Operation): Operation {
   if (operation.op !== 'sequence' || operation.answerBytesMax === undefined) return operation;
   let bytes = SEQUENCE_ENVELOPE_BYTES;
   const end = operation.operations.findIndex((each) => {
     bytes += encodedBytesMax(each);
-    return bytes > OPERATION_BYTES_MAX || featureLevelFor(each) > featureLevel;
+    return bytes > OPERATION_BYTES_MAX;
   });
   if (end === 0) return operation;
   return {

@@ -5,13 +5,11 @@
  */
 import { RecencyMap } from '../../base/recency-map.js';
 import type { PeerLink } from '../../links/peer-link.js';
-import { SHARED_HANDLES_LEVEL } from '../../membership/config/feature-level.js';
 import type { Random } from '../../ports/random.js';
 import { handle as handleRpc, peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 
 export const SCAN_HANDLE = peerRpc('SCAN_HANDLE', 0xab, {
-  level: SHARED_HANDLES_LEVEL,
   request: s.map({ handle: s.count }),
   reply: s.map({ cursor: s.optional(s.string) }),
 });

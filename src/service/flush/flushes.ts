@@ -1,7 +1,6 @@
 /** Deletes all keys of a database, or of the store, and spares later writes (`src/docs/flush.md`). */
 import { latin1 } from '../../base/bytes.js';
 import { indefinite, KvError } from '../../base/errors.js';
-import { FENCED_FLUSH_LEVEL } from '../../membership/config/feature-level.js';
 import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.js';
 import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
 import { Fence } from './fence.js';
@@ -69,7 +68,6 @@ export class Flushes {
   /** Undefined if the cluster cannot be fenced. */
   async #hold({ database, r, w }: FlushRequest): Promise<Fence | undefined> {
     const [parts, ports] = [this.#parts, this.#ports];
-    if (parts.coordinator.placement.featureLevel < FENCED_FLUSH_LEVEL) return undefined;
     const fence = await Fence.hold({ parts, ports, rounds: this.#rounds, database, r, w });
     if (fence !== undefined) return fence;
     ports.log.warn(

@@ -3,7 +3,6 @@ import { DATABASE_COUNT } from '../../base/databases.js';
 import type { KvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
 import { isSystemKey } from '../../base/system-keys.js';
-import { FENCED_FLUSH_LEVEL } from '../../membership/config/feature-level.js';
 import { slotSchema } from '../../replication/slot-schemas.js';
 import { VERSION_TIME_MAX } from '../../version/version.js';
 import { senderEpoch } from '../../wire/epoch.js';
@@ -22,7 +21,6 @@ export const userKey = s.where(
 );
 
 export const FLUSH_HOLD = peerRpc('FLUSH_HOLD', 0x88, {
-  level: FENCED_FLUSH_LEVEL,
   /** `extraMs` lengthens the hold, for a slow link. Release 0.5.0 ignores it. */
   request: s.map({ epoch: senderEpoch, ...scope, extraMs: s.optional(s.integer(0, EXTRA_HOLD_MS_MAX)) }),
   /** `time` is at least that of every version that the member has issued or accepted. */
@@ -30,7 +28,6 @@ export const FLUSH_HOLD = peerRpc('FLUSH_HOLD', 0x88, {
 });
 
 export const FLUSH_FENCE = peerRpc('FLUSH_FENCE', 0x89, {
-  level: FENCED_FLUSH_LEVEL,
   mayWait: true,
   request: s.steps({
     begin: { epoch: senderEpoch, ...scope, time },
@@ -53,7 +50,6 @@ export function isBehindFence({ code }: KvError): boolean {
 }
 
 export const FLUSH_KEYS = peerRpc('FLUSH_KEYS', 0x8a, {
-  level: FENCED_FLUSH_LEVEL,
   request: s.map({ epoch: senderEpoch, time, keys: s.array(userKey, FLUSHED_KEYS_MAX) }),
   /** The indexes of the keys whose record is still below the fence. */
   reply: s.map({ refused: s.array(s.count, FLUSHED_KEYS_MAX) }),

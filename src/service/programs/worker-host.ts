@@ -72,7 +72,7 @@ function serviceOf(program: WorkerInput, random: Random, node: NodeServices): Om
     settings,
     random,
     access,
-    checks: new KeyChecks(access, origin !== FROM_REDIS, settings),
+    checks: new KeyChecks(access, origin !== FROM_REDIS),
     collections: new Collections({
       bytesMax: settings.collectionBytesMax,
       clock: settings,

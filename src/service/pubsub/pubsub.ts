@@ -11,8 +11,7 @@ import { newCounters, PUBSUB_COUNTERS } from '../../base/counters.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import { type Availability, requireFeature } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import { type Availability, requireMembership } from '../../membership/availability.js';
 import type { PublicationId, Reach } from '../../ops/key-events.js';
 import { within } from '../../ports/pause.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
@@ -94,9 +93,9 @@ export class PubSub {
     });
   }
 
-  /** @throws KvError if this node is no member, or older nodes may still be members. */
+  /** @throws KvError if this node is no member. */
   requireAvailable(): void {
-    requirePubSub(this.#options.placement());
+    requireMembership(this.#options.placement());
   }
 
   /**
@@ -379,10 +378,6 @@ function requireOpen(link: Link): void {
   if (link.isClosed) throw definite('CLOSED', 'this link has been closed');
 }
 
-function requirePubSub(placement: Availability): void {
-  requireFeature('pub/sub commands', COLLECTIONS_LEVEL, placement);
-}
-
 /** @throws KvError */
 export function requirePublishable(
   placement: Availability,
@@ -390,7 +385,7 @@ export function requirePublishable(
   channelBytes: number,
   payloadBytes: number,
 ): void {
-  requirePubSub(placement);
+  requireMembership(placement);
   requireNameLength(kind, channelBytes);
   if (payloadBytes > VALUE_BYTES_MAX)
     throw definite('TOO_LARGE', `a message may have at most ${VALUE_BYTES_MAX} bytes, got ${payloadBytes}`);

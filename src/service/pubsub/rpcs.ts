@@ -1,6 +1,5 @@
 /** The peer RPCs of pub/sub. */
 import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import type { Missed } from './missed-topics.js';
@@ -88,13 +87,11 @@ const missed = s.convert(
 );
 
 export const INTEREST = peerRpc('INTEREST', 0x7b, {
-  level: COLLECTIONS_LEVEL,
   request: s.map({ topics: s.array(interest) }),
   reply: s.empty,
 });
 
 export const PUBLISH = peerRpc('PUBLISH', 0x7c, {
-  level: COLLECTIONS_LEVEL,
   request: s.map({
     messages: s.array(message),
     position: s.optional(position),

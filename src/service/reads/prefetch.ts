@@ -8,7 +8,6 @@ import { definite } from '../../base/errors.js';
 import { requireKey } from '../../base/limits.js';
 import { PAGE_NAME_BYTES, type PageName } from '../../collections/tree/page-source.js';
 import { checkPage } from '../../collections/tree/refs.js';
-import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { encodedBytesMax } from '../../ops/sequence.js';
 import { type Operation, parseOperation } from '../../ops/table.js';
@@ -37,7 +36,6 @@ const pageName = s.where(s.bytes, ({ length }) => length === PAGE_NAME_BYTES);
 export const PAGES_PREFETCH = peerRpc('PAGES_PREFETCH', 0x7d, {
   request: s.map({ key: s.bytes, operation: s.opaqueMap }),
   reply: s.map({ pages: s.array(s.tuple(pageName, s.bytes)) }),
-  level: PAGES_LEVEL,
   mayWait: true,
 });
 
@@ -56,7 +54,7 @@ export class PagePrefetch {
     if (this.#inFlight >= IN_FLIGHT_MAX || encodedBytesMax(operation) > OPERATION_BYTES_MAX) return undefined;
     const key = pages.keyRef(latin1Bytes(name));
     const peer = pages.remoteTrees.onRequest(key, 'read') ? this.#nearestReplica(key) : undefined;
-    if (peer?.supports(PAGES_PREFETCH) !== true) return undefined;
+    if (peer === undefined) return undefined;
     this.#inFlight++;
     return peer
       .call(PAGES_PREFETCH, { key: key.key(), operation }, roundTrips.waitMs(TIMEOUT_MS, TIMEOUT_ROUND_TRIPS))

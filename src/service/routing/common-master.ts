@@ -7,7 +7,6 @@
  */
 import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
 import { addressProblem } from '../../membership/config/cluster-config.js';
-import { SHARED_CLIENTS_LEVEL } from '../../membership/config/feature-level.js';
 import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
 import { NO_REACH } from '../../membership/reach.js';
 import type { Clock } from '../../ports/clock.js';
@@ -16,7 +15,6 @@ import * as s from '../../wire/schema.js';
 import type { ClientRouting, RoutedNode } from './client-routing.js';
 
 export const SENTINEL_STATE = peerRpc('SENTINEL_STATE', 0xa8, {
-  level: SHARED_CLIENTS_LEVEL,
   request: s.map({
     rank: s.optional(s.count),
     address: s.lenient(s.where(s.string, (address) => addressProblem(address) === undefined)),

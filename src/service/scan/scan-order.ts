@@ -7,7 +7,6 @@ import { latin1 } from '../../base/bytes.js';
 import { DATABASE_COUNT } from '../../base/databases.js';
 import { definite, requireKvError } from '../../base/errors.js';
 import { type KeyRange, positionOf, prefixRange, rangesPast } from '../../base/key-range.js';
-import { ORDERED_KEYS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Log } from '../../ports/log.js';
 import type { Placement } from '../../replication/peer.js';
 import type { ScanPage, ScanPageRequest } from '../../replication/ranges/by-slot/scan-page.js';
@@ -68,7 +67,7 @@ export function orderedKeysMax(reads: Pick<ClusterReads, 'recordsPerSlot'>): num
 }
 
 export function mayUseKeyOrder(placement: Placement, r: number): boolean {
-  return placement.featureLevel >= ORDERED_KEYS_LEVEL && !exceedsDefaultQuorum(placement, r);
+  return !exceedsDefaultQuorum(placement, r);
 }
 
 function startOf(

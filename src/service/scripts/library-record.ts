@@ -2,7 +2,6 @@
 import { copyBytes } from '../../base/bytes.js';
 import { definite } from '../../base/errors.js';
 import { FUNCTIONS_KEY } from '../../base/system-keys.js';
-import { FUNCTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { CompileError, FUNCTION_FLAGS, type RegisteredFunction } from '../../scripting/script.js';
 import { isValidName, parseLibraryShebang } from '../../scripting/shebang.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
@@ -69,7 +68,6 @@ const SCHEMA = s.map({ format: s.integer(FORMAT, FORMAT), libraries: s.array(LIB
 export const LIBRARIES: RecordType<LibrarySet> = {
   name: 'functions',
   key: FUNCTIONS_KEY,
-  level: FUNCTIONS_LEVEL,
   initial: new LibrarySet(),
   decode(bytes) {
     const record = bytes.length <= RECORD_BYTES_MAX ? s.parse(SCHEMA, decodeBody(bytes)) : undefined;

@@ -4,7 +4,6 @@
  */
 
 import { definite } from '../../base/errors.js';
-import { TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import type { AskedMember, Stragglers } from '../../replication/stragglers.js';
 import { handle, peerRpc, type ReplyOf, type RequestOf, type RpcPeer } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
@@ -17,7 +16,6 @@ const SHA = /^[0-9a-f]{40}$/;
 const scriptSource = s.where(s.bytes, ({ length }) => length <= SCRIPT_BYTES_MAX);
 
 export const SCRIPTS = peerRpc('SCRIPTS', 0x76, {
-  level: TRANSACTIONS_LEVEL,
   request: s.steps({ store: { source: scriptSource }, fetch: { sha: s.string }, flush: {} }),
   reply: s.map({ source: s.lenient(scriptSource) }),
 });
@@ -27,7 +25,7 @@ export interface ScriptPeer extends RpcPeer, AskedMember {
 }
 
 export interface SharedScriptsOptions {
-  /** The other live members; none below the feature level that has SCRIPTS. */
+  /** The other live members. */
   readonly peers: () => readonly ScriptPeer[];
   readonly stragglers: Stragglers;
   /** The SHA-1 in lower-case hex. */

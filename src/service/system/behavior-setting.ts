@@ -1,9 +1,9 @@
 /** The setting `redis-behavior`, which is a field of the cluster's configuration. */
 import type { RedisBehavior } from '../../base/redis-version.js';
-import { requireFeature, requireMembership } from '../../membership/availability.js';
+import { requireMembership } from '../../membership/availability.js';
 import type { ClusterConfig } from '../../membership/config/cluster-config.js';
 import { successor } from '../../membership/config/config-changes.js';
-import { featureLevelOf, REDIS_BEHAVIOR_LEVEL } from '../../membership/config/feature-level.js';
+import { featureLevelOf } from '../../membership/config/feature-level.js';
 
 export interface BehaviorParts {
   readonly state: { readonly config: ClusterConfig | undefined };
@@ -25,8 +25,7 @@ export class BehaviorSetting {
   async set(behavior: RedisBehavior): Promise<void> {
     const { state, agreement } = this.#parts;
     const node = { epoch: state.config?.epoch ?? 0, featureLevel: featureLevelOf(state.config) };
-    if (behavior === '7.0') requireMembership(node);
-    else requireFeature('the scans and numbers of Redis 7.4', REDIS_BEHAVIOR_LEVEL, node);
+    requireMembership(node);
     const redisBehavior = behavior === '7.0' ? undefined : behavior;
     await agreement.changeLatest((config) =>
       config.redisBehavior === redisBehavior ? config : successor(config, { redisBehavior }),

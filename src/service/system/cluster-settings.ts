@@ -1,7 +1,6 @@
 /** The parameters that CONFIG SET stores for the whole cluster. A value is Latin-1 text, and is empty by default. */
 import { definite, type KvError } from '../../base/errors.js';
 import { SETTINGS_KEY } from '../../base/system-keys.js';
-import { SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
 import { decodeBody, encodeBody } from '../../wire/body.js';
 import * as s from '../../wire/schema.js';
 import type { Executor } from '../execution/executor.js';
@@ -17,7 +16,6 @@ const SCHEMA = s.map({ settings: s.array(s.tuple(s.string, s.string)) });
 const SETTINGS: RecordType<Settings> = {
   name: 'settings',
   key: SETTINGS_KEY,
-  level: SETTINGS_LEVEL,
   isPushed: true,
   initial: new Map(),
   decode: (bytes) => new Map(s.parse(SCHEMA, decodeBody(bytes))?.settings),
@@ -33,9 +31,8 @@ export class ClusterSettings {
   readonly #sync: RecordSync;
   readonly #listeners: (() => void)[] = [];
 
-  /** @param levelOf the feature level from which every member understands these settings. */
-  constructor(executor: Executor, sync: RecordSync, levelOf: (settings: Settings) => number) {
-    this.#record = new SystemRecord({ ...SETTINGS, levelOf }, executor, () => {
+  constructor(executor: Executor, sync: RecordSync) {
+    this.#record = new SystemRecord(SETTINGS, executor, () => {
       for (const listener of this.#listeners) listener();
     });
     this.#sync = sync;

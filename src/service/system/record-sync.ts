@@ -6,14 +6,12 @@
  * itself always comes from a majority read, by this node or by the peer that sends a copy.
  */
 import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
-import { SETTINGS_LEVEL } from '../../membership/config/feature-level.js';
 import { NO_VERSION } from '../../version/version.js';
 import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import type { SystemRecord } from './system-record.js';
 
 export const RELOAD = peerRpc('RELOAD', 0xa0, {
-  level: SETTINGS_LEVEL,
   mayWait: true,
   request: s.map({ record: s.string, copy: s.optional(s.tuple(s.count, s.count, s.bytes)) }),
   reply: s.empty,

@@ -20,10 +20,6 @@ export interface RecordType<T> {
   readonly name: string;
   /** One of `SYSTEM_KEYS`. */
   readonly key: Uint8Array;
-  /** The feature level from which the record may exist. */
-  readonly level: number;
-  /** The feature level that a value needs, if that can be higher. */
-  levelOf?(value: T): number;
   /** The record is small, and a peer needs it at once, so announcements carry a copy. */
   readonly isPushed?: boolean;
   /** The value while there is no record. */
@@ -55,8 +51,9 @@ export class SystemRecord<T> {
     this.#onChange = onChange;
   }
 
+  /** False while this node is no member. */
   get isAvailable(): boolean {
-    return this.#executor.coordinator.placement.featureLevel >= this.type.level;
+    return this.#executor.coordinator.placement.epoch !== 0;
   }
 
   /**
@@ -102,20 +99,12 @@ export class SystemRecord<T> {
       const condition: Condition = this.version === NO_VERSION ? 'absent' : pairOf(this.version);
       const value = await change(before);
       if (value === before) return;
-      const operation = { op: 'set', value: this.#encode(value), if: condition } as const;
+      const operation = { op: 'set', value: this.type.encode(value), if: condition } as const;
       const execution = { ...EXECUTION, wantsVersion: true };
       const { result, version } = await this.#executor.write(this.type.key, operation, execution);
       if (result.done) return this.#adopt(version, () => value);
     }
     throw definite('BUSY', `other changes to the ${this.type.name} keep taking precedence; try again`);
-  }
-
-  #encode(value: T): Uint8Array {
-    const { type } = this;
-    const level = Math.max(type.level, type.levelOf?.(value) ?? 0);
-    if (this.#executor.coordinator.placement.featureLevel >= level) return type.encode(value);
-    const cause = `${level > type.level ? 'these ' : ''}${type.name} need cluster feature level ${level}`;
-    throw definite('BAD_REQUEST', `${cause}; kvcli status shows which nodes hold it back`);
   }
 
   async #read(): Promise<void> {
@@ -124,13 +113,11 @@ export class SystemRecord<T> {
     const { key } = this.type;
     const startMs = executor.clock.monotonicMs();
     requireMembership(placement);
-    if (this.isAvailable) {
-      // A majority intersects the quorum of every atomic write, whatever the cluster's default R is.
-      const r = majority(placement.owners(slotOf(executor.keyRef(key).hashHi)).length);
-      const { result, version } = await executor.read(key, { op: 'get' }, r, EXECUTION);
-      const { entry } = result;
-      if (entry !== null) this.#adopt(version, () => this.type.decode(entry.value));
-    }
+    // A majority intersects the quorum of every atomic write, whatever the cluster's default R is.
+    const r = majority(placement.owners(slotOf(executor.keyRef(key).hashHi)).length);
+    const { result, version } = await executor.read(key, { op: 'get' }, r, EXECUTION);
+    const { entry } = result;
+    if (entry !== null) this.#adopt(version, () => this.type.decode(entry.value));
     this.loadedAtMs = startMs;
   }
 

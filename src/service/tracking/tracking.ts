@@ -1,6 +1,5 @@
 /** The clients of one node that cache keys, and the two ways in which they learn of changes (`src/docs/tracking.md`). */
-import { requireFeature } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import { requireMembership } from '../../membership/availability.js';
 import type { Placement } from '../../replication/peer.js';
 import { Broadcasts } from './broadcasts.js';
 import { KeyTable } from './key-table.js';
@@ -30,9 +29,9 @@ export class Tracking {
     return this.#caches.size;
   }
 
-  /** @throws KvError if members may lack subscriptions. */
+  /** @throws KvError if this node is no member. */
   open(cache: Cache): void {
-    requireFeature('client-side caches', COLLECTIONS_LEVEL, this.#placement());
+    requireMembership(this.#placement());
     this.#caches.add(cache);
   }
 

@@ -8,8 +8,7 @@ import { copyValue, isCollection, isTypedCollection } from '../../collections/co
 import { PART_HEADER_BYTES } from '../../collections/parts.js';
 import type { PageSource } from '../../collections/tree/page-source.js';
 import { TreeBuilder } from '../../collections/tree-builder.js';
-import { requireFeature } from '../../membership/availability.js';
-import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
+import { requireMembership } from '../../membership/availability.js';
 import { type FoundKey, foundByRead } from '../../ops/key-view.js';
 import { pairOf, SET } from '../../ops/keys.js';
 import type { Operation } from '../../ops/table.js';
@@ -146,9 +145,8 @@ export class TransferSteps {
   #create(key: Uint8Array, { type, restore, fieldTtls = false }: Step<'create'>): Reply<'create'> {
     const { coordinator, random } = this.#table.context;
     this.#authorize(key, true, restore);
-    requireFeature('uploads of large collections', PAGES_LEVEL, coordinator.placement);
+    requireMembership(coordinator.placement);
     if (fieldTtls && type !== 'hash') throw definite('BAD_REQUEST', `a ${type} cannot have field TTLs`);
-    if (fieldTtls) this.#backend.collections.requireFieldTtls();
     const transfer = this.#begin(key);
     transfer.restore = restore;
     transfer.upload = new Upload({

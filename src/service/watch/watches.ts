@@ -3,8 +3,7 @@
 import { latin1 } from '../../base/bytes.js';
 import { newCounters, WATCH_COUNTERS } from '../../base/counters.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { membershipProblem, requireFeature } from '../../membership/availability.js';
-import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
+import { membershipProblem, requireMembership } from '../../membership/availability.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Placement } from '../../replication/peer.js';
 import type { Subscriptions } from '../../replication/watch/subscriptions.js';
@@ -115,7 +114,7 @@ export class Watches {
   #admit(bytes: number): void {
     const { watchesMax, keyBytesMax } = this.#context.limits;
     if (this.#isClosed) throw stoppingError();
-    requireFeature('watches', COLLECTIONS_LEVEL, this.#options.placement());
+    requireMembership(this.#options.placement());
     if (this.counts.watches >= watchesMax)
       throw definite('BUSY', `this node has its maximum of ${watchesMax} watches; try another node`);
     if (bytes > 0 && this.#bytes + bytes > keyBytesMax)

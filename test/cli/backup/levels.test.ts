@@ -11,16 +11,6 @@ import { backupBytes, ORIGIN, record } from './backup-files.js';
 const SET = collectionFromJson('set', ['a'], false);
 const OTHER_DATABASE = storedKey(1, Buffer.from('k'));
 
-t.test('only a cluster at level 6 offers collections, and the format that holds them', async (t) => {
-  for (const featureLevelMax of [5, 6]) {
-    const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax } });
-    const client = await clientOf(cluster);
-    const { anyType } = await cluster.until(client.storeLimits());
-    const { cut } = await cluster.until(client.beginBackup());
-    t.strictSame([anyType, cut.anyType], featureLevelMax === 6 ? [true, true] : [false, undefined]);
-  }
-});
-
 t.test('an older kvcli gets a backup of strings, and a clear error once the cluster has more', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });
   const client = await clientOf(cluster);

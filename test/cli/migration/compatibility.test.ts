@@ -53,7 +53,7 @@ const ran = (commands: string) => ({
 const PLAIN: Replies = { ...info(), ...ran('get set'), ...flags(''), ...users(OPEN_USER), ...sentinels(0) };
 
 /** Without `cluster`, the cluster is unreachable. */
-async function check(source: Replies, cluster?: Replies, db?: number, isUpgraded = true) {
+async function check(source: Replies, cluster?: Replies, db?: number) {
   const network = new FakeRedis((words) => {
     const reply = cluster?.[words.join(' ')];
     return reply === undefined ? DENIED : reply;
@@ -76,7 +76,6 @@ async function check(source: Replies, cluster?: Replies, db?: number, isUpgraded
         return [...new ReplyReader().read(Buffer.from(reply ?? DENIED, 'latin1'))];
       }),
     session,
-    isUpgraded ? { fieldTtls: true } : {},
   );
   return {
     found: result.differences.map(({ topic, subject }) => `${topic}/${subject}`),
@@ -140,28 +139,22 @@ t.test('each difference is reported once, with its evidence and remedy', async (
   }
 });
 
-t.test('field TTLs and conditional writes need only the feature level', async (t) => {
-  const names =
-    'hexpire hpexpire hexpireat hpexpireat hexpiretime httl hpersist hgetex hsetex hgetdel delex delifeq';
-  const both = (source: Replies) =>
-    Promise.all(
-      [true, false].map((isUpgraded) => check({ ...PLAIN, ...source }, undefined, undefined, isUpgraded)),
-    );
-  const foundFor = async (commands: string) => (await both(ran(commands))).map(({ found }) => found);
-  for (const name of names.split(' '))
-    t.strictSame(await foundFor(name), [[], ['commands/feature level']], name);
-  t.strictSame(await foundFor('hpttl hpexpiretime'), [[], []], 'the import sends these itself');
-  for (const [version, ...expected] of [
-    ['redis_version:8.2.1', '', ''],
-    ['redis_version:8.10.0', 'IFDEQ', 'IFEQ,IFDEQ'],
-    ['valkey_version:8.1.0', '', 'IFEQ'],
-  ]) {
-    const options = (await both(info(version))).map(
-      ({ text }) => `${text.match(/(?<=ran with )\w+/g) ?? ''}`,
-    );
-    t.strictSame(options, expected, version!);
-  }
-});
+t.test(
+  'field TTLs and conditional writes are no difference, but a comparison of digests may be',
+  async (t) => {
+    const names =
+      'hexpire hpexpire hexpireat hpexpireat hexpiretime httl hpersist hgetex hsetex hgetdel delex delifeq hpttl hpexpiretime';
+    t.strictSame((await check({ ...PLAIN, ...ran(names) })).found, []);
+    for (const [version, expected] of [
+      ['redis_version:8.2.1', ''],
+      ['redis_version:8.10.0', 'IFDEQ'],
+      ['valkey_version:8.1.0', ''],
+    ] as const) {
+      const { text } = await check({ ...PLAIN, ...info(version) });
+      t.equal(`${text.match(/(?<=ran with )\w+/g) ?? ''}`, expected, version);
+    }
+  },
+);
 
 t.test('a difference remains until the cluster shows its remedy', async (t) => {
   const rows: [source: Replies, partly: Replies, text: RegExp, applied: Replies][] = [

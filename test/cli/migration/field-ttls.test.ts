@@ -22,7 +22,6 @@ const BINARY = Buffer.from([0xff, 0]);
 const KEYS = ['small', 'binary', 'large'];
 /** The large hash is uploaded and backed up in parts. In the full form, it also exceeds a reply. */
 const VALUE = 'v'.repeat(inFull(290_000, 19_000));
-const LEVEL_8 = withLimits({ fieldTtls: undefined });
 /** Makes kvcli download every collection in parts. */
 const IN_PARTS: Partial<World> = {
   connect: async (addresses, options) =>
@@ -104,7 +103,7 @@ for (const [command, cluster, redis] of [
 
   test(`a Redis ${command} lists what it cannot keep, unless it may drop the TTLs`, async (t) => {
     const listed = KEYS.map((key) => `${key} field-ttl`).sort();
-    const world = command === 'import' ? LEVEL_8 : withLimits({ nowMs: Date.now() - 600_000 });
+    const world = withLimits({ nowMs: Date.now() - 600_000 });
     t.strictSame([await run([], world), await hashOf(to, 'small')], [[2, ...listed], '']);
     t.strictSame(await run(['--drop-field-ttls'], command === 'import' ? world : IN_PARTS), [0]);
     t.equal(await hashOf(to, 'small'), ',3,__proto__,2,a,1 -1,-1,-1');
@@ -155,24 +154,17 @@ testWith(
   },
 );
 
-test('a backup keeps them, and needs a cluster that can', async (t) => {
+test('a backup keeps them', async (t) => {
   const file = join(await scratchDirectory(t), 'backup');
   await kvcli(from, ['backup', file]);
-  for (const prefix of ['small', 'large'])
-    t.matchStrict(
-      (await kvcli(to, ['restore', file, '--prefix', prefix], LEVEL_8)).notes,
-      /TTLs of hash fields, which need cluster feature level 9/,
-    );
-  t.equal((await kvcli(to, ['restore', file, '--prefix', 'other'], LEVEL_8)).exitCode, 0);
   t.strictSame([(await kvcli(to, ['restore', file])).exitCode, await copied()], [0, KEYS]);
 });
 
-test('JSON keeps them, and needs a cluster that can', async (t) => {
+test('JSON keeps them', async (t) => {
   const { text } = await kvcli(from, ['export']);
   t.strictSame([(await imported(text)).exitCode, await copied()], [0, KEYS]);
   const line = (await kvcli(from, ['get', 'small', '--json'])).text;
   t.ok(text.includes(line));
-  t.matchStrict((await imported(line, LEVEL_8)).notes, /need cluster feature level 9/);
 });
 
 test('each part has its TTLs where an older import rejects them', async (t) => {

@@ -321,24 +321,6 @@ await longTest(
   },
 );
 
-await longTest(
-  'a cluster below level 6 is refused before any write, unless the source has only strings of database 0',
-  async (t) => {
-    const strings = Array.from({ length: 700 }, (_, i) => ['SET', `k${i}`, i]);
-    const source = await sourceWith(t, [...strings, ['HSET', 'h', 'a', 1]]);
-    const run = () => kvcli(target, ['import', `redis://${source}`], withLimits({ anyType: false }));
-    t.matchStrict((await run()).notes, /need cluster feature level 6; nothing was written/);
-    await send(source, [
-      ['DEL', 'h'],
-      ['MOVE', 'k0', 1],
-    ]);
-    t.matchStrict((await run()).notes, /need cluster feature level 6/);
-    t.strictSame(await keysIn(target), []);
-    await send(source, [['SELECT', 1], ['FLUSHDB']]);
-    t.matchStrict((await run()).text, /^stored 699 keys/);
-  },
-);
-
 await test('a key that is rewritten during the import is copied in a state that it had', async (t) => {
   // A string never has a TTL, and a hash always has one. The writer can fall into step with the import, and a key that changes its type at
   // every round trip is rightly reported as a failure. Only half of the keys therefore change that often.

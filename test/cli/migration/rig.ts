@@ -80,9 +80,6 @@ export function following(t: Test, address: string, args: readonly string[]) {
 
 /** A world whose cluster reports these limits. */
 export function withLimits(limits: {
-  anyType?: boolean;
-  parts?: undefined;
-  fieldTtls?: undefined;
   fieldOrder?: undefined;
   nowMs?: number;
   collectionBytesMax?: number;

@@ -3,16 +3,7 @@ import t from 'tap';
 import { startNode } from '../../../cli/embed.js';
 import { RespClient } from '../../clients/resp-client.js';
 import { testWith } from '../../clients/tools.js';
-import {
-  type Command,
-  differingKeys,
-  dump,
-  kvcli,
-  scratchDirectory,
-  send,
-  sourceWith,
-  withLimits,
-} from './rig.js';
+import { type Command, differingKeys, dump, kvcli, scratchDirectory, send, sourceWith } from './rig.js';
 
 const BINARY = Buffer.from([0xff, 0]);
 
@@ -91,17 +82,6 @@ await testWith(t, ['redis-server'], 'streams of any size', async (t) => {
       const { exitCode, notes } = await run(load, `${directory}/${save}`);
       t.strictSame([exitCode, await differences()], [0, []], notes);
     });
-
-  await t.test('are refused below their feature level', async (t) => {
-    const older = withLimits({ parts: undefined });
-    t.matchStrict(await problems(0, [], older), /^empty: streams need cluster feature level 7/);
-    const { notes } = await kvcli(
-      node.address,
-      ['restore', `${directory}/backup`, '--prefix', 'empty'],
-      older,
-    );
-    t.matchStrict(notes, /has streams .* feature level 7/);
-  });
 
   await t.test('--verify compares everything but the time when a consumer was seen', async (t) => {
     await send(source, [['XREADGROUP', 'GROUP', 'late', 'idle', 'STREAMS', 'small', 0]]);

@@ -2,7 +2,6 @@
 import t from 'tap';
 import { toBytes } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
-import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { Cluster } from '../../support/cluster.js';
 import { clientOf, contentOf, record, restore } from './rig.js';
 
@@ -19,11 +18,6 @@ t.test('a prefix covers its own database, and no prefix covers all', async (t) =
   await t.rejects(restore(cluster, zero, BLOCKS), /the cluster is not empty/);
   await restore(cluster, zero, BLOCKS, { overwrite: true });
   t.strictSame(await contents(), [{ a: 'zero' }, { a: 'one', b: 'one' }]);
-});
-
-t.test('below their feature level, a node restores no key of databases 1 to 15', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: COLLECTIONS_LEVEL - 1 } });
-  await t.rejects(restore(cluster, await clientOf(cluster), BLOCKS), /need cluster feature level 6/);
 });
 
 t.test('a node restores no empty key, which no client could delete', async (t) => {

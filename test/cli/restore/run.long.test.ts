@@ -246,11 +246,6 @@ t.test('malformed steps are refused', async (t) => {
   t.strictSame(await contentOf(cluster, client), {});
 });
 
-t.test('a cluster below feature level 3 refuses a restore', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: 2 } });
-  await t.rejects(restore(cluster, await clientOf(cluster), BLOCKS), /needs cluster feature level 3/);
-});
-
 t.test('users', async (t) => {
   const old = await AccessRig.formed({ nodes: ['a'] });
   await old.setUser('app', 'on >app-password +@all ~*');

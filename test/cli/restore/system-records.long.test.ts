@@ -6,12 +6,12 @@ import { LIBRARIES, LibrarySet } from '../../../src/service/scripts/library-reco
 import { type BackupRecord, unpackRecords } from '../../../src/wire/backup-records.js';
 import { BACKUP } from '../../../src/wire/message-type.js';
 import { SecuredRig } from '../../gateway/redis/secured-rig.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
+import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 import { clientOf, record, restore } from './rig.js';
 
-async function open(options: ClusterOptions['options'] = {}) {
-  const cluster = await Cluster.formed({ nodes: ['a'], options });
+async function open() {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
   const [kv, redis] = [await clientOf(cluster), await RespClient.connect(cluster, 'a')];
   const { settings } = cluster.machine('a').node!.host!.service;
   return {
@@ -80,19 +80,16 @@ t.test('existing ones are replaced only with --overwrite, and no function name i
   }
 });
 
-t.test('an older cluster refuses them, and the restore can finish without them', async (t) => {
-  const target = await open({ featureLevelMax: LIBRARIES.level - 1 });
-  await t.rejects(target.restore(SAVED), /feature level 8.*--no-functions/);
-  await t.resolves(target.restore(SAVED, { omitted: ['functions', 'settings'] }));
-});
-
 t.test(
   'a malformed record is refused, and a library that differs from its record fails only its calls',
   async (t) => {
     const target = await open();
     for (const key of [FUNCTIONS_KEY, SETTINGS_KEY])
       for (const bytes of ['x', Uint8Array.of(0xc1)])
-        await t.rejects(target.restore([record(key, bytes)], { overwrite: true }), /were refused/);
+        await t.rejects(
+          target.restore([record(key, bytes)], { overwrite: true }),
+          /were refused.*--no-(functions|settings)/,
+        );
     const libraries = Object.entries({ f: '(', g: "redis.register_function('h', type)" }).map(
       ([name, code]) => ({
         name,

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { METRICS } from '../../../src/gateway/http/metrics/all.js';
 import { fullName } from '../../../src/gateway/http/metrics/exposition.js';
-import { FEATURE_LEVEL_MAX } from '../../../src/membership/config/feature-level.js';
+import { FEATURE_LEVEL_MAX, FLOOR_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { runTool, testWith } from '../../clients/tools.js';
 import { readPage } from '../../docs/pages.js';
 import { longTest } from '../../support/long-test.js';
@@ -185,7 +185,7 @@ longTest('the feature level is shown with the members that hold it back', async 
   t.strictSame(
     text.split('\n').filter((line) => line.startsWith('quoral_feature_level')),
     [
-      'quoral_feature_level 1',
+      `quoral_feature_level ${FLOOR_LEVEL}`,
       `quoral_feature_level_supported ${FEATURE_LEVEL_MAX}`,
       'quoral_feature_level_held_back{member="a",reason="held"} 1',
     ],

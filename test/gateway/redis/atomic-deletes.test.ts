@@ -2,7 +2,6 @@
 
 import t from 'tap';
 import { heldError } from '../../../src/base/errors.js';
-import { LATE_RELEASES_LEVEL, TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { Space } from '../../../src/storage/space/space.js';
 import { HolderWaits } from '../../../src/transactions/contention/holder-waits.js';
 import { Steps } from '../../../src/transactions/protocol/steps.js';
@@ -135,32 +134,16 @@ longTest('no node counts the deleted keys after the reply', async (t) => {
 });
 
 longTest('a slow DEL replies before its releases, and the counts wait for them', async (t) => {
-  for (const featureLevelMax of [LATE_RELEASES_LEVEL - 1, LATE_RELEASES_LEVEL]) {
-    const { cluster, client, fill } = await start({ options: { featureLevelMax }, delayMs: [40, 40] });
-    const other = await RespClient.connect(cluster, 'b');
-    const keys = keysOf(300);
-    await fill(keys);
-    const releases = t.capture(Steps.prototype, 'release', Steps.prototype.release);
-    const counting = client.ask('DEL', ...keys).then(() => {
-      t.equal(releases().length < keys.length, featureLevelMax === LATE_RELEASES_LEVEL);
-      return other.ask('DBSIZE');
-    });
-    t.equal(show((await cluster.until(counting))!), ':0');
-    releases.restore();
-  }
-});
-
-longTest('a DEL works at older feature levels', async (t) => {
-  for (const [featureLevelMax, count, way] of [
-    [TRANSACTIONS_LEVEL - 1, 2, 'split'],
-    [TRANSACTIONS_LEVEL, 2, 'atomic'],
-    [7, 11, 'split'],
-  ] as const) {
-    const options = { featureLevelMax, transactionLimits: { small: { keysMax: 10 } } };
-    const { fill, remove } = await start({ nodes: ['a'], options });
-    await fill(keysOf(count));
-    t.equal(await remove(keysOf(count)), `:${count} ${way}`);
-  }
+  const { cluster, client, fill } = await start({ delayMs: [40, 40] });
+  const other = await RespClient.connect(cluster, 'b');
+  const keys = keysOf(300);
+  await fill(keys);
+  const releases = t.capture(Steps.prototype, 'release', Steps.prototype.release);
+  const counting = client.ask('DEL', ...keys).then(() => {
+    t.ok(releases().length < keys.length);
+    return other.ask('DBSIZE');
+  });
+  t.equal(show((await cluster.until(counting))!), ':0');
 });
 
 longTest('a DEL works on a full node', async (t) => {

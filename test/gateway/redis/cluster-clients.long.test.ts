@@ -1,6 +1,6 @@
 /** CLIENT LIST, KILL and UNBLOCK across nodes. Node `d` has `--redis-client-list node`. */
 import t from 'tap';
-import { RespClient } from '../../support/resp-client.js';
+import type { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, subscriber } from './pubsub-rig.js';
 import { SecuredRig } from './secured-rig.js';
 
@@ -120,16 +120,4 @@ t.test("a user who may only list cannot end another node's client", async (t) =>
     /^-NOPERM/,
   ]);
   t.strictSame(await rig.admin.lines('CLIENT KILL USER app'), [':1'], 'but an administrator can');
-});
-
-t.test('beside an older release, a node lists its own clients and names itself as the master', async (t) => {
-  const mixed = await formCluster({
-    nodes: ['a', 'b'],
-    optionsOf: (name) => (name === 'a' ? { featureLevelMax: 7 } : { sentinelListen: 'b:26379' }),
-  });
-  await subscriber(mixed, 'a', 'PING');
-  const list = await (await RespClient.connect(mixed, 'b')).run('CLIENT', 'LIST');
-  t.strictSame([...list.match(/laddr=\w/g)!], ['laddr=b']);
-  const sentinel = await RespClient.connect(mixed, 'b:26379');
-  t.strictSame(await sentinel.lines('SENTINEL get-master-addr-by-name mymaster'), ['["b", "7400"]']);
 });

@@ -1,6 +1,5 @@
-/** What Quoral adds to Redis's commands on collections: limits, the feature level and access rules. */
+/** What Quoral adds to Redis's commands on collections: limits and access rules. */
 import t from 'tap';
-import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { COLLECTION_EXAMPLES, creatingLines } from '../../support/collection-examples.js';
 import { longTest } from '../../support/long-test.js';
@@ -99,21 +98,6 @@ t.test('the size limit', async (t) => {
       [TOO_LARGE, '+OK', '+OK', '"b"', '+OK', ':3'],
     );
   });
-});
-
-t.test('below feature level 6, writes are refused and reads find nothing', async (t) => {
-  const { client, transact } = await start({ options: { featureLevelMax: TRANSACTIONS_LEVEL } });
-  const refusal =
-    /^\[?-ERR (hashes, sets, sorted sets and lists|blocking commands) need cluster feature level 6; /;
-  for (const { command, line } of COLLECTION_EXAMPLES) {
-    if (command.group === 'stream') continue;
-    const [reply] = await client.lines(line);
-    if (command.access === 'read') t.notMatch(reply, /^-/, line);
-    else t.matchStrict(reply, refusal, line);
-  }
-  t.matchStrict(await transact('HSET k f v'), refusal);
-  t.matchStrict(await client.run('EVAL', "return redis.pcall('sadd', KEYS[1], 'm')", '1', 'k'), refusal);
-  t.equal(await client.run('EXISTS', 'k', 'other'), ':0');
 });
 
 longTest('costs that the size of a collection does not bound', async (t) => {

@@ -1,7 +1,6 @@
 /** SET with IFEQ or IFNE, DELEX and DELIFEQ. The replies are those of Redis 8, and of Valkey for DELIFEQ. */
 
 import t from 'tap';
-import { featureLevelFor } from '../../../src/ops/table.js';
 import { decodeBody, encodeBody } from '../../../src/wire/body.js';
 import { show } from '../../clients/resp-reply.js';
 import { Cluster } from '../../support/cluster.js';
@@ -85,9 +84,7 @@ t.test('of concurrent writes through all nodes that expect the same value, one t
   }
 });
 
-t.test('release 0.5.0 gets no comparison that it would run, and its own programs still run', async (t) => {
-  for (const op of ['compareAndSet', 'compareAndDelete'])
-    t.equal(featureLevelFor({ op: 'sequence', operations: [{ op }] }), 9);
+t.test('the programs of release 0.5.0 still run', async (t) => {
   const { programs, host } = await hostPrograms(t, cluster);
   await client.lines('MULTI', 'SET x 1 IFNE 1', 'INCR y', 'EXEC');
   const program = decodeBody(programs[0]!)!;

@@ -3,9 +3,7 @@ import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
 import { FROM_FRAME } from '../../../src/base/origin.js';
-import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { ServiceSession } from '../../../src/service/session.js';
-import { connected, outcome } from '../../client/on-cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 import { type Answered, HttpRig } from '../http/rig.js';
 import { PASSWORD, SecuredRig } from './secured-rig.js';
@@ -200,25 +198,4 @@ t.test('HTTP routes take the database as a parameter', async (t) => {
   await text('POST /redis/config/set/slowlog-log-slower-than/0');
   await text('GET /v1/kv/b?db=4');
   t.matchStrict(await text('GET /v1/slowlog'), /"db":4,"key":"b"/);
-});
-
-t.test('below their feature level, every protocol refuses databases 1 to 15', async (t) => {
-  const http = await HttpRig.formed({ nodes: ['a'], options: { featureLevelMax: COLLECTIONS_LEVEL - 1 } });
-  const refusal = /databases 1 to 15 need cluster feature level 6/;
-  const redis = await RespClient.connect(http.cluster, 'a');
-  const replies = await redis.lines(
-    'SET k v',
-    'SELECT 1',
-    'MOVE k 1',
-    'MULTI',
-    'SELECT 1',
-    'DEL k',
-    'EXEC',
-    'GET k',
-  );
-  t.matchStrict(replies, ['+OK', refusal, refusal, '+OK', '+QUEUED', '+QUEUED', refusal, '"v"']);
-  for (const line of ['PUT /v1/kv/k?db=1', 'GET /v1/kv?db=1', 'GET /redis/dbsize?db=1'])
-    t.matchStrict((await http.ask(line)).text, refusal, line);
-  const kv = await connected(http.cluster, 'library', { db: 1 });
-  t.matchStrict(await outcome(http.cluster, kv.set('k', 'v')), refusal);
 });

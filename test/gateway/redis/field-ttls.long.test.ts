@@ -1,10 +1,8 @@
 /** Timed hashes under the commands that are not about their TTLs, with a time in doubt, and below their feature level. */
 import t from 'tap';
-import { FIELD_TTLS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { CheckedClock } from '../../../src/membership/time/checked-clock.js';
 import { FieldSweep } from '../../../src/replication/tombstones/field-sweep.js';
 import { Cluster } from '../../support/cluster.js';
-import { COLLECTION_EXAMPLES } from '../../support/collection-examples.js';
 import { RespClient } from '../../support/resp-client.js';
 
 const LATER_MS = 4_000_000_000_000;
@@ -50,23 +48,4 @@ t.test("while the time is in doubt, a field's TTL counts from the end of the dou
   );
   await client.run('EVAL', CALL, ...'1 k HGETEX k EX 30 FIELDS 1 c'.split(' '));
   t.strictSame(await client.lines('HTTL k FIELDS 4 a b c d'), ['[:60, :70, :80, :-2]']);
-});
-
-t.test('below their feature level, only the commands that read are accepted', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: FIELD_TTLS_LEVEL - 1 } });
-  const client = await RespClient.connect(cluster, 'a');
-  await client.lines('HSET k a 1');
-  const examples = COLLECTION_EXAMPLES.filter(({ command }) => command.featureLevel === FIELD_TTLS_LEVEL);
-  t.equal(examples.length, 12);
-  for (const { command, line } of examples) {
-    const expected =
-      command.access === 'read' ? /\[:-1\]/ : /TTLs on hash fields need cluster feature level 9/;
-    const [plain, , , queued] = await client.lines(line, 'MULTI', line, 'EXEC');
-    const replies = [plain!, queued!, await client.run('EVAL', CALL, '1', 'k', ...line.split(' '))];
-    t.strictSame(
-      replies.filter((reply) => !expected.test(reply)),
-      [],
-      line,
-    );
-  }
 });

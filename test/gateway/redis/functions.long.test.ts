@@ -1,6 +1,5 @@
 /** Function libraries in a cluster. `test/clients/differential/function-cases.ts` compares the replies with Redis's. */
 import t from 'tap';
-import { FUNCTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { COPY_AGE_MS_MAX } from '../../../src/service/scripts/function-libraries.js';
 import { RecordSync } from '../../../src/service/system/record-sync.js';
 import { SystemRecord } from '../../../src/service/system/system-record.js';
@@ -175,12 +174,4 @@ t.test('FUNCTION STATS shows a long call, and FUNCTION KILL ends it but spares a
     t.matchStrict(await operator.lines('FUNCTION STATS', 'FUNCTION KILL', 'SCRIPT KILL'), expected);
     t.matchStrict(show((await cluster.until(reply))!), /killed by user/);
   }
-});
-
-t.test('below their feature level, there are no functions', async (t) => {
-  const { pipeline } = await longRig(['a'], { featureLevelMax: FUNCTIONS_LEVEL - 1 });
-  t.matchStrict(await pipeline([loading('f', ''), ['FCALL', 'f', '0']]), [
-    /need cluster feature level 8/,
-    NOT_FOUND,
-  ]);
 });

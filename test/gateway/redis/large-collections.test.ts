@@ -1,8 +1,6 @@
 /** Numeric cursors through a collection that is too large for one reply, and the size limit before the cluster has pages. */
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { PAGES_LEVEL } from '../../../src/membership/config/feature-level.js';
-import { Collections } from '../../../src/service/execution/collections.js';
 import { ScanHandles } from '../../../src/service/execution/scan-handles.js';
 import { Cluster } from '../../support/cluster.js';
 import { hostPrograms } from '../../support/programs.js';
@@ -53,23 +51,4 @@ t.test('handles are bounded, can be used again, and outlast a faster scan', asyn
   const abandoned = handles.issue('abandoned');
   t.equal(handles.resolve(handles.issue(long.repeat(5)))?.length, 5 * MIB);
   t.equal(handles.resolve(abandoned), undefined);
-});
-
-t.test('a limit that needs pages waits for their feature level', async (t) => {
-  const cases = [
-    [512, PAGES_LEVEL, 512],
-    [512, PAGES_LEVEL - 1, 8],
-    [12, PAGES_LEVEL - 1, 12],
-  ] as const;
-  for (const [configured, featureLevel, expected] of cases) {
-    const placement = () => ({ epoch: 1, featureLevel });
-    const collections = new Collections({
-      clock: { doubtMs: 0 },
-      bytesMax: configured * MIB,
-      random: new SeededRandom(1),
-      scanHandles: {} as never,
-      placement,
-    });
-    t.equal(collections.bytesMax, expected * MIB);
-  }
 });

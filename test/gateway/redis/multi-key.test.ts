@@ -1,6 +1,5 @@
 /** Redis transactions and commands on several keys, on a virtual cluster. */
 import t, { type Test } from 'tap';
-import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { show } from '../../clients/resp-reply.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { IS_LONG, inLong } from '../../support/long.js';
@@ -198,19 +197,6 @@ if (IS_LONG)
       t.strictSame([...outcomes].sort(), ['-EXECABORT', '[+OK', 'unknown']);
     },
   );
-
-t.test('below the feature level, only transactions that write several keys are refused', async (t) => {
-  const { cluster, client } = await start({
-    nodes: ['a'],
-    options: { featureLevelMax: TRANSACTIONS_LEVEL - 1 },
-  });
-  const exec = (...lines: string[]) => cluster.until(lastOf(client, 'MULTI', ...lines, 'EXEC'));
-  t.matchStrict(await exec('SET a 1', 'SET b 1'), /^-EXECABORT .*feature level/);
-  t.equal(await exec('MSETNX a 1', 'INCR a'), '[:1, :2]');
-  t.equal(await exec('SET b 1', 'BITPOS b 1'), '[+OK, :2]');
-  t.equal(await exec('GET a', 'GET b'), '["2", "1"]');
-  t.matchStrict(await client.run('RENAME', 'a', 'b'), /^-.*feature level/);
-});
 
 t.test('QUORAL MULTIKEY selects the mode until RESET', async (t) => {
   const { client } = await start({ nodes: ['a'] });

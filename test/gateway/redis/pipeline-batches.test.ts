@@ -3,15 +3,9 @@
 import t from 'tap';
 import { HeldCommands } from '../../../src/gateway/redis/pipeline/held-commands.js';
 import { KeyBatches } from '../../../src/gateway/redis/pipeline/key-batches.js';
-import {
-  BASE_LEVEL,
-  FEATURE_LEVEL_MAX,
-  RECEIPTS_LEVEL,
-} from '../../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
 import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
 import { Service } from '../../../src/service/service.js';
-import { mapField } from '../../../src/wire/body.js';
 import { Cluster } from '../../support/cluster.js';
 import { checkAtMost } from '../../support/cost-bounds.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
@@ -29,14 +23,9 @@ function send(client: RespClient, lines: readonly string[]): void {
   client.send(Buffer.concat(lines.map((line) => encodeCommand(line.split(' ')))));
 }
 
-/** A cluster at its final feature level, on which a pipeline arrives in one piece, and a client of node a. */
+/** A cluster on which a pipeline arrives in one piece, and a client of node a. */
 async function formed(options: Partial<NodeOptions> = {}, nodes = ['a', 'b', 'c']) {
   const cluster = await Cluster.formed({ options, nodes, delayMs: [1, 3] });
-  const level = options.featureLevelMax ?? FEATURE_LEVEL_MAX;
-  for (const name of nodes)
-    await cluster.eventually(
-      async () => mapField(await cluster.status(name), 'featureLevel')?.current === level,
-    );
   cluster.network.pieceBytesMax = 0;
   const client = await RespClient.connect(cluster, 'a');
   const take = async (count: number, from = client): Promise<string[]> => {
@@ -319,33 +308,28 @@ t.test('a denied command fails alone, and the rest of its batch runs', async (t)
   ]);
 });
 
-for (const featureLevelMax of [BASE_LEVEL, RECEIPTS_LEVEL, FEATURE_LEVEL_MAX])
-  t.test(
-    `level ${featureLevelMax}: pipelines on one key through all nodes apply each command once, in order`,
-    async (t) => {
-      const { cluster, take } = await formed({ featureLevelMax });
-      // A full batch is larger than a forwarded operation may be.
-      const [count, piece] = [featureLevelMax === BASE_LEVEL ? 50 : 600, 'v'.repeat(50)];
-      const clients: RespClient[] = [];
-      for (const name of cluster.names) clients.push(await RespClient.connect(cluster, name));
-      for (const client of clients)
-        send(
-          client,
-          times(count, () => `APPEND hot ${piece}`),
-        );
-      const all: number[] = [];
-      for (const client of clients) {
-        const positions = (await take(count, client)).map((reply) => Number(reply.slice(1)) / piece.length);
-        t.ok(positions.every((position, i) => position > (positions[i - 1] ?? 0)));
-        all.push(...positions);
-      }
-      t.strictSame(
-        all.sort((a, b) => a - b),
-        times(3 * count, (i) => i + 1),
-      );
-      if (featureLevelMax === BASE_LEVEL) return;
-      let atomics = 0;
-      for (const name of cluster.names) atomics += (await cluster.requests(name)).atomics!;
-      t.ok(atomics <= 60, `${3 * count} commands took ${atomics} atomic operations`);
-    },
+t.test('pipelines on one key through all nodes apply each command once, in order', async (t) => {
+  const { cluster, take } = await formed();
+  // A full batch is larger than a forwarded operation may be.
+  const [count, piece] = [600, 'v'.repeat(50)];
+  const clients: RespClient[] = [];
+  for (const name of cluster.names) clients.push(await RespClient.connect(cluster, name));
+  for (const client of clients)
+    send(
+      client,
+      times(count, () => `APPEND hot ${piece}`),
+    );
+  const all: number[] = [];
+  for (const client of clients) {
+    const positions = (await take(count, client)).map((reply) => Number(reply.slice(1)) / piece.length);
+    t.ok(positions.every((position, i) => position > (positions[i - 1] ?? 0)));
+    all.push(...positions);
+  }
+  t.strictSame(
+    all.sort((a, b) => a - b),
+    times(3 * count, (i) => i + 1),
   );
+  let atomics = 0;
+  for (const name of cluster.names) atomics += (await cluster.requests(name)).atomics!;
+  t.ok(atomics <= 60, `${3 * count} commands took ${atomics} atomic operations`);
+});

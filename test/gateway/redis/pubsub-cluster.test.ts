@@ -1,9 +1,7 @@
 /** Pub/sub across nodes: routing, order, and what happens when a peer, a link or a subscriber fails. */
 import t from 'tap';
-import { TRANSACTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { PUBLISH } from '../../../src/service/pubsub/rpcs.js';
 import { SUBSCRIBER_BYTES_MAX } from '../../../src/service/pubsub/topics.js';
-import { Cluster } from '../../support/cluster.js';
 import { longTest } from '../../support/long-test.js';
 import { RespClient } from '../../support/resp-client.js';
 import { formCluster, pipeline, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.js';
@@ -267,11 +265,3 @@ longTest(
     t.strictSame([counts[10], counts.at(-1)], [':2', ':1'], 'after 55 s and 80 s');
   },
 );
-
-t.test('below its feature level, pub/sub is refused', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: TRANSACTIONS_LEVEL } });
-  const client = await RespClient.connect(cluster, 'a');
-  for (const reply of await client.lines('SUBSCRIBE c', 'PSUBSCRIBE c', 'PUBLISH c m', 'PUBSUB NUMSUB c'))
-    t.matchStrict(reply, /^-ERR pub\/sub commands need cluster feature level 6/);
-  t.equal(await client.run('PING'), '+PONG');
-});

@@ -3,7 +3,7 @@ import type { PubSub } from '../../../src/service/pubsub/pubsub.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { encodeCommand, RespClient } from '../../support/resp-client.js';
 
-/** Resolves when every node has reached the feature level of pub/sub. */
+/** Resolves when every node serves pub/sub. */
 export async function formCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const cluster = await Cluster.formed(options);
   await untilAvailable(cluster);
@@ -13,7 +13,7 @@ export async function formCluster(options: ClusterOptions = {}): Promise<Cluster
 async function untilAvailable(cluster: Cluster): Promise<void> {
   for (const name of cluster.names) {
     const client = await RespClient.connect(cluster, name);
-    await cluster.eventually(async () => !(await client.run('PUBSUB', 'NUMPAT')).includes('feature level'));
+    await cluster.eventually(async () => !(await client.run('PUBSUB', 'NUMPAT')).startsWith('-'));
     client.close();
   }
 }

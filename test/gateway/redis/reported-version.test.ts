@@ -8,23 +8,14 @@ const LIBRARY = `#!lua name=lib
 local loaded = redis.REDIS_VERSION
 redis.register_function('version', function() return loaded end)`;
 
-t.test('the version follows the feature level, also in loaded scripts', async (t) => {
-  const cluster = await Cluster.formed({ optionsOf: (name) => (name === 'c' ? { featureLevelMax: 8 } : {}) });
+t.test('HELLO, INFO, scripts and libraries report the same version', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
   const client = await RespClient.connect(cluster, 'a');
-  const reports = async (version: string, number: number) => {
-    t.matchStrict(await client.run('HELLO'), new RegExp(`"server", "quoral", "version", "${version}"`));
-    t.matchStrict(await client.run('INFO', 'server'), new RegExp(`redis_version:${version}`));
-    t.equal(await client.run('EVAL', SCRIPT, '0'), `["${version}", :${number}]`);
-    t.equal(await client.run('FCALL', 'version', '0'), `"${version}"`);
-  };
   await client.run('FUNCTION', 'LOAD', LIBRARY);
-  await reports('7.0.15', 458767);
-  cluster.machine('c').options = { ...cluster.machine('c').options, featureLevelMax: 9 };
-  await cluster.restart('c');
-  await cluster.eventually(
-    async () => (await client.run('HSETEX', 'h', 'EX', '9', 'FIELDS', '1', 'f', 'v')) === ':1',
-  );
-  await reports('7.4.0', 459776);
+  t.matchStrict(await client.run('HELLO'), /"server", "quoral", "version", "7\.4\.0"/);
+  t.matchStrict(await client.run('INFO', 'server'), /redis_version:7\.4\.0/);
+  t.equal(await client.run('EVAL', SCRIPT, '0'), '["7.4.0", :459776]');
+  t.equal(await client.run('FCALL', 'version', '0'), '"7.4.0"');
 });
 
 t.test('--redis-hello-server changes only the name in HELLO', async (t) => {

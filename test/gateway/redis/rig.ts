@@ -339,7 +339,7 @@ export class Rig {
     const coordinator = {
       admission: { admits: () => true, leave() {}, onStarted() {}, cache: { isPaced: false } },
       // Below the level of the system keyspace, so there are no users to load.
-      placement: { epoch: 1, featureLevel: 1, readQuorum: 0, owners: () => [{}] },
+      placement: { epoch: 1, featureLevel: FEATURE_LEVEL_MAX, readQuorum: 0, owners: () => [{}] },
       work: new WorkBudget(this.clock),
       memory: new MemoryBudget(this.clock, this.log, 128 * 1024 * 1024),
       pages: { remoteTrees: new RemoteTrees() },

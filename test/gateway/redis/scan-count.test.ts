@@ -78,19 +78,16 @@ t.test('a new cluster pages a short prefix, and lists it once per node', async (
   t.equal(new Set(slow.flat()).size, 1400, 'a later scan does not use the listing of an earlier one');
 });
 
-t.test('an upgraded cluster keeps its behaviour until the operator changes it', async (t) => {
-  const cluster = await Cluster.formed({ optionsOf: (name) => (name === 'c' ? { featureLevelMax: 9 } : {}) });
+t.test('the operator changes the behaviour of all nodes', async (t) => {
+  const cluster = await Cluster.formed();
   const { client } = await open(cluster);
   const state = async (through = client) => [
     await through.run('CONFIG', 'GET', 'redis-behavior'),
     await through.run('EVAL', NUMBER, '0'),
   ];
   const change = (value: string) => client.run('CONFIG', 'SET', 'redis-behavior', value);
-  t.matchStrict(await change('7.4'), /need cluster feature level 10/);
   t.matchStrict(await change('8'), /must be one of the following: 7.0, 7.4/);
-  cluster.machine('c').options = { ...cluster.machine('c').options, featureLevelMax: 10 };
-  await cluster.restart('c');
-  await cluster.eventually(() => cluster.machine('a').node!.host!.service.featureLevel === 10);
+  t.equal(await change('7.0'), '+OK');
   t.strictSame(await state(), ['["redis-behavior", "7.0"]', '"19.989999999999998"']);
   t.equal(JSON.parse(await client.run('SSCAN', 's', '0', 'COUNT', '5'))[1].length, 1200);
   t.equal(await change('7.4'), '+OK');

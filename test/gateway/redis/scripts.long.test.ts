@@ -189,15 +189,6 @@ t.test("a script has its caller's permissions, and a denial is logged once", asy
   t.matchStrict(await reader.run('EVAL_RO', 'return 1', '0'), /^-NOPERM .* 'eval_ro'/);
 });
 
-t.test('below feature level 5, scripts on one key work, and stay on their node', async (t) => {
-  const old = await Cluster.formed({ options: { featureLevelMax: 4 } });
-  const [first, second] = [await RespClient.connect(old, 'a'), await RespClient.connect(old, 'b')];
-  await first.run('SCRIPT', 'LOAD', INCR);
-  t.equal(await first.run('EVALSHA', shaOf(INCR), '1', 'k'), ':1');
-  t.equal(await second.run('EVALSHA', shaOf(INCR), '1', 'k'), NO_SCRIPT);
-  t.matchStrict(await first.run('EVAL', INCR, '2', 'k', 'l'), /^-ERR .* feature level 5/);
-});
-
 t.test('in a pipeline, a script is a fence, except within a long run of one script', async (t) => {
   const slow = await Cluster.formed({ delayMs: [10, 10] });
   const client = await RespClient.connect(slow, 'a');

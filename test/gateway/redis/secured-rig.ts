@@ -23,7 +23,7 @@ export class SecuredRig {
     for (const name of nodes) await cluster.until(cluster.start(name));
     rig.admin = await rig.connect();
     await rig.admin.run('AUTH', PASSWORD);
-    // Users need the feature level, which a new cluster raises after it has formed.
+    // Users need a majority of the replicas of their record.
     await cluster.eventually(async () => (await rig.admin.run('ACL', 'SETUSER', 'probe')) === '+OK');
     await rig.admin.run('ACL', 'DELUSER', 'probe');
     return rig;

@@ -54,14 +54,6 @@ t.test('a consumer that polls is not idle, and most polls write nothing', async 
   }
 });
 
-t.test('a poll writes nothing while an older node is a member', async (t) => {
-  const cluster = await Cluster.formed({ optionsOf: (name) => (name === 'c' ? { featureLevelMax: 9 } : {}) });
-  const client = await RespClient.connect(cluster, 'a');
-  await client.lines('XGROUP CREATE s g $ MKSTREAM', 'XGROUP CREATECONSUMER s g old');
-  await client.lines('XREADGROUP GROUP g new STREAMS s >', 'XREADGROUP GROUP g new BLOCK 10 STREAMS s >');
-  t.strictSame(await timesOf(client), { old: [0, 0] });
-});
-
 t.test('a stream leaves the cluster in the form that earlier releases accept', async (t) => {
   for (const entries of [0, 40, 600]) {
     const cluster = await Cluster.formed({ nodes: ['a'] });

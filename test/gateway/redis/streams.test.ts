@@ -1,8 +1,6 @@
-/** Streams in a cluster: consumers on several nodes, the feature level, and access to keys whose positions vary. */
+/** Streams in a cluster: consumers on several nodes, and access to keys whose positions vary. */
 import t from 'tap';
-import { STREAMS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { Cluster } from '../../support/cluster.js';
-import { COLLECTION_EXAMPLES } from '../../support/collection-examples.js';
 import { RespClient } from '../../support/resp-client.js';
 import { SecuredRig } from './secured-rig.js';
 
@@ -23,17 +21,6 @@ t.test('a group delivers each entry once to consumers on different nodes', async
     replies.push(...(await client.lines(`XREADGROUP GROUP g c${i} COUNT 5 STREAMS s >`)));
   t.strictSame(replies.join().match(/"\d+-\d+"/g), ids);
   t.equal(await b.run('XACK', 's', 'g', ...ids.map((id) => id.slice(1, -1))), ':12');
-});
-
-t.test('below their feature level, nothing writes a stream', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: STREAMS_LEVEL - 1 } });
-  const client = await RespClient.connect(cluster, 'a');
-  const writes = COLLECTION_EXAMPLES.filter(
-    ({ command }) => command.group === 'stream' && command.access !== 'read',
-  );
-  for (const line of [...writes.map(({ line }) => line), "EVAL redis.call('xadd','k','*','f','v') 1 k"])
-    t.matchStrict(await client.lines(line), [/^-ERR streams need cluster feature level 7/], line);
-  t.strictSame(await client.lines('XLEN k', 'EXISTS k'), [':0', ':0']);
 });
 
 t.test('access rules apply to exactly the keys of a command', async (t) => {

@@ -1,6 +1,5 @@
 /** A limit of a whole transaction discards all of it, wherever it is reached. Other errors fail only their command. */
 import t, { type Test } from 'tap';
-import { WHOLE_LIMITS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { DeliveryQueue } from '../../../src/service/pubsub/delivery-queue.js';
 import { SpeculativeSeries } from '../../../src/transactions/sharing/speculation.js';
 import { EVAL } from '../../../src/wire/message-type.js';
@@ -93,24 +92,6 @@ t.test('the same holds on the node to which the transaction is forwarded', async
   t.matchStrict(await multi(amidWrites(...SCRIPTS)), OUT_OF_STEPS);
   t.strictSame(refusals, ['TOO_LARGE']);
   await requireNoEffect(t);
-});
-
-t.test('a MULTI with scripts is not forwarded while a member may commit a part of it', async (t) => {
-  const old = await budgetRig(['a', 'b'], { featureLevelMax: WHOLE_LIMITS_LEVEL - 1 });
-  const { programs } = await hostPrograms(t, old.cluster);
-  t.equal(await multi([script(''), ['INCR', 'm']], old), '[$-1, :1]');
-  t.equal(programs.length, 0);
-  t.equal(
-    await multi(
-      [
-        ['INCR', 'n'],
-        ['INCR', 'm'],
-      ],
-      old,
-    ),
-    '[:2, :2]',
-  );
-  t.equal(programs.length, 1);
 });
 
 t.test('the same holds over HTTP', async (t) => {

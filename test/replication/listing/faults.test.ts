@@ -133,12 +133,11 @@ t.test('a listing waits briefly for incomplete indexes', async (t) => {
 });
 
 t.test('a listing is refused below its feature level', async (t) => {
-  const { session, keys } = await filled({
+  const { keys } = await filled({
     nodes: ['a'],
     options: { featureLevelMax: ORDERED_KEYS_LEVEL - 1 },
   });
   const error = await keys().catch((thrown) => thrown);
   t.matchStrict(error, { code: 'BAD_REQUEST', message: /feature level/ });
   t.ok(isIndexUnavailable(error));
-  t.notOk(session.mayList({}));
 });

@@ -78,7 +78,7 @@ t.test('a user may list only ranges within a granted prefix', async (t) => {
   await root.write(['sale', 'shop:1', 'shop;']);
   await rig.setUser('app', 'on nopass +@all -select ~shop:* ~s?le %W~*');
   t.strictSame(await root.keys(), ['sale', 'shop:1', 'shop;'], 'the record of the users is hidden');
-  const { session, keys } = listerOn(rig.cluster, await rig.logIn('app', ''));
+  const { keys } = listerOn(rig.cluster, await rig.logIn('app', ''));
   for (const range of [
     { prefix: 'shop:' },
     { from: 'shop:', to: 'shop;' },
@@ -96,10 +96,6 @@ t.test('a user may list only ranges within a granted prefix', async (t) => {
     { prefix: elsewhere },
   ])
     await t.rejects(keys(range), { code: 'PERMISSION_DENIED' });
-  t.strictSame(
-    ['shop:', 'shop', elsewhere].map((prefix) => session.mayList({ prefix: latin1Bytes(prefix) })),
-    [true, false, false],
-  );
   await rig.setUser('app', '-scan');
   await t.rejects(keys({ prefix: 'shop:' }), { code: 'PERMISSION_DENIED' });
 });

@@ -121,12 +121,9 @@ t.test('the default user has the passwords of its file, and cannot be changed', 
   await t.rejects(rig.root().users().remove(['default']), /cannot be changed or removed/);
 });
 
-t.test('users are refused without a cluster secret, and below the feature level', async (t) => {
+t.test('users are refused without a cluster secret', async (t) => {
   const open = await AccessRig.formed({ nodes: ['a'], credentials: { clusterSecrets: [], passwords: [] } });
   await t.rejects(open.setUser('app', 'on'), /--cluster-secret-file/);
-  const older = await AccessRig.formed({ nodes: ['a'], options: { featureLevelMax: 2 } });
-  await t.rejects(older.setUser('app', 'on'), /need cluster feature level 3/);
-  t.equal(await older.tryLogIn('default', PASSWORD), 'ok');
 });
 
 t.test('a reconnect storm costs one hash per password, and locks nobody out', async (t) => {

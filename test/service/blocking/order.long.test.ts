@@ -222,15 +222,3 @@ t.test('a frozen node delays a writer briefly, and a restarted one learns of the
   );
   t.equal(show(replies[1]!), '$-1');
 });
-
-t.test("below feature level 8, only the waiters of the writer's node go first", async (t) => {
-  const { near, far, play } = await start({ options: { featureLevelMax: 7 } });
-  const popping: Case = [POP, [PUSH, 'LPOP K'], ''];
-  t.strictSame(
-    [await play(popping, 'x', near), await play(popping, 'y', far)],
-    [
-      [true, '$-1'],
-      [false, '"job"'],
-    ],
-  );
-});

@@ -1,7 +1,7 @@
 /** Keyspace notifications and their setting under contention, at volume, and under failures. */
 import t from 'tap';
 import { Tallies } from '../../../src/service/events/tallies.js';
-import { formCluster, pipeline } from '../../gateway/redis/pubsub-rig.js';
+import { pipeline } from '../../gateway/redis/pubsub-rig.js';
 import type { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
 import { FIVE, keysOf, notifyingCluster, onKeys } from './rig.js';
@@ -102,14 +102,4 @@ t.test('the setting reaches a node that was away, a new node, and a restarted cl
   await cluster.until(cluster.start('f'));
   await cluster.run(1500);
   t.strictSame(settings(), Array(6).fill('gK'));
-});
-
-t.test('below its feature level, only switching notifications off succeeds', async (t) => {
-  const cluster = await formCluster({ options: { featureLevelMax: 7 } });
-  const client = await RespClient.connect(cluster, 'a');
-  t.equal(await client.run('CONFIG', 'SET', 'notify-keyspace-events', ''), '+OK');
-  t.matchStrict(
-    await client.run('CONFIG', 'SET', 'notify-keyspace-events', 'Ex'),
-    /settings need cluster feature level 8/,
-  );
 });

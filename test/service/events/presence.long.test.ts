@@ -122,14 +122,3 @@ t.test("a subscriber's stalled node fails no write, and costs the other subscrib
   t.strictSame(await pipeline(cluster, writer, onKeys('SET @ 2', keys)), onKeys('+OK', keys));
   t.strictSame(historiesOf(keys, await eventsAfter()), ['expired set']);
 });
-
-t.test('at feature level 8, only the expired form has an event', async (t) => {
-  const { cluster, writer, eventsAfter } = await notifyingCluster('Ex', { options: { featureLevelMax: 8 } });
-  const keys = keysOf(20);
-  await pipeline(cluster, writer, onKeys('SET @ 1 PX 100', [...keys, 'replaced']));
-  await cluster.run(200);
-  await writer.run('SET', 'replaced', '2');
-  cluster.crash('b');
-  await pipeline(cluster, writer, onKeys('GET @', keys));
-  t.strictSame((await eventsAfter(10_000)).sort(), onKeys('expired @', keys));
-});

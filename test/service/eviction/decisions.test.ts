@@ -87,13 +87,6 @@ t.test('a leaf of large recent values yields candidates only if it holds most of
   t.strictSame(keys.map(sample.candidateTest(50_000)), [false, true]);
 });
 
-t.test('options need feature level 9', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: 8 } });
-  const redis = await RespClient.connect(cluster, 'a');
-  const commands = ['1:*', '1:*,volatile', '1:*,size=1gb'].map((text) => `CONFIG SET cache-keys ${text}`);
-  t.matchStrict(await redis.lines(...commands), ['+OK', /level 9/, /level 9/]);
-});
-
 t.test('the capacity holds the size at which the pressure began, and shrinks within bounds', async (t) => {
   const rows: [Pressure, periods: number, needsCollection: boolean, canCollect: boolean, limit: number][] = [
     ['none', 1, true, true, Infinity],

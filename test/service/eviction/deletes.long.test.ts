@@ -3,12 +3,10 @@ import t from 'tap';
 import { definite } from '../../../src/base/errors.js';
 import { pause } from '../../../src/ports/pause.js';
 import { Notifier } from '../../../src/replication/watch/notifier.js';
-import { EXPIRED_BIT } from '../../../src/version/version.js';
 import { formCluster, subscriber } from '../../gateway/redis/pubsub-rig.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
 import { count, keysOf } from '../../simulation/scenario.js';
 import { BackupClient } from '../../support/backup-client.js';
-import { Cluster } from '../../support/cluster.js';
 import { chooseVictims } from '../../support/evictor.js';
 import { RespClient } from '../../support/resp-client.js';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
@@ -151,12 +149,4 @@ t.test('an excused member does not bring back the keys that were evicted without
   await cluster.until(cluster.start('c'));
   await cluster.eventually(() => cluster.log.some((line) => line.includes('this node has resynced')));
   t.strictSame(stored(), { '': 36 });
-});
-
-t.test('at feature level 8, an eviction is an atomic delete', async (t) => {
-  const old = await Cluster.joined({ nodes: ['a', 'b'], options: { featureLevelMax: 8 } });
-  await old.settled();
-  await old.until(old.client('a').set('k', 'v'));
-  t.strictSame(await old.until(chooseVictims(old, 'a', ['k'])()), ['evicted']);
-  t.equal(old.stored('a', 'k')!.version.node & EXPIRED_BIT, 0);
 });

@@ -126,13 +126,6 @@ t.test('transfers are limited per connection and user, until abandoned ones expi
   t.equal(await admitted(), 8);
 });
 
-t.test('an upload needs feature level 7', async (t) => {
-  const old = await Rig.start({ nodes: ['a'], options: { featureLevelMax: 6 } });
-  await t.rejects(old.write('k', FEW), /feature level 7/);
-  t.equal((await old.cluster.until(old.kv.storeLimits())).parts, undefined);
-  t.equal((await cluster.until(kv.storeLimits())).parts, true);
-});
-
 t.test('only its user may continue a transfer, and only while it has access', async (t) => {
   const secured = await AccessRig.formed({ nodes: ['a'] });
   const connectAs = async (username: string) => {

@@ -2,7 +2,6 @@
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { storedKey } from '../../../src/base/databases.js';
-import { COLLECTIONS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../../src/node/options.js';
 import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
 import { Lister } from '../../../src/service/watch/lister.js';
@@ -334,12 +333,4 @@ longTest('prefix watches scan no slots, for any node or prefix, or after lost li
     ['user:1500:name'],
   );
   t.equal(scans().length, 0);
-});
-
-t.test('watches are refused below their feature level', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'], options: { featureLevelMax: COLLECTIONS_LEVEL - 1 } });
-  t.throws(() => new WatchRecorder(sessionAt(cluster, 'a'), 'k'), {
-    code: 'BAD_REQUEST',
-    message: /feature level 6/,
-  });
 });

@@ -6,7 +6,6 @@
  */
 import { definite, indefinite } from '../../../base/errors.js';
 import { Semaphore } from '../../../base/semaphore.js';
-import { SHARED_CLIENTS_LEVEL } from '../../../membership/config/feature-level.js';
 import type { Clock } from '../../../ports/clock.js';
 import { within } from '../../../ports/pause.js';
 import type { ResultMemory } from '../../../scheduling/result-memory.js';
@@ -49,13 +48,11 @@ const killFields = {
 };
 
 export const CLIENT_LIST = peerRpc('CLIENT_LIST', 0xa9, {
-  level: SHARED_CLIENTS_LEVEL,
   request: s.map({ after: s.count, type: clientType, ids: s.optional(s.array(s.count, IDS_MAX)) }),
   reply: s.map({ lines: s.string, next: s.optional(s.count) }),
 });
 
 export const CLIENT_END = peerRpc('CLIENT_END', 0xaa, {
-  level: SHARED_CLIENTS_LEVEL,
   request: s.steps({
     kill: { id: s.count, ...killFields },
     unblock: { id: s.count, mode: s.oneOf('timeout', 'error') },

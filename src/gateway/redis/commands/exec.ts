@@ -99,7 +99,7 @@ async function executeInto(
 ): Promise<Reply> {
   const { session } = context;
   const { commands, lastDatabase } = await placed(session, queuedCommands);
-  // Otherwise a command that checks the feature level would fail alone, and clients would not repeat the transaction elsewhere.
+  // Otherwise a command that checks membership would fail alone, and clients would not repeat the transaction elsewhere.
   if (commands.some(({ keys }) => keys.length > 0)) session.store.requireMembership();
   const preparing = new ChargedWork(session.host.service.work);
   for (const [i, queued] of commands.entries()) {

@@ -11,7 +11,6 @@ import { errorArgumentAt, keywordAt } from '../arguments.js';
 import { ReplyError } from '../errors.js';
 import type { Command, Session } from '../execution/command-context.js';
 import { type Prepared, preparing } from '../execution/preparation.js';
-import { redisVersionAt } from '../redis-version.js';
 import { OK, type Reply } from '../replies.js';
 import { containerCommand, helpCommand } from './container.js';
 import { kill, parseArguments, preparedScript, replying, scriptCallFields } from './scripts.js';
@@ -128,7 +127,7 @@ async function load({ host, store }: Session, args: RequestArguments): Promise<P
   for (let i = 2; i < last; i++)
     if (keywordAt(args, i) !== 'REPLACE')
       throw new ReplyError(`ERR Unknown option given: ${shownAt(args, i)}`);
-  const library = await host.scripts.libraryOf(args.view(last), redisVersionAt(host.service.featureLevel));
+  const library = await host.scripts.libraryOf(args.view(last));
   const change = host.service.functions.add(library, last > 2);
   await store.access.audited('function|load', change, () => ({ library: library.name }));
   return replying((reply) => reply.text(library.name));

@@ -4,13 +4,14 @@
  */
 
 import type { ReportedStatus } from '../../../base/node-status.js';
+import { REDIS_VERSION } from '../../../base/redis-version.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../../membership/heartbeat.js';
 import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.js';
 import type { Monitor } from '../../../service/cluster/monitor.js';
 import type { Body } from '../../../wire/body.js';
 import { memoryOfClient } from '../clients/client-list.js';
 import type { RedisHost } from '../host.js';
-import { redisVersionAt, SERVER_NAME, versionOf } from '../redis-version.js';
+import { SERVER_NAME, versionOf } from '../redis-version.js';
 import type { CommandCounts } from '../statistics/statistics.js';
 import { CACHE_KEYS, MAXMEMORY_POLICY } from './cache-parameters.js';
 import { INFO_CONSTANTS } from './info-constants.js';
@@ -113,7 +114,7 @@ function serverFields({ host, status }: InfoInput): Field[] {
 export function identityFields(host: RedisHost, mode: 'standalone' | 'sentinel', address: string): Field[] {
   const uptimeSeconds = Math.floor((host.clock.monotonicMs() - host.startedMs) / 1000);
   return [
-    ['redis_version', redisVersionAt(host.service.featureLevel).text],
+    ['redis_version', REDIS_VERSION],
     ['redis_mode', mode],
     ['server_name', SERVER_NAME],
     [`${SERVER_NAME}_version`, versionOf(host.software)],

@@ -2,13 +2,13 @@
  * AUTH and HELLO. Both run alone, so every earlier command has ended before the user changes, and no later one starts
  * until the password has been checked.
  */
+import { REDIS_VERSION } from '../../../base/redis-version.js';
 import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
 import { CLIENT_NAME_ERROR, isFieldText } from '../clients/client-text.js';
 import { SYNTAX_ERROR } from '../errors.js';
 import type { CommandContext } from '../execution/command-context.js';
-import { redisVersionAt } from '../redis-version.js';
 import { OK } from '../replies.js';
 
 const NO_PASSWORD =
@@ -74,7 +74,7 @@ function finishHello(context: CommandContext, protocol: 2 | 3, name = context.se
   context.reply((reply) =>
     reply.value({
       server: host.helloServer,
-      version: redisVersionAt(host.service.featureLevel).text,
+      version: REDIS_VERSION,
       proto: protocol,
       id: session.id,
       ...(session.sentinelAddress === undefined

@@ -1,6 +1,5 @@
 /** A list of commands as a program, for its sender. `connection/hosted-session.ts` runs it on another node. */
 
-import { WHOLE_LIMITS_LEVEL } from '../../../membership/config/feature-level.js';
 import { DATABASE, malformedResult, programOf, RESP_VERSION } from '../../../service/programs/encoding.js';
 import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
 import type { Program } from '../../../transactions/request.js';
@@ -119,8 +118,6 @@ function inputOf(
 ): s.Infer<typeof LIST_PROGRAM.input> | undefined {
   if (commands.reduce((sum, { args }) => sum + bytesOf(args), 0) > PROGRAM_BYTES_MAX) return undefined;
   if (!commands.every(({ command }) => isForwardable(command))) return undefined;
-  const sharesSteps = !isPipelined && commands.some(({ command }) => command.group === 'scripting');
-  if (sharesSteps && host.service.featureLevel < WHOLE_LIMITS_LEVEL) return undefined;
   return {
     commands: commands.map(({ command, args, database, refusal, script }) => ({
       words: wordsOf(args),

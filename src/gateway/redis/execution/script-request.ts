@@ -8,7 +8,6 @@ import { ScriptLimitError } from '../../../scripting/limits.js';
 import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
 import type { TransactionView } from '../../../transactions/view.js';
 import { ReplyError } from '../errors.js';
-import { redisVersionAt } from '../redis-version.js';
 import { bytesOfReply, errorReply, type Reply } from '../replies.js';
 import { LuaSteps } from '../scripts/lua-steps.js';
 import type { Session, ViewRequest } from './command-context.js';
@@ -39,7 +38,6 @@ export function scriptRequest(
   const isReadOnly = isReadOnlyCall || hasNoWrites === true;
   const { random, scripts, service } = session.host;
   const { engine } = scripts;
-  const version = redisVersionAt(service.featureLevel);
   const behavior = service.redisBehavior.value;
   const seed = random.u32();
   const calls = new ScriptCalls(session, isReadOnly);
@@ -63,7 +61,7 @@ export function scriptRequest(
     };
     // As in Redis, a SELECT lasts only until the end of the script.
     const result = view.inDatabase(view.database, () =>
-      engine.run(script, { keys, argv, seed, version, behavior, stepsMax: lua.stepsMax, call }),
+      engine.run(script, { keys, argv, seed, behavior, stepsMax: lua.stepsMax, call }),
     );
     guesses.end(discovery, result.outcome);
     return result;

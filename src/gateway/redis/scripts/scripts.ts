@@ -1,7 +1,6 @@
 /** A node's scripting services: the engine, and the cache that it shares with its peers. */
 
 import { copyBytes } from '../../../base/bytes.js';
-import type { RedisVersion } from '../../../base/redis-version.js';
 import { POSTPONED, Ticket, type WorkBudget } from '../../../scheduling/work-budget.js';
 import { SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
 import type { LuaEngine } from '../../../scripting/lua-engine.js';
@@ -65,13 +64,13 @@ export class Scripts {
   }
 
   /** Runs a library's top level to find its functions. @param given not used after the call. @throws ReplyError */
-  libraryOf(given: Uint8Array, version: RedisVersion): FunctionLibrary | Promise<FunctionLibrary> {
+  libraryOf(given: Uint8Array): FunctionLibrary | Promise<FunctionLibrary> {
     if (given.length > SCRIPT_BYTES_MAX) throw new ReplyError(TOO_LARGE);
     const source = copyBytes(given);
     return this.#withinBudget((budget) => ({
       name: parseLibraryShebang(source).name,
       source,
-      functions: this.engine.register(source, budget, version),
+      functions: this.engine.register(source, budget),
     }));
   }
 

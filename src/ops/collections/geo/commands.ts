@@ -1,7 +1,6 @@
 /** The geospatial commands, on sorted sets. The two whose options can name a key are in `gateway/redis/commands/geo-radius.ts`. */
 import { spend } from '../../../base/work-meter.js';
 import type { Scored } from '../../../collections/editors.js';
-import { ADDED_COMMANDS_LEVEL as featureLevel } from '../../operation-type.js';
 import { keyword, syntaxError } from '../arguments.js';
 import { inGroup } from '../command.js';
 import { NIL_ARRAY, type Reply } from '../reply.js';
@@ -25,7 +24,6 @@ export const GEO_COMMANDS = inGroup('geo', [
   {
     name: 'geoadd',
     syntax: 'key [NX|XX] [CH] longitude latitude member [longitude latitude member ...]',
-    featureLevel,
     access: 'blind',
     grows: true,
     since: '3.2.0',
@@ -35,7 +33,6 @@ export const GEO_COMMANDS = inGroup('geo', [
   {
     name: 'geodist',
     syntax: `key member1 member2 [${UNIT}]`,
-    featureLevel,
     access: 'read',
     since: '3.2.0',
     summary: 'Returns the distance between two members.',
@@ -49,7 +46,6 @@ export const GEO_COMMANDS = inGroup('geo', [
   {
     name: 'geohash',
     syntax: 'key [member ...]',
-    featureLevel,
     access: 'read',
     since: '3.2.0',
     summary: 'Returns the positions of members as geohash strings.',
@@ -58,7 +54,6 @@ export const GEO_COMMANDS = inGroup('geo', [
   {
     name: 'geopos',
     syntax: 'key [member ...]',
-    featureLevel,
     access: 'read',
     since: '3.2.0',
     summary: 'Returns the longitudes and latitudes of members.',
@@ -68,7 +63,6 @@ export const GEO_COMMANDS = inGroup('geo', [
   {
     name: 'geosearch',
     syntax: `key ${AREA} ${SELECTION} ${EXTRAS}`,
-    featureLevel,
     access: 'read',
     since: '6.2.0',
     summary: 'Returns the members in a circle or a box.',
@@ -77,7 +71,6 @@ export const GEO_COMMANDS = inGroup('geo', [
   {
     name: 'geosearchstore',
     syntax: `destination source ${AREA} ${SELECTION} [STOREDIST]`,
-    featureLevel,
     access: 'write',
     grows: true,
     keyUse: 'store',
@@ -88,7 +81,6 @@ export const GEO_COMMANDS = inGroup('geo', [
   {
     name: 'georadius_ro',
     syntax: `key longitude latitude ${RADIUS_SYNTAX}`,
-    featureLevel,
     access: 'read',
     since: '3.2.10',
     summary: 'Same as GEOSEARCH with FROMLONLAT and BYRADIUS.',
@@ -97,7 +89,6 @@ export const GEO_COMMANDS = inGroup('geo', [
   {
     name: 'georadiusbymember_ro',
     syntax: `key member ${RADIUS_SYNTAX}`,
-    featureLevel,
     access: 'read',
     since: '3.2.10',
     summary: 'Same as GEOSEARCH with FROMMEMBER and BYRADIUS.',
