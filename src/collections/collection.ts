@@ -267,7 +267,7 @@ export class Collection {
 
   /** The form to write: a large collection is a sorted tree, and all its pages have names. It reads no page, and never throws. */
   store(source: PageSource): Collection {
-    if (!this.isPaged && (this.length <= FLAT_PAGES_MAX * source.pageBytes || !source.mayPage)) return this;
+    if (!this.isPaged && this.length <= FLAT_PAGES_MAX * source.pageBytes) return this;
     try {
       const tree = this.isPaged ? this.#tree().bind(source).store() : this.#buildTree(source);
       return tree === this.#decodedTree ? this : this.#withTree(tree, lengthOfTree(tree.root));

@@ -1,6 +1,5 @@
 /** The state of a node's storage and clock, and its reach, as the flags of its PING and PONG. Older versions ignore the flags that they do not know. */
 
-import { CACHE_PACE_LEVEL } from '../membership/config/feature-level.js';
 import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../membership/reach.js';
 import type { ClockVerdict } from '../membership/time/cluster-time.js';
 import { encodeNotice } from '../storage/space/eviction-notice.js';
@@ -30,7 +29,8 @@ export function writeHeartbeat(
 ): void {
   const flags = heartbeatFlags(node) | (isUnanswered ? FLAG_UNANSWERED : 0);
   const time = node.hybridClock.current();
-  writePing(outbox, id, time, node.epoch(), node.clock.ownWallMs(), isReply, flags, evictionField(node));
+  const eviction = encodeNotice(node.replica.space.eviction);
+  writePing(outbox, id, time, node.epoch(), node.clock.ownWallMs(), isReply, flags, eviction);
 }
 
 function heartbeatFlags({ replica, offeredReach, clock }: LinkNode): number {
@@ -38,11 +38,6 @@ function heartbeatFlags({ replica, offeredReach, clock }: LinkNode): number {
   const space = shortage === undefined ? 0 : shortage === 'disk' ? FLAG_NO_DISK : FLAG_NO_MEMORY;
   const serving = replica.isServing ? 0 : FLAG_NOT_SERVING;
   return serving | space | REACH_FLAGS[offeredReach()] | CLOCK_FLAGS[clock.verdict() ?? 'unknown'];
-}
-
-function evictionField(node: LinkNode): number {
-  const field = encodeNotice(node.replica.space.eviction);
-  return field !== 0 && node.featureLevel() >= CACHE_PACE_LEVEL ? field : 0;
 }
 
 export function clockVerdictIn(flags: number): ClockVerdict | undefined {

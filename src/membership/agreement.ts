@@ -46,7 +46,7 @@ import { type Accepted, type Ballot, compareBallots, NO_BALLOT } from './ballot.
 import type { ClusterState } from './cluster-state.js';
 import { type ClusterConfig, type Member, majority, memberNamed } from './config/cluster-config.js';
 import { acceptorsByAge, acceptorsOf, withAcceptors } from './config/config-acceptors.js';
-import { ABSTENTION_LEVEL, featureLevelOf, storedLevelOf } from './config/feature-level.js';
+import { storedLevelOf } from './config/feature-level.js';
 import { isUnformedFork } from './config/fork.js';
 import { type AcceptorReply, CONFIG_ACCEPT, CONFIG_PREPARE, CONFIG_PULL, CONFIG_PUSH } from './rpcs.js';
 
@@ -281,8 +281,7 @@ export class Agreement {
     { names, needed, isMajority }: Electorate,
   ): Promise<ClusterConfig> {
     const ballot = { round: ++this.#round, by: this.#options.name };
-    const isUnanimous = !isMajority && featureLevelOf(base) >= ABSTENTION_LEVEL;
-    const proposal = { base, ballot, ...(isUnanimous && { isUnanimous }) };
+    const proposal = { base, ballot, ...(!isMajority && { isUnanimous: true }) };
     const promises = await this.#askQuorum(names, CONFIG_PREPARE, proposal, needed);
     assert(promises.length >= needed, 'a proposer has a quorum of promises before it asks for acceptance');
     const config = highestAccepted(promises)?.config ?? next;

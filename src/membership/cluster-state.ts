@@ -16,13 +16,7 @@ import {
   parseConfig,
 } from './config/cluster-config.js';
 import { acceptorsOf } from './config/config-acceptors.js';
-import {
-  ABSTENTION_LEVEL,
-  BASE_LEVEL,
-  FEATURE_LEVEL_MAX,
-  featureLevelOf,
-  supportProblem,
-} from './config/feature-level.js';
+import { BASE_LEVEL, FEATURE_LEVEL_MAX, featureLevelOf, supportProblem } from './config/feature-level.js';
 import { isUnformedFork } from './config/fork.js';
 import {
   type Identity,
@@ -98,8 +92,7 @@ export class ClusterState {
 
   /** Whether this node votes only in unanimous ballots. With one or two acceptors, every ballot is unanimous anyway. */
   get abstains(): boolean {
-    if (this.#voteLosses === 0 || featureLevelOf(this.#config) < ABSTENTION_LEVEL) return false;
-    return acceptorsOf(this.#config!).length > 2;
+    return this.#voteLosses > 0 && this.#config !== undefined && acceptorsOf(this.#config).length > 2;
   }
 
   /** Storage may have lost fsynced votes or configurations. This takes effect at once, and is durable when it resolves. */
@@ -186,7 +179,7 @@ export class ClusterState {
     const value = {
       config: this.#newest,
       vote: this.#vote,
-      ...(this.#voteLosses > 0 && level >= ABSTENTION_LEVEL && { mayLackVotes: true }),
+      ...(this.#voteLosses > 0 && this.#newest !== undefined && { mayLackVotes: true }),
     };
     await Promise.all([this.guard(level), writeState(this.#storage, 'cluster', value)]);
   }

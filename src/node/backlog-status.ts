@@ -3,7 +3,6 @@ import type { BacklogOutlook, NodeStatus } from '../base/node-status.js';
 import { isUnfinished } from '../membership/changes/rebalancing.js';
 import { isExcused } from '../membership/config/absence.js';
 import { holdersOf, type Member, majority } from '../membership/config/cluster-config.js';
-import { ABSENCE_LEVEL } from '../membership/config/feature-level.js';
 import { isExpensive, memoryBytesOf } from '../replication/absence/waiting-cost.js';
 import { collectorsOf, isMoving, type Placement, type ReplicaPeer } from '../replication/peer.js';
 import { ALL_SLOTS } from '../ring/slot.js';
@@ -53,7 +52,6 @@ export function backlogStatus(
   const outlook = (): BacklogOutlook => {
     if (awaited.length === 0) return 'move';
     if (down.length > 0 && down.every(isOnlyCutOff)) return 'link';
-    if (placement.featureLevel < ABSENCE_LEVEL) return 'feature-level';
     if (excuseAfterMs === 0) return 'disabled';
     if (down.length > 0) return hasUnmarkedMajorities(placement) ? 'excusal' : 'no-majority';
     const awaitsMove = isUnfinished(state.config!) && awaited.some(({ absence }) => absence === undefined);

@@ -62,7 +62,7 @@ export interface Responder {
   onIntent?: ((token: number, bytes: Uint8Array, start: number, length: number) => void) | undefined;
   /**
    * Asks for the GC watermark, and receives it just before {@link onRead} if the key is absent. It is not called if the replicas report
-   * different ones. Needs feature level 8.
+   * different ones.
    */
   onWatermark?: ((watermark: number) => void) | undefined;
   onWritten(token: number, time: number, node: number, existed: boolean): void;

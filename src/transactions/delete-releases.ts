@@ -3,7 +3,6 @@
  * taken long replies first, and the counts wait instead (`service/cluster/key-counts.ts`).
  */
 import { PARALLEL } from '../base/key-window.js';
-import { LATE_RELEASES_LEVEL } from '../membership/config/feature-level.js';
 import type { Clock } from '../ports/clock.js';
 import { within } from '../ports/pause.js';
 import type { Job } from './job.js';
@@ -29,8 +28,7 @@ export class DeleteReleases {
   async beforeReply(job: Job<unknown>): Promise<void> {
     const released = job.released();
     // A few releases take one round trip, and those of a large attempt take longer than a count waits.
-    const mayBeLate =
-      job.keys.size > PARALLEL && job.attemptKind !== 'large' && job.featureLevel >= LATE_RELEASES_LEVEL;
+    const mayBeLate = job.keys.size > PARALLEL && job.attemptKind !== 'large';
     if (await (mayBeLate ? within(this.#clock, REPLY_BY_MS - job.deadline.elapsedMs, released) : released))
       return;
     this.#late++;

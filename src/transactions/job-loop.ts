@@ -4,12 +4,10 @@ import { latin1Bytes } from '../base/bytes.js';
 import { assert, definite, KvError, requireKvError } from '../base/errors.js';
 import { allOf } from '../base/key-window.js';
 import { CLAIMED_KEYS_MAX } from '../base/limits.js';
-import { TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import { areFieldsDue, nextFieldMs } from '../ops/field-expiry.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { isUnchanged } from '../ops/sequence.js';
 import { crashOnAssertion } from '../ports/fatal-assertion.js';
-import type { Coordinator } from '../replication/coordinator.js';
 import type { LargeAdmission } from './admission.js';
 import type { Job } from './job.js';
 import { mayExceed } from './job-state.js';
@@ -32,14 +30,11 @@ import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } f
 import type { Writer } from './writer.js';
 
 export interface JobLoopParts extends SnapshotParts {
-  readonly coordinator: Pick<Coordinator, 'placement'>;
   readonly limits: TransactionLimits;
   readonly settled: SettledUpdates;
   readonly writer: Writer;
   readonly admission: LargeAdmission;
 }
-
-const NEEDS_LEVEL = `a transaction that writes several keys needs cluster feature level ${TRANSACTIONS_LEVEL}; kvcli status shows which nodes hold it back`;
 
 export class JobLoop {
   readonly #parts: JobLoopParts;
@@ -59,10 +54,6 @@ export class JobLoop {
   /** Waits for the job's admission, and runs it until it ends. @throws KvError if it is not admitted. */
   runLarge(job: Job<unknown>): Promise<LastStep> {
     return this.#parts.admission.run(job, () => this.#repeat(job));
-  }
-
-  get #isEnabled(): boolean {
-    return this.#parts.coordinator.placement.featureLevel >= TRANSACTIONS_LEVEL;
   }
 
   async #repeat(job: Job<unknown>): Promise<LastStep> {
@@ -111,10 +102,7 @@ export class JobLoop {
     if (job.isReadOnly || job.keys.size === 0) return definitely(this.#read(job));
     // An atomic operation cannot validate listings.
     if (job.keys.size === 1 && job.listings === undefined) return this.#updateOneKey(job);
-    if (this.#isEnabled && this.#readingScripts.suits(job)) return this.#readOrWrite(job);
-    // A node that is no member goes ahead. It has no feature level, and its first step reports the real cause.
-    if (this.#isEnabled || this.#parts.coordinator.placement.epoch === 0) return this.#write(job);
-    throw definite('BAD_REQUEST', NEEDS_LEVEL);
+    return this.#readingScripts.suits(job) ? this.#readOrWrite(job) : this.#write(job);
   }
 
   /** An attempt also follows a snapshot that is too large, because a large attempt can drop values. */
@@ -220,12 +208,10 @@ export class JobLoop {
     const mayLock = mayExceed(job, 'keysMax') && keys.length <= this.#parts.limits.large.keysMax;
     const keysMax = Math.min(CLAIMED_KEYS_MAX, mayLock ? job.limits.keysMax : Infinity);
     const snapshot = new Snapshot(this.#parts, keys, job.deadline, job.memory);
-    // The snapshot may give up where it cannot hold writers back: on so many keys, or beside older members.
-    const mayGiveUp = keys.length > keysMax || !this.#isEnabled;
+    // The snapshot may give up on more keys than it can hold writers back from.
+    const mayGiveUp = keys.length > keysMax;
     const states = await snapshot.atOneInstant(mayGiveUp);
-    if (states !== undefined) return states;
-    if (!mayGiveUp) return { kind: 'fields keep expiring' };
-    return this.#isEnabled ? { kind: 'keys keep changing' } : snapshot.together(undefined);
+    return states ?? { kind: mayGiveUp ? 'keys keep changing' : 'fields keep expiring' };
   }
 
   /** The job's deadline starts afresh after a long single-key step, which has waited for a holder under a deadline of its own. */

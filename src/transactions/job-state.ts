@@ -32,8 +32,6 @@ export interface JobState {
   readonly hasProgram: boolean;
   readonly terms: RequestTerms;
   readonly inputSize: InputSize;
-  /** The cluster's. */
-  readonly featureLevel: number;
 
   readonly attemptKind: AttemptKind;
   readonly room: Room;

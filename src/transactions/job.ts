@@ -2,7 +2,6 @@
 
 import { latin1, latin1Bytes } from '../base/bytes.js';
 import { assert } from '../base/errors.js';
-import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { EventOnKey, PublicationId } from '../ops/key-events.js';
 import { isUnchanged, type Watch } from '../ops/sequence.js';
 import type { RequestTerms } from '../scheduling/request-terms.js';
@@ -68,7 +67,6 @@ export class Job<R> implements JobState {
   readonly runner: Runner<R>;
   readonly #lister: JobCaller['lister'];
   readonly #parts: JobParts;
-  readonly #staysSmall: boolean;
   readonly #cleanUps: Promise<unknown>[] = [];
   #smallCleanUp: Promise<unknown> | undefined;
   #lastDecision: Promise<unknown> | undefined;
@@ -116,7 +114,6 @@ export class Job<R> implements JobState {
     this.terms = jobTermsOf(request, terms);
     this.inputSize = request.inputSize ?? NO_INPUT;
     this.isPipelined = request.staysSmall === true;
-    this.#staysSmall = this.isForwarded || this.isPipelined || this.featureLevel < LARGE_TRANSACTIONS_LEVEL;
     const scripts = this.hasProgram ? (this.inputSize.scripts ?? 0) : 0;
     this.#runsOnWorker =
       request.startsOnWorker === true || scripts * SCRIPT_STEPS > parts.work.limits.loopSteps;
@@ -255,7 +252,7 @@ export class Job<R> implements JobState {
   }
 
   get mayBecomeLarge(): boolean {
-    return !this.#staysSmall && this.#attemptKind !== 'large';
+    return !this.isForwarded && !this.isPipelined && this.#attemptKind !== 'large';
   }
 
   get mayBeForwarded(): boolean {

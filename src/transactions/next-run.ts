@@ -18,7 +18,6 @@
  */
 import { assert, definite, KvError, unreachable } from '../base/errors.js';
 import { PARALLEL } from '../base/key-window.js';
-import { LARGE_TRANSACTIONS_LEVEL, LASTING_MARKS_LEVEL } from '../membership/config/feature-level.js';
 import { OutOfMemory } from '../ports/worker.js';
 import { type JobChange, type JobState, mayExceed } from './job-state.js';
 import { LimitError } from './limits.js';
@@ -125,7 +124,6 @@ const PAGE_LOSSES_MAX = 4;
 /** Failed attempts that are repeated. */
 const FAILURES_MAX = 2;
 
-const NEEDS_LEVEL = `upgrade the cluster to feature level ${LARGE_TRANSACTIONS_LEVEL}`;
 const ONLY_SENDER_RUNS = 'only its sender may run a long transaction';
 const ONLY_SENDER_LISTS = 'only its sender may list keys for a transaction';
 
@@ -298,7 +296,7 @@ function afterWriteError(job: JobState, error: unknown): JobStep {
   if (step.kind !== 'fail' || job.isForwarded || !isDefinite(error)) return step;
   if (error.code === 'TOO_LARGE' && job.mayHaveNeedlessKeys) return startOver(job, 'drop predicted keys');
   const areReplicasFull = error.code === 'NO_SPACE' && !(error instanceof OutOfMemory);
-  const mayTry = job.room === 'assumed' && !job.isSplittableDelete && job.featureLevel >= LASTING_MARKS_LEVEL;
+  const mayTry = job.room === 'assumed' && !job.isSplittableDelete;
   return areReplicasFull && mayTry ? startOver(job, 'try without room') : step;
 }
 
@@ -313,11 +311,7 @@ function afterError(job: JobState, error: unknown): LastStep {
 }
 
 function atLimit(job: JobState, error: LimitError): LastStep {
-  const { limit } = error;
-  if (mayExceed(job, limit)) return BECOME_LARGE;
-  const wouldUpgradeHelp =
-    job.featureLevel < LARGE_TRANSACTIONS_LEVEL && job.largeLimits[limit] > job.limits[limit];
-  return fail(wouldUpgradeHelp ? new LimitError(limit, job.limits, NEEDS_LEVEL) : error);
+  return mayExceed(job, error.limit) ? BECOME_LARGE : fail(error);
 }
 
 function outgrows(job: JobState, limit: LimitError['limit'], size: number): boolean {

@@ -12,7 +12,6 @@ import {
   isTimedHash,
   type Value,
 } from '../collections/collection.js';
-import { UNLOCKED_READS_LEVEL } from '../membership/config/feature-level.js';
 import { areFieldsDue } from '../ops/field-expiry.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { pairOf } from '../ops/keys.js';
@@ -100,7 +99,7 @@ export class Snapshot {
    */
   async atOneInstant(mayGiveUp: boolean): Promise<TimedStates | undefined> {
     let [earlierTime, time, wallMs] = [0, 0, 0];
-    this.#wantsWatermark = this.#parts.registers.featureLevel >= UNLOCKED_READS_LEVEL;
+    this.#wantsWatermark = true;
     const isLast = (count: number) =>
       mayGiveUp ? count === CLAIM_PASS : count >= TURN_PASS && this.#hasTimedChange;
     const isDone = await this.#repeat(true, isLast, async () => {
@@ -122,7 +121,6 @@ export class Snapshot {
    * transaction had locked all its keys by then.
    */
   async together(seenMarks: readonly (Version | undefined)[] | undefined): Promise<TimedStates> {
-    this.#wantsWatermark = false;
     let marks = seenMarks;
     let wallMs = 0;
     await this.#repeat(false, undefined, async () => {
@@ -281,7 +279,7 @@ export class Snapshot {
   }
 }
 
-/** Reads a key in order to check a watch. For an absent key that takes the GC watermark, which an update learns at any feature level. */
+/** Reads a key in order to check a watch. For an absent key that takes the GC watermark, which an update always learns. */
 export function readWatched<T>(
   registers: Registers,
   key: Uint8Array,

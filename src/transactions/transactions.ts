@@ -163,7 +163,6 @@ export class Transactions {
     });
     this.#loop = new JobLoop({
       ...this.#parts,
-      coordinator,
       settled,
       limits: this.limits,
       writer: this.#writer,

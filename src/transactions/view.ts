@@ -455,10 +455,6 @@ export class TransactionView {
     if (string !== undefined) return this.#pagedString(name, string);
     if (!isCollection(value) || value.isPaged || value.length <= FLAT_BYTES_MAX) return value;
     const source = this.#options.pages.sourceOf(name);
-    if (!source.mayPage) {
-      requireValueSize(value.length);
-      return value;
-    }
     spendOnScan(value.length);
     return this.#makingPages(value, () => value.store(source));
   }

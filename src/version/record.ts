@@ -500,10 +500,7 @@ export function encodeRecord(fields: RecordFields, hashLo: number): Uint8Array {
   return record.bytes;
 }
 
-/**
- * A mark that the expired form keeps, written from feature level 7 on. The record says so itself, because replicas learn
- * of a new level at different times.
- */
+/** A mark that the expired form keeps. Stored records may have a mark without this bit, which their expired form drops. */
 export function lastingMark({ time, node }: Version): Version {
   return { time, node: (node | LASTING_BIT) >>> 0 };
 }

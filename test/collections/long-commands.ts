@@ -97,7 +97,6 @@ export class Store {
     };
     const paging = {
       pageBytes: this.#pageBytes,
-      mayPage: true,
       plainStringBytesMax: Infinity,
       serial: [++this.#runs, 0],
     } as const;

@@ -15,7 +15,6 @@ export const HASH_LO = 0x9abcdef0;
 export class PageShelf implements PageSource {
   readonly keyId: string;
   pageBytes: number;
-  mayPage = true;
   readonly stored = new Map<PageName, Uint8Array>();
   /** The pages loaded, and the evaluations voided, since {@link cool}. */
   readonly loaded = new Set<PageName>();

@@ -81,8 +81,6 @@ t.test('a collection becomes a tree above four pages, and flat again at two', as
     if (value.isPaged !== before.isPaged) switches.push(edited.length);
   }
   t.strictSame(switches, [257, 128]);
-  shelf.mayPage = false;
-  t.equal(sampleOf('set', 200).store(shelf).isPaged, false);
 });
 
 t.test('storing needs no work allowance', async (t) => {

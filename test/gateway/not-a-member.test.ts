@@ -1,11 +1,14 @@
 /** Outside its cluster, a node refuses every request for data with the code that clients retry on another node. */
 import t from 'tap';
+import { TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
 import { COMMANDS } from '../../src/gateway/redis/commands/all.js';
 import { COMMAND, SCAN, WATCH } from '../../src/wire/message-type.js';
 import { COLLECTION_EXAMPLES } from '../support/collection-examples.js';
 import { brief } from '../support/frame-client.js';
 import { longTest } from '../support/long-test.js';
+import { numberedKeys } from '../support/many-keys.js';
 import { RespClient } from '../support/resp-client.js';
+import { bytes, sessionOn } from '../transactions/rig.js';
 import { EXAMPLES } from './http/every-route.js';
 import { HttpRig } from './http/rig.js';
 import { HARMLESS, nameOf, SUBSCRIBING, WRITES } from './redis/every-command.js';
@@ -60,6 +63,15 @@ for (const node of ['joining', 'left']) {
     ];
     const answers = await cluster.until(Promise.all([...commands, ...others]));
     t.strictSame([...new Set(answers.map(brief))], ['NOT_A_MEMBER!']);
+  });
+
+  t.test(`${node}: small and large transactions`, async (t) => {
+    const session = sessionOn(cluster, node);
+    for (const count of [2, TRANSACTION_KEYS_MAX + 1])
+      for (const isReadOnly of [true, false]) {
+        const running = session.transact({ keys: numberedKeys(count).map(bytes), isReadOnly, run() {} });
+        await t.rejects(cluster.until(running), { code: 'NOT_A_MEMBER', definite: true });
+      }
   });
 
   t.test(`${node}: HTTP routes`, async (t) => {

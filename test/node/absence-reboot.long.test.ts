@@ -283,10 +283,7 @@ for (const next of ['a read', 'a restart', 'an operation that changes nothing'])
     t.strictSame(await read('c', [key], 3), ['write']);
   });
 
-t.test('a replica waits below feature level 10, and after it has lost more than its tail', async (t) => {
-  const older = await inOutage({ options: { featureLevelMax: 9 } });
-  await older.reboot('b');
-  await older.waitsForC(t);
+t.test('a replica waits after it has lost more than its tail', async (t) => {
   const { cluster, waitsForC } = await inOutage();
   await cluster.stop('b');
   await cluster.until(cluster.machine('b').start({ restored: true }));

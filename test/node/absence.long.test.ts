@@ -56,12 +56,8 @@ async function filled({ options, ...more }: ClusterOptions = {}) {
   };
 }
 
-t.test('a cheap outage, a short one, or one at an older level changes nothing', async (t) => {
-  for (const options of [
-    { excuseAboveBytes: undefined },
-    { excuseAfterMs: 40_000 },
-    { featureLevelMax: 8 },
-  ]) {
+t.test('a cheap outage or a short one changes nothing', async (t) => {
+  for (const options of [{ excuseAboveBytes: undefined }, { excuseAfterMs: 40_000 }]) {
     const { cluster, change, status } = await filled({ options });
     const { epoch } = await status('a');
     cluster.crash('c');

@@ -1,7 +1,6 @@
 /** Reads that travel together: what members ask each other of many keys at once, and what they answer. */
 
 import t from 'tap';
-import { COMPARE_KEYS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { HeldVersions } from '../../src/replication/replica/held-versions.js';
 import { Votes } from '../../src/replication/replica/votes.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
@@ -188,20 +187,16 @@ t.test('a replica confirms an absence only with the same record and watermark, a
   peer.close();
 });
 
-for (const level of [COMPARE_KEYS_LEVEL - 1, COMPARE_KEYS_LEVEL])
-  t.test(`a snapshot of absent keys at feature level ${level}`, async (t) => {
-    const cluster = await Cluster.formed({ options: { featureLevelMax: level } });
-    const session = sessionOn(cluster, 'a');
-    await cluster.until(session.write(Buffer.from('deleted'), undefined));
-    await cluster.run(50);
-    const counts = framesOf(cluster);
-    t.strictSame(await cluster.until(snapshot(session, ['deleted', 'never written'])), [
-      undefined,
-      undefined,
-    ]);
-    t.equal(counts.has(REPLICA_COMPARE_KEYS), level === COMPARE_KEYS_LEVEL);
-    t.equal(counts.has(REPLICA_READ), level < COMPARE_KEYS_LEVEL);
-  });
+t.test('a snapshot compares its absent keys in batches', async (t) => {
+  const cluster = await Cluster.formed();
+  const session = sessionOn(cluster, 'a');
+  await cluster.until(session.write(Buffer.from('deleted'), undefined));
+  await cluster.run(50);
+  const counts = framesOf(cluster);
+  t.strictSame(await cluster.until(snapshot(session, ['deleted', 'never written'])), [undefined, undefined]);
+  t.ok(counts.has(REPLICA_COMPARE_KEYS));
+  t.notOk(counts.has(REPLICA_READ));
+});
 
 t.test('a peer without the compare feature gets one read per key', async (t) => {
   const cluster = await Cluster.formed();

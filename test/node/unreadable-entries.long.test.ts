@@ -1,12 +1,15 @@
 /** A replica has an entry that it cannot read, while other replicas are away or damaged too. Virtual nodes with the log engine. */
 import t from 'tap';
 import type { NodeStatus } from '../../src/base/node-status.js';
+import { SLOTS_LEFT_MAX } from '../../src/membership/config/absence.js';
 import { SlotPurge } from '../../src/replication/moving/slot-purge.js';
 import { WAIT_MS } from '../../src/replication/recovery/corrupt-recovery.js';
+import { SLOT_COUNT } from '../../src/ring/slot.js';
 import { exclusionKey, PROMISE_RANGE, slotOfEngineKey } from '../../src/storage/keyspace.js';
 import { REPAIR, SCAN } from '../../src/wire/message-type.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import { numberedKeys, slotOfKey, writeKeys } from '../support/many-keys.js';
 
 const OPTIONS = { tombstoneGraceMs: 4000, excuseAfterMs: 5000, excuseAboveBytes: 0 };
 /** These keys share a slot, and `NEIGHBOUR` is in another slot of its part. */
@@ -118,13 +121,18 @@ t.test('a slot that was left keeps its epoch when the member is excused again', 
   t.equal(cluster.stored('c', GONE), undefined);
 });
 
-t.test('below its feature level, the whole part waits', async (t) => {
-  const { cluster, damage, start, status } = await duringOutage({ options: { featureLevelMax: 9 } });
+t.test('whole parts wait once the mark can list no more slots', async (t) => {
+  const { cluster, damage, start, status } = await duringOutage();
+  const keys = numberedKeys(SLOTS_LEFT_MAX + 50);
+  await writeKeys(cluster, 'a', keys, 'new');
   cluster.crash('b');
   await damage('a', KEY);
+  for (const key of keys) cluster.disk('a').loseEntry(cluster.engineKey(key));
   await start('a', 'c');
   await cluster.run(40_000);
-  t.hasStrict((await status('c')).sync, { slotsLeft: 256 });
+  const damaged = new Set([KEY, ...keys].map((key) => slotOfKey(cluster, key)));
+  const { slotsLeft } = (await status('c')).sync!;
+  t.ok(slotsLeft > damaged.size && slotsLeft < SLOT_COUNT / 2, `${slotsLeft} slots are left`);
 });
 
 t.test('the entry of a deleted key on the returning member is removed', async (t) => {

@@ -1,13 +1,14 @@
 /** Reads and atomic operations on paged collections whose pages are cold, remote or gone. */
 
 import t from 'tap';
-import { PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
+import { Collection } from '../../src/collections/collection.js';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
 import { pause } from '../../src/ports/pause.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import { Executor } from '../../src/service/execution/executor.js';
 import { connected } from '../client/on-cluster.js';
+import { patch } from '../simulation/planted/planted-bug.js';
 import { ROUND_TRIP_MS, requestRig, times } from './request-rig.js';
 
 // A single node would answer each quorum read at once, so no commands would share one.
@@ -250,24 +251,22 @@ for (const [line, reply] of [
     t.strictSame(await client.run(line), [reply]);
   });
 
-t.test(
-  'a collection stays flat below the feature level, and converts at its next write afterwards',
-  async (t) => {
-    const { cluster, connect, isPaged, coordinatorOf } = await requestRig(['a'], {
-      featureLevelMax: PAGES_LEVEL - 1,
-    });
-    await (await connect('a')).fill('k', 300);
-    await cluster.stop('a');
-    cluster.machine('a').options = { ...cluster.machine('a').options, featureLevelMax: PAGES_LEVEL };
-    await cluster.restart('a');
-    await cluster.eventually(() => coordinatorOf('a').pages.mayPage);
-    const { run } = await connect('a');
-    const before = await run('HGETALL k');
-    t.notOk(isPaged('a', 'k'));
-    await run('EXPIRE k 1000');
-    t.ok(isPaged('a', 'k'));
-    t.strictSame(await run('HGETALL k'), before);
-    t.strictSame(await run(`HDEL k ${times(299, (i) => `f${i}`).join(' ')}`, 'HGET k f299'), [':299', '"0"']);
-    t.notOk(isPaged('a', 'k'));
-  },
-);
+t.test('a large collection that is stored flat converts at its next write', async (t) => {
+  const { cluster, connect, isPaged } = await requestRig(['a']);
+  const undo = patch(Collection.prototype, {
+    store() {
+      return this;
+    },
+  });
+  await (await connect('a')).fill('k', 300);
+  undo();
+  await cluster.restart('a');
+  const { run } = await connect('a');
+  const before = await run('HGETALL k');
+  t.notOk(isPaged('a', 'k'));
+  await run('EXPIRE k 1000');
+  t.ok(isPaged('a', 'k'));
+  t.strictSame(await run('HGETALL k'), before);
+  t.strictSame(await run(`HDEL k ${times(299, (i) => `f${i}`).join(' ')}`, 'HGET k f299'), [':299', '"0"']);
+  t.notOk(isPaged('a', 'k'));
+});

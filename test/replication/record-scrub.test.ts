@@ -35,14 +35,16 @@ async function startScrub(recordsPerSlot: number, recordBytes: number, requestsP
     defer: clock.defer.bind(clock),
   };
   const scheduler = new Scheduler(nodeClock, () => (clock.monotonicMs() * requestsPerSecond) / 1000);
+  const { storage } = testStorage({ clock, engine: { iterate, getSync() {} } as unknown as StorageEngine });
+  // The stub cannot store the progress of a pass.
+  Object.assign(storage.generation, { put() {}, delete() {} });
   const scrub = new RecordScrub({
     clock: nodeClock,
     log: new RecordedLog(),
     scheduler,
-    storage: testStorage({ clock, engine: { iterate, getSync() {} } as unknown as StorageEngine }).storage,
+    storage,
     isSound: () => true,
     audit: { compares: () => false, compare: async () => 0 },
-    mayStoreProgress: () => false,
   } as unknown as RecordScrubOptions);
   // The scheduler needs time to notice the load.
   await clock.advanceAsync(100);

@@ -1,7 +1,6 @@
 /** Which transactions become large, their admission, their limits and their deadlines. */
 import t, { type Test } from 'tap';
 import { definite } from '../../src/base/errors.js';
-import { LARGE_TRANSACTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { pause } from '../../src/ports/pause.js';
 import { type TransactionLimitOptions, transactionLimits } from '../../src/transactions/limits.js';
@@ -144,12 +143,6 @@ t.test('a promoted transaction does not meet the intents of its small attempt', 
   await cluster.until(session.transact(writing('slow', 600)));
   t.matchStrict(countersOn(cluster, 'a'), { attempts: 2, large: 1 });
   t.equal(clears().length, 0);
-});
-
-t.test('no transaction is large while older nodes may be members', async (t) => {
-  const { cluster, session } = await start({ featureLevelMax: LARGE_TRANSACTIONS_LEVEL - 1 });
-  for (const request of [incrementing('k', 33), writing('k', 600)])
-    t.matchStrict(await cluster.until(outcomeOf(session, request)), /^TOO_LARGE: .* feature level 8$/);
 });
 
 t.test('large transactions run one at a time, in order, and small ones pass them', async (t) => {

@@ -7,6 +7,7 @@ import { Interleaving } from '../simulation/planted/interleaving.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
 import { longTest } from '../support/long-test.js';
 import { RespClient } from '../support/resp-client.js';
+import { storePlainMarks } from './plain-marks.js';
 import { bytes, sessionOn } from './rig.js';
 
 const TTL_MS = 300;
@@ -144,11 +145,12 @@ t.test('MGET finds all or none of the keys to which a transaction gave one expir
   );
 });
 
-for (const level of [6, 7])
+for (const isLasting of [false, true])
   t.test(
-    `a record from feature level ${level} has one expired form, whichever path derives it`,
+    `a record with a ${isLasting ? 'lasting' : 'plain'} mark has one expired form, whichever path derives it`,
     async (t) => {
-      const { cluster, a } = await start(t, { options: { featureLevelMax: level } });
+      if (!isLasting) t.teardown(storePlainMarks());
+      const { cluster, a } = await start(t);
       const values = { read: 'v', atomic: 'v', unread: 'v', large: 'v'.repeat(100_000) };
       await a.run('MULTI');
       for (const [key, value] of Object.entries(values)) await a.run('SET', key, value, 'PX', `${TTL_MS}`);
@@ -156,7 +158,7 @@ for (const level of [6, 7])
       const keys = Object.keys(values);
       const marksOn = (name: string) => keys.map((key) => recordMark(cluster.storedBytes(name, key)!));
       await cluster.run(TTL_MS / 2);
-      const expected = marksOn('a').map((mark) => (level === 7 ? mark : undefined));
+      const expected = marksOn('a').map((mark) => (isLasting ? mark : undefined));
       await cluster.run(TTL_MS);
       await a.lines('GET read', 'PERSIST atomic');
       await cluster.eventually(

@@ -1,7 +1,7 @@
 /** Transactions between distant nodes: their round trips, and forwarding under contention and failures. */
 import t from 'tap';
-import { FORWARDED_TRANSACTIONS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { runConditional } from '../../src/service/programs/conditional-transaction.js';
+import { Job } from '../../src/transactions/job.js';
 import { Steps } from '../../src/transactions/protocol/steps.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster } from '../support/cluster.js';
@@ -72,8 +72,9 @@ for (const hasReaders of sampleOf([false, true], 2))
     t.ok(results.length >= 30 * 10, `${results.length} commits in 30 virtual seconds`);
   });
 
-t.test('below its feature level, the nodes take turns instead', async (t) => {
-  const cluster = await distantCluster({ featureLevelMax: FORWARDED_TRANSACTIONS_LEVEL - 1 });
+t.test('nodes that cannot forward take turns instead', async (t) => {
+  t.teardown(patch(Job.prototype, { mayBeForwarded: false }));
+  const cluster = await distantCluster();
   const stop = startClients(cluster, 'abc'.repeat(4));
   await cluster.run(15_000);
   const results = await stop();

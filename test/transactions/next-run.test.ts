@@ -2,7 +2,6 @@
 
 import t from 'tap';
 import { definite, indefinite, KvError } from '../../src/base/errors.js';
-import { LARGE_TRANSACTIONS_LEVEL, LASTING_MARKS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { OutOfMemory } from '../../src/ports/worker.js';
 import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
 import type { JobState } from '../../src/transactions/job-state.js';
@@ -43,7 +42,6 @@ const SCRIPT: JobState = {
   hasProgram: true,
   terms: NODE_TERMS.with({ timeout: 'default' }),
   inputSize: { bytes: 0, heldBytes: 0 },
-  featureLevel: LARGE_TRANSACTIONS_LEVEL,
   attemptKind: 'shared',
   room: 'assumed',
   runsOnWorker: false,
@@ -200,15 +198,8 @@ table('between attempts', [
   [FULL, {}, 'start over: try without room'],
   [FULL, { room: 'unneeded' }, 'fail: NO_SPACE'],
   [FULL, { isSplittableDelete: true }, 'fail: NO_SPACE'],
-  [FULL, { featureLevel: LASTING_MARKS_LEVEL - 1 }, 'fail: NO_SPACE'],
   [failed(new OutOfMemory()), {}, 'fail: NO_SPACE'],
 ]);
-
-t.test('a limit that an upgrade would raise says so', async (t) => {
-  const job = { ...SCRIPT, mayBecomeLarge: false, featureLevel: LARGE_TRANSACTIONS_LEVEL - 1 };
-  const step = nextRun(job, 'between attempts', TOO_MANY_KEYS);
-  t.ok(step.kind === 'fail' && String(step.error).includes('upgrade the cluster'));
-});
 
 t.test('repeated runs lead to a lock, and then to the worker', async (t) => {
   const states = [{ pageLoads: 1 }, { pageLoads: 2 }, { runsOnWorker: true }];

@@ -1,7 +1,6 @@
 /** Transactions on a virtual cluster: their results, their limits, and progress under contention and failures. */
 
 import t from 'tap';
-import { TRANSACTIONS_LEVEL, UNLOCKED_READS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { Request } from '../../src/replication/coordinator/request.js';
 import { runConditional } from '../../src/service/programs/conditional-transaction.js';
@@ -174,17 +173,6 @@ for (const [step, expected] of [
       },
     );
 
-t.test('below its feature level, only transactions on one key and snapshots run', async (t) => {
-  const cluster = await Cluster.formed({ options: { featureLevelMax: TRANSACTIONS_LEVEL - 1 } });
-  const a = sessionOn(cluster, 'a');
-  await t.rejects(cluster.until(transfer(a, 'x', 'y')), {
-    definite: true,
-    message: /needs cluster feature level 5/,
-  });
-  await cluster.until(a.transact({ keys: [bytes('x')], run: (view) => add(view, 'x', 2) }));
-  t.strictSame(await cluster.until(snapshot(a, ['x', 'y'])), ['2', undefined]);
-});
-
 t.test('a version that a transaction returns belongs to the value that it read', async (t) => {
   const cluster = await Cluster.formed();
   const a = sessionOn(cluster, 'a');
@@ -203,9 +191,19 @@ t.test('a version that a transaction returns belongs to the value that it read',
   t.equal(new Set([...seen, String(pairOf(version))]).size, 4, 'one version for each of the values 1 to 4');
 });
 
+/** A snapshot's reads learn no GC watermark, as if the replicas reported different ones. @returns the undo. */
+function hideWatermarks(): () => void {
+  const { startRead } = Registers.prototype;
+  return patch(Registers.prototype, {
+    startRead(key, responder, ...rest) {
+      startRead.call(this, key, Object.assign(responder, { onWatermark: undefined }), ...rest);
+    },
+  });
+}
+
 t.test('the check of an absent key never sees a state from the middle of a batch', async (t) => {
   const cluster = await Cluster.formed();
-  t.teardown(patch(Registers.prototype, { featureLevel: UNLOCKED_READS_LEVEL - 1 }));
+  t.teardown(hideWatermarks());
   const a = sessionOn(cluster, 'a');
   const increment = () => a.execute(bytes('k'), { op: 'increment', by: '1' });
   const { update } = Registers.prototype;
@@ -258,7 +256,7 @@ t.test('other nodes release the keys of a live coordinator whose cleanup is stuc
 
 t.test('a snapshot of absent keys finishes while every atomic operation rewrites its key', async (t) => {
   const cluster = await Cluster.formed();
-  t.teardown(patch(Registers.prototype, { featureLevel: UNLOCKED_READS_LEVEL - 1 }));
+  t.teardown(hideWatermarks());
   const catchingUp = Object.getOwnPropertyDescriptor(Request.prototype, 'isCatchingUp')!;
   Object.defineProperty(Request.prototype, 'isCatchingUp', { ...catchingUp, get: () => true });
   t.teardown(() => Object.defineProperty(Request.prototype, 'isCatchingUp', catchingUp));

@@ -2,7 +2,6 @@
 
 import t, { type Test } from 'tap';
 import { definite, indefinite } from '../../src/base/errors.js';
-import { UNLOCKED_READS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { pairOf } from '../../src/ops/keys.js';
 import { pause } from '../../src/ports/pause.js';
 import { Replica } from '../../src/replication/replica/replica.js';
@@ -76,11 +75,6 @@ for (const [source, value] of [
   t.test(`the key "${source}" gets no lock`, async (t) => {
     t.strictSame(await copyFrom(source), { value, expiryMs: 0, locked: 'copy' });
   });
-
-t.test('below the feature level, every key gets a lock', async (t) => {
-  t.teardown(patch(Registers.prototype, { featureLevel: UNLOCKED_READS_LEVEL - 1 }));
-  t.equal((await copyFrom('source')).locked, 'copy first source');
-});
 
 t.test('present keys, absent keys and intents are read in batches', async (t) => {
   const { read } = Replica.prototype;

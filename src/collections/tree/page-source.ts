@@ -25,8 +25,6 @@ export interface PageSource {
   readonly keyId: string;
   /** The size at which pages split. A collection stays flat up to four times as much. */
   readonly pageBytes: number;
-  /** False below the feature level that has pages. */
-  readonly mayPage: boolean;
   /** Whether {@link get} would have to wait for this page. Only a *blocking* source has this method; it never lacks a page. */
   wouldBlock?(ref: PageRef): boolean;
   /**

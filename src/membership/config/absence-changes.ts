@@ -13,14 +13,13 @@ import {
 } from './absence.js';
 import { type ClusterConfig, type Member, majority, memberNamed } from './cluster-config.js';
 import { successor } from './config-changes.js';
-import { ABSENCE_LEVEL, featureLevelOf, SLOTS_LEFT_LEVEL } from './feature-level.js';
 import { hasPart, PARTS, partOf } from './move.js';
 import { SlotOwners } from './slot-owners.js';
 
 /** Excuses a member in all parts, and fences them, so that it cannot vote without knowing that. */
 export function excuse(config: ClusterConfig, { name, identity }: Member, hasher: KeyHasher): ClusterConfig {
   const member = memberNamed(config, name);
-  if (featureLevelOf(config) < ABSENCE_LEVEL || member?.identity !== identity) return config;
+  if (member?.identity !== identity) return config;
   if (member.leaving === 'dead' || isExcused(member.absence) || !hasMajorityWithout(config, member, hasher))
     return config;
   const epoch = config.epoch + 1;
@@ -50,7 +49,7 @@ export function advanceReturn(
     'only a slot that was behind can be left',
   );
   const slotsLeft = slotsLeftAfter(from, resynced, left);
-  assert(slotsLeft.length <= slotsLeftMax(config), 'all members can read the mark');
+  assert(slotsLeft.length <= SLOTS_LEFT_MAX, 'the mark has room for its slots');
   const absence = {
     epoch: config.epoch + 1,
     behindSince,
@@ -64,11 +63,6 @@ export function advanceReturn(
 export function slotsLeftAfter(from: Absence, resynced: number, left: readonly number[]): SlotLeft[] {
   const others = from.slotsLeft?.filter(([slot]) => !hasPart(resynced, partOf(slot))) ?? [];
   return [...others, ...left.map((slot): SlotLeft => [slot, behindSinceOf(from, slot)])];
-}
-
-/** How many single slots a mark may list. */
-export function slotsLeftMax(config: ClusterConfig): number {
-  return featureLevelOf(config) >= SLOTS_LEFT_LEVEL ? SLOTS_LEFT_MAX : 0;
 }
 
 /** Removes the mark of a member that is behind in no part. */

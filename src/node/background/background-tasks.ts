@@ -4,11 +4,6 @@
  */
 
 import { LevelUpgrade } from '../../membership/changes/level-upgrade.js';
-import {
-  featureLevelOf,
-  ORDERED_KEYS_LEVEL,
-  SCRUB_PROGRESS_LEVEL,
-} from '../../membership/config/feature-level.js';
 import { VoteRecovery } from '../../membership/vote-recovery.js';
 import type { MemberReturn } from '../../replication/absence/member-return.js';
 import type { MinorityWrites } from '../../replication/absence/minority-writes.js';
@@ -140,15 +135,9 @@ export function createBackgroundTasks(
     log,
     audit,
     verifyTree: (engineKey) => treeRepair.verify(hashedKey(hasher, keyOfEngineKey(engineKey)), 'scrub'),
-    mayStoreProgress: () => featureLevelOf(parts.state.config) >= SCRUB_PROGRESS_LEVEL,
     firstPassDelayMs: options.firstScrubMs,
   });
-  const indexTask = new IndexTask({
-    ...parts,
-    engine,
-    log,
-    isLevelReached: () => featureLevelOf(parts.state.config) >= ORDERED_KEYS_LEVEL,
-  });
+  const indexTask = new IndexTask({ ...parts, engine, log });
   const collector = new TombstoneCollector({
     ...parts,
     clock,

@@ -5,13 +5,8 @@
 import type { NodeStatus } from '../../base/node-status.js';
 import type { Agreement } from '../../membership/agreement.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
-import { type Absence, isBehindIn, partsBehind } from '../../membership/config/absence.js';
-import {
-  advanceReturn,
-  clearAbsence,
-  slotsLeftAfter,
-  slotsLeftMax,
-} from '../../membership/config/absence-changes.js';
+import { type Absence, isBehindIn, partsBehind, SLOTS_LEFT_MAX } from '../../membership/config/absence.js';
+import { advanceReturn, clearAbsence, slotsLeftAfter } from '../../membership/config/absence-changes.js';
 import { hasPart, maskOf, partOf, partsOf } from '../../membership/config/move.js';
 import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
@@ -156,8 +151,7 @@ export class MemberReturn {
     const isLeft = new Set(left);
     const resynced = whole | maskOf(slots.filter((slot) => !isLeft.has(slot)).map(partOf));
     const listed = left.filter((slot) => hasPart(resynced, partOf(slot)));
-    const fits =
-      slotsLeftAfter(absence, resynced, listed).length <= slotsLeftMax(this.#options.state.config!);
+    const fits = slotsLeftAfter(absence, resynced, listed).length <= SLOTS_LEFT_MAX;
     return fits ? { resynced, left: listed } : { resynced: whole, left: [] };
   }
 

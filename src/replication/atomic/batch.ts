@@ -4,7 +4,7 @@
  */
 
 import { copyBytes } from '../../base/bytes.js';
-import { assert, type ErrorCode, KvError } from '../../base/errors.js';
+import { type ErrorCode, KvError } from '../../base/errors.js';
 import { isPaged } from '../../collections/collection.js';
 import { PagesMissing } from '../../collections/tree/page-source.js';
 import { areFieldsDue, nextFieldMs } from '../../ops/field-expiry.js';
@@ -58,8 +58,8 @@ export interface Step {
   readonly found: FoundKey;
   /** The base record's version, which a kept version hides from `found`. */
   readonly base: Version;
-  /** The base record's receipts; undefined below the feature level that has them. */
-  readonly receipts: ReceiptTable | undefined;
+  /** The base record's receipts. */
+  readonly receipts: ReceiptTable;
   /** The version of the record that the run writes, if it writes one. */
   readonly next: Version;
   readonly nowMs: number;
@@ -239,7 +239,7 @@ export class AtomicBatch implements Responder {
       this.#replyOtherwise(operation, () => operation.onError(result.code, result.message, true));
     else view.write(result);
     if (request === undefined || !this.needsReceipt(request, !isFailure && result !== undefined)) return;
-    step.receipts!.add(
+    step.receipts.add(
       request,
       receiptOf(operation, isFailure ? result : undefined, view.found.keptVersion ?? step.next),
       step.nowMs,
@@ -253,7 +253,6 @@ export class AtomicBatch implements Responder {
   }
 
   #mayRun(operation: AtomicOperation, request: RequestId, { receipts }: Step): boolean {
-    assert(receipts !== undefined, 'request ids are accepted only at a feature level with receipts');
     const receipt = receipts.find(request);
     if (receipt !== undefined) this.#replyOtherwise(operation, replay(receipt));
     else if (receipts.isAcknowledged(request) || receipts.isBehindHorizon(request))

@@ -5,7 +5,6 @@
 import { copyBetween } from '../../base/bytes.js';
 import { type ErrorCode, unreachable } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
-import { NAMED_RECORDS_LEVEL } from '../../membership/config/feature-level.js';
 import { expiredForm, isExpired, recordVersion } from '../../version/record.js';
 import { RecordRef } from '../../version/record-ref.js';
 import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.js';
@@ -283,9 +282,8 @@ export class PrepareRound {
   }
 
   #copyKnownRecord(): Version | undefined {
-    const { replica, placement, namedRecordBytesMin = NAMED_RECORD_BYTES_MIN } = this.#context;
-    const record =
-      placement.featureLevel >= NAMED_RECORDS_LEVEL ? replica.acceptor.cached(this.#request.key) : undefined;
+    const { replica, namedRecordBytesMin = NAMED_RECORD_BYTES_MIN } = this.#context;
+    const record = replica.acceptor.cached(this.#request.key);
     if (record === undefined || record.length < namedRecordBytesMin) return undefined;
     this.#known.reserve(record.length);
     this.#known.bytes.set(record, this.#known.start);

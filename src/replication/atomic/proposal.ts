@@ -9,8 +9,6 @@ import { type Collection, isCollection } from '../../collections/collection.js';
 import { pageString } from '../../collections/paged-string.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
 import { majority } from '../../membership/config/cluster-config.js';
-import { RECEIPTS_LEVEL, TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
-import { requireCollectionSize } from '../../ops/collections/workspace.js';
 import { type FoundKey, foundIn, type KeyState, stringToPage } from '../../ops/key-view.js';
 import { Ticket } from '../../scheduling/work-budget.js';
 import type { RecordBytes } from '../../version/record-ref.js';
@@ -58,25 +56,18 @@ export class Proposal implements StepPages {
     this.#fastPath = fastPath;
   }
 
-  /** The inputs for a run on a base. Below the feature level with receipts, the next record has none, which is always safe. */
+  /** The inputs for a run on a base. */
   stepOn(record: RecordBytes, base: Version, next: Version, watermark: number): Step {
-    const { placement, clock } = this.#context;
-    const hasReceipts = placement.featureLevel >= RECEIPTS_LEVEL;
-    const receipts = hasReceipts ? ReceiptTable.of(record, base, watermark) : undefined;
+    const receipts = ReceiptTable.of(record, base, watermark);
     const noRoom = hasShortage(this.#request.owners) ? this.#noRoom : undefined;
     const found = foundIn(record, base, watermark);
-    return { found, base, receipts, next, nowMs: clock.wallMs(), noRoom, pages: this };
+    return { found, base, receipts, next, nowMs: this.#context.clock.wallMs(), noRoom, pages: this };
   }
 
   bind<State extends KeyState>(state: State): State {
     const { value } = state;
     if (!isCollection(value)) return this.#withPagedString(state);
-    if (!value.isPaged) {
-      // A forwarded operation has the size limit of its sender, which may have reached the feature level first.
-      if (value.length > VALUE_BYTES_MAX && !this.#context.pages.mayPage)
-        requireCollectionSize(value.length, VALUE_BYTES_MAX);
-      return state;
-    }
+    if (!value.isPaged) return state;
     const bound = value.bind(this.pages().source);
     return bound === value ? state : { ...state, value: bound };
   }
@@ -107,18 +98,17 @@ export class Proposal implements StepPages {
 
   /** The base's state, to be written again. A snapshot that saw its own rewrite as a change would never finish. */
   rewritten(found: FoundKey, batch: AtomicBatch): KeyState {
-    const mayKeepVersion =
-      this.#context.placement.featureLevel >= TRANSACTIONS_LEVEL && found.isProvisional !== true;
-    return mayKeepVersion && batch.exposesFoundVersion ? { ...found, keptVersion: found.version } : found;
+    const keepsVersion = found.isProvisional !== true && batch.exposesFoundVersion;
+    return keepsVersion ? { ...found, keptVersion: found.version } : found;
   }
 
   /** Fills `record`, and uses up the key's fast-path base. @returns the pages that must precede the record. */
   build(record: OwnRecord, state: KeyState, { base, next, receipts, nowMs }: Step): CarriedPages | undefined {
     const { key } = this.#request;
     assert(compareVersions(next.time, next.node, base.time, base.node) > 0, 'a proposal is above its base');
-    receipts?.evict(nowMs);
+    receipts.evict(nowMs);
     const tree = isCollection(state.value) ? this.#treeOf(state.value) : undefined;
-    record.buildFrom(tree === undefined ? state : { ...state, value: tree }, receipts?.encode());
+    record.buildFrom(tree === undefined ? state : { ...state, value: tree }, receipts.encode());
     record.sealAs(next.time, next.node, key.hashLo);
     this.#ballot = next;
     this.contentVersion = state.keptVersion ?? next;
@@ -131,7 +121,7 @@ export class Proposal implements StepPages {
   #treeOf(value: Collection): Collection | undefined {
     const { pages, work } = this.#context;
     if (!value.isPaged) {
-      if (value.length <= pages.pageBytes || !pages.mayPage) return undefined;
+      if (value.length <= pages.pageBytes) return undefined;
       // A full replica refuses a conversion, but must let the collection shrink.
       if (value.length <= VALUE_BYTES_MAX && hasShortage(this.#request.owners)) return undefined;
     }

@@ -6,7 +6,6 @@
  * A read that asks for the GC watermark may also list its key as absent. The other replica must then have the same watermark.
  */
 
-import { COMPARE_KEYS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { isProvisional, isTombstone, needsExpiry, recordNode, recordTime } from '../../version/record.js';
@@ -102,7 +101,7 @@ export class Comparison extends ReadBatch {
     const key = this.#keyOf(i);
     const responder = this.#responders[i]!;
     if (!held.find(key)) {
-      if (responder.onWatermark === undefined || !this.#mayListAbsence || !held.lacks(key)) return false;
+      if (responder.onWatermark === undefined || !held.lacks(key)) return false;
       this.#keep(i, 0, 0, held.watermarkOf(key.hashHi));
       return true;
     }
@@ -115,17 +114,10 @@ export class Comparison extends ReadBatch {
     } else if (isTombstone(bytes, start)) {
       // A peer of 0.5.0 would confirm a shared version from another key's tombstone.
       if (isSharedVersion(node)) return false;
-      if (responder.onWatermark !== undefined) {
-        if (!this.#mayListAbsence) return false;
-        watermark = held.watermarkOf(key.hashHi);
-      }
+      if (responder.onWatermark !== undefined) watermark = held.watermarkOf(key.hashHi);
     }
     this.#keep(i, recordTime(bytes, start), node, watermark);
     return true;
-  }
-
-  get #mayListAbsence(): boolean {
-    return this.placement!.featureLevel >= COMPARE_KEYS_LEVEL;
   }
 
   #keep(from: number, time: number, node: number, watermark: number): void {

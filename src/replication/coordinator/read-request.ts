@@ -6,7 +6,6 @@
 
 import { assert, unreachable } from '../../base/errors.js';
 import { majority, quorumOf } from '../../membership/config/cluster-config.js';
-import { WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import type { KeyRef } from '../../ring/key-ref.js';
 import {
   expiredForm,
@@ -134,8 +133,7 @@ export class ReadRequest extends Request {
   /** The flags of REPLICA_READ that lift the need for a vote, or ask for the GC watermark. */
   #flags(): number {
     if (!this.#asksAll()) return this.responder!.onWatermark === undefined ? 0 : FLAG_WITH_WATERMARK;
-    const isChecked = this.#purpose === 'intact' && this.context.placement.featureLevel >= WITNESS_LEVEL;
-    return FLAG_WITHOUT_VOTE | (isChecked ? FLAG_IF_INTACT : 0);
+    return FLAG_WITHOUT_VOTE | (this.#purpose === 'intact' ? FLAG_IF_INTACT : 0);
   }
 
   protected override lookUpReplicas(): void {

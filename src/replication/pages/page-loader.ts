@@ -3,7 +3,6 @@
 import { PLAIN_STRING_PAGES_MAX } from '../../collections/paged-string.js';
 import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.js';
 import { pageName } from '../../collections/tree/refs.js';
-import { PAGED_STRINGS_LEVEL, PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { KeyHasher } from '../../ring/hash.js';
@@ -39,6 +38,8 @@ interface MergedLoad {
 
 export class PageLoader implements PageSupply {
   readonly pageBytes: number;
+  /** A longer string becomes a tree when it is edited. */
+  readonly plainStringBytesMax: number;
   readonly memory: ScopeMemory;
   readonly remoteTrees = new RemoteTrees();
   readonly #options: PageLoaderOptions;
@@ -48,18 +49,9 @@ export class PageLoader implements PageSupply {
 
   constructor(options: PageLoaderOptions) {
     this.pageBytes = options.pageBytes ?? PAGE_BYTES_DEFAULT;
+    this.plainStringBytesMax = options.plainStringBytesMax ?? PLAIN_STRING_PAGES_MAX * this.pageBytes;
     this.memory = new ScopeMemory(options.clock, options.memory);
     this.#options = options;
-  }
-
-  get mayPage(): boolean {
-    return this.#options.placement().featureLevel >= PAGES_LEVEL;
-  }
-
-  /** A longer string becomes a tree when it is edited. */
-  get plainStringBytesMax(): number {
-    const { placement, plainStringBytesMax = PLAIN_STRING_PAGES_MAX * this.pageBytes } = this.#options;
-    return placement().featureLevel >= PAGED_STRINGS_LEVEL ? plainStringBytesMax : Infinity;
   }
 
   /** Other requests may wait for the scope's memory, so close it before waiting for a client or for a reservation. */

@@ -25,7 +25,7 @@ export class PagesGone extends KvError {
 }
 
 /** The loader, as its scopes see it. */
-export interface PageSupply extends Pick<PageSource, 'pageBytes' | 'mayPage'> {
+export interface PageSupply extends Pick<PageSource, 'pageBytes'> {
   readonly memory: ScopeMemory;
   /** The result refers to `key`. */
   keyRef(key: Uint8Array): KeyRef;
@@ -136,10 +136,6 @@ class ScopedSource implements PageSource {
 
   get pageBytes(): number {
     return this.#supply.pageBytes;
-  }
-
-  get mayPage(): boolean {
-    return this.#supply.mayPage;
   }
 
   get(ref: PageRef): Uint8Array | undefined {

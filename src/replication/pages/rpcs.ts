@@ -19,7 +19,6 @@ const ref = s.convert(
   ({ name, length, height }) => [latin1Bytes(name), length, height] as const,
 );
 
-/** A root exists only from feature level 7 on, and may arrive before the news of that level. So these name no level. */
 export const PAGES_FETCH = peerRpc('PAGES_FETCH', 0x4d, {
   request: s.map({
     key,

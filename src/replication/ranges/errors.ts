@@ -2,8 +2,8 @@
 import { definite, type ErrorCode, KvError } from '../../base/errors.js';
 import { formatKey } from '../coordinator/request.js';
 
-/** The cluster is below the `level` of ordered keys, an `index` is incomplete, or a new `configuration` is still spreading. */
-export type Obstacle = 'level' | 'index' | 'configuration';
+/** An `index` is incomplete, or a new `configuration` is still spreading. */
+export type Obstacle = 'index' | 'configuration';
 
 export class ListingError extends KvError {
   readonly obstacle: Obstacle | undefined;
@@ -20,8 +20,7 @@ export function obstacleOf(error: unknown): Obstacle | undefined {
 
 /** Whether a scan by slot may succeed where this listing has failed. */
 export function isIndexUnavailable(error: unknown): boolean {
-  const obstacle = obstacleOf(error);
-  return obstacle === 'level' || obstacle === 'index';
+  return obstacleOf(error) === 'index';
 }
 
 export function corruptKeyError(key: Uint8Array, isPermanent: boolean): KvError {

@@ -23,8 +23,6 @@ export interface RecordScrubOptions extends Parts<'clock' | 'log' | 'scheduler' 
   readonly audit: VersionAudit;
   /** Reads and repairs the pages of a record. */
   readonly verifyTree: (engineKey: Uint8Array) => Promise<unknown>;
-  /** Whether the feature level lets the node store its progress. */
-  readonly mayStoreProgress: () => boolean;
   /** For tests. The later passes then follow each other at the usual delay of the first. */
   readonly firstPassDelayMs?: number | undefined;
 }
@@ -87,10 +85,10 @@ export class RecordScrub {
   }
 
   async #readAll(): Promise<void> {
-    const { clock, storage, mayStoreProgress } = this.#options;
+    const { clock, storage } = this.#options;
     const { generation } = storage;
     for (let storedMs = clock.monotonicMs(); this.#slots < SLOT_COUNT; this.#slots++) {
-      if (clock.monotonicMs() >= storedMs + PROGRESS_MS && mayStoreProgress()) {
+      if (clock.monotonicMs() >= storedMs + PROGRESS_MS) {
         generation.put(SCRUB_KEY, encodeU64(this.#slots));
         [storedMs, this.#hasStoredProgress] = [clock.monotonicMs(), true];
       }

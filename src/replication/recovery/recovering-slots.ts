@@ -12,7 +12,7 @@
 import { assert, definite } from '../../base/errors.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
-import { LOST_CONFIGS_LEVEL, WITNESS_LEVEL } from '../../membership/config/feature-level.js';
+import { WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import { hasPart, partOf } from '../../membership/config/move.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { CommitWriter } from '../../storage/commit/group-committer.js';
@@ -409,8 +409,7 @@ export class RecoveringSlots {
     if (this.#storing !== undefined) markWeak(this.#storing, weak);
     for (const slot of [...this.#expected.values()].flat()) unsynced.add(slot);
     const isTail = this.loss === 'end' && this.#expected.size === 0;
-    const hasLevel = this.#options.coordinator.placement.featureLevel >= LOST_CONFIGS_LEVEL;
-    const first = (isTail ? LOST_TAIL : 0) | (hasLevel && this.mayLackConfigs ? MAY_LACK_CONFIGS : 0);
+    const first = (isTail ? LOST_TAIL : 0) | (this.mayLackConfigs ? MAY_LACK_CONFIGS : 0);
     const value = Uint8Array.of(first, ...unsynced.encode(), ...weak.encode());
     this.#isUnstored = this.#options.committer.isFailed;
     return new Promise((resolve) =>

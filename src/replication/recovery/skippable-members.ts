@@ -16,7 +16,6 @@ import type { Agreement } from '../../membership/agreement.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { type ClusterConfig, majority } from '../../membership/config/cluster-config.js';
 import { acceptorsOf } from '../../membership/config/config-acceptors.js';
-import { SKIPPED_MEMBERS_LEVEL } from '../../membership/config/feature-level.js';
 import type { CommitWriter } from '../../storage/commit/group-committer.js';
 import { INTACT_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
@@ -60,8 +59,8 @@ export class SkippableMembers {
   /** Stores the intact epoch once a member has been excused. */
   onTick(nowMs: number): void {
     const { state, coordinator, committer, votes, clock } = this.#options;
-    const { epoch, featureLevel, absences } = coordinator.placement;
-    if (absences.size === 0 || featureLevel < SKIPPED_MEMBERS_LEVEL || nowMs < this.#notBeforeMs) return;
+    const { epoch, absences } = coordinator.placement;
+    if (absences.size === 0 || nowMs < this.#notBeforeMs) return;
     if (committer.isFailed || !votes.isConfirmed || votes.unsynced.count > 0) return;
     const marks = [...absences.values()];
     if (marks.every(({ behindSince }) => Math.max(...behindSince) <= this.#intactEpoch)) return;

@@ -5,7 +5,6 @@
 
 import type { ClusterState } from '../../membership/cluster-state.js';
 import type { Member } from '../../membership/config/cluster-config.js';
-import { featureLevelOf, WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import type { CommitWriter } from '../../storage/commit/group-committer.js';
 import { WITNESSED_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
@@ -60,7 +59,7 @@ export class WitnessedPositions {
   /** The write follows the fsync policy. */
   #store(): void {
     const { config } = this.#options.state;
-    if (config === undefined || featureLevelOf(config) < WITNESS_LEVEL) return;
+    if (config === undefined) return;
     const members = new Set(config.members.map(({ identity }) => identity));
     for (const identity of this.#positions.keys())
       if (!members.has(identity)) this.#positions.delete(identity);

@@ -39,7 +39,7 @@ export const REPLICA_SCAN = peerRpc('REPLICA_SCAN', 0x52, {
     inAnyDatabase: s.flag,
     /** Only keys under these watched prefixes are needed. Older nodes ignore it. */
     watched: s.optional(s.array(s.bytes, LISTED_PREFIXES_MAX)),
-    /** Only the keys of this part of a slot are needed. It is sent from feature level 11. */
+    /** Only the keys of this part of a slot are needed. */
     part: s.optional(s.map({ slot: s.integer(0, SLOT_COUNT - 1), from: tag, to: tag })),
     /** The maximum number of records, and their approximate maximum size. */
     limit: s.integer(1, RUN_RECORDS_MAX),

@@ -1,5 +1,4 @@
 /** The peer RPCs of expiry and tombstone GC, from a slot's leader to its other replicas. Each list has one element per slot. */
-import { ABSENCE_LEVEL } from '../../membership/config/feature-level.js';
 import { senderEpoch } from '../../wire/epoch.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
@@ -26,7 +25,6 @@ export const COLLECT = peerRpc('COLLECT', 0x69, {
 
 /** Comes before COLLECT for slots with an excused owner. The reply lists those whose exclusion is on disk. */
 export const COLLECT_EXCLUDE = peerRpc('COLLECT_EXCLUDE', 0xbe, {
-  level: ABSENCE_LEVEL,
   request: COLLECT.request,
   reply: s.map({ slots: round.slots }),
 });

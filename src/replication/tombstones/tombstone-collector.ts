@@ -20,7 +20,6 @@ import { definite } from '../../base/errors.js';
 import type { NodeStatus } from '../../base/node-status.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { majority } from '../../membership/config/cluster-config.js';
-import { ABSENCE_LEVEL } from '../../membership/config/feature-level.js';
 import type { CheckedClock } from '../../membership/time/checked-clock.js';
 import { messageOrCrash } from '../../ports/fatal-assertion.js';
 import type { Log } from '../../ports/log.js';
@@ -213,13 +212,11 @@ export class TombstoneCollector {
       const mayCollect = horizon > 0 && nowMs >= this.#backoffUntilMs[slot]!;
       const old = mayCollect ? (dueIndex.tombstones.countDue(slot, horizon) ?? records) : 0;
       if (expired + old === 0) continue;
-      const isStable = !isMoving(placement, slot);
-      if (expired > 0 && (isStable || placement.featureLevel >= ABSENCE_LEVEL))
-        toExpire.push({ slot, records: expired });
+      if (expired > 0) toExpire.push({ slot, records: expired });
       const absent = awaitedOwner(placement, slot);
       if (absent !== undefined) waitsFor = absent.name;
       // A new owner may hold an old value of a deleted key.
-      if (old === 0 || absent !== undefined || !isStable) continue;
+      if (old === 0 || absent !== undefined || isMoving(placement, slot)) continue;
       const due = trees.tombstonesUpTo(slot, horizon);
       toCollect.push({ slot, records: due === undefined ? records : Math.max(due, old / READS_PER_RECORD) });
       hasOldPeer ||= collectorsOf(placement, slot).some(

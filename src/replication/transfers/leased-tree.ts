@@ -41,7 +41,7 @@ export class LeasedTree {
   readonly #room: { readonly admitted?: true };
   #isReleased = false;
 
-  /** @param skipsRoomCheck full replicas store the pages too. Needs feature level 8. */
+  /** @param skipsRoomCheck full replicas store the pages too. */
   constructor(context: LeaseContext, id: string, key: KeyRef, skipsRoomCheck = false) {
     this.#room = skipsRoomCheck ? { admitted: true } : {};
     this.#context = context;

@@ -8,7 +8,6 @@ import { definite } from '../../base/errors.js';
 import { keyLengthProblem } from '../../base/limits.js';
 import { type NamedPage, PAGE_NAME_BYTES } from '../../collections/tree/page-source.js';
 import { checkPage, rootRefs } from '../../collections/tree/refs.js';
-import { PAGES_LEVEL } from '../../membership/config/feature-level.js';
 import { crashOnAssertion } from '../../ports/fatal-assertion.js';
 import { within } from '../../ports/pause.js';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
@@ -33,7 +32,6 @@ const page = s.convert(
 );
 
 export const TREE_LEASE = peerRpc('TREE_LEASE', 0x57, {
-  level: PAGES_LEVEL,
   mayWait: true,
   request: s.steps({
     pin: { lease, key, root: s.bytes },

@@ -1,6 +1,5 @@
 /** The peer RPCs with which a node follows keys at a replica. */
 import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { COLLECTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Version } from '../../version/version.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
@@ -37,7 +36,6 @@ const notification = s.convert(
 );
 
 export const WATCH_TARGETS = peerRpc('WATCH_TARGETS', 0x77, {
-  level: COLLECTIONS_LEVEL,
   mayWait: true,
   request: s.described(MALFORMED, s.map({ subscription, isFirst: s.flag, edits: s.array(edit) })),
   reply: s.empty,
@@ -45,7 +43,6 @@ export const WATCH_TARGETS = peerRpc('WATCH_TARGETS', 0x77, {
 
 /** The reply has the replica's epoch if the poll was a flush and no notification remains. */
 export const WATCH_POLL = peerRpc('WATCH_POLL', 0x78, {
-  level: COLLECTIONS_LEVEL,
   mayWait: true,
   request: s.described(MALFORMED, s.map({ subscription, isFlush: s.flag })),
   reply: s.map({ stored: s.array(notification), epoch: s.lenient(s.count) }),

@@ -149,12 +149,7 @@ export class ClusterReads {
         // Errors during a move are transient: the configuration is still spreading, or new owners are catching up.
         const { state, coordinator } = this.#parts;
         const isMoving = state.config?.move !== undefined || placement !== coordinator.placement;
-        const waitsMs = {
-          level: 0,
-          index: indexingMs,
-          configuration: movingMs,
-          other: isMoving ? movingMs : 0,
-        };
+        const waitsMs = { index: indexingMs, configuration: movingMs, other: isMoving ? movingMs : 0 };
         if (clock.monotonicMs() - startMs >= waitsMs[obstacleOf(error) ?? 'other']) throw error;
         await pause(clock, RETRY_MS);
       }

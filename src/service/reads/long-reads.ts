@@ -141,7 +141,7 @@ function runRead({ read, state, nowMs, stepsMax, pageBytes }: ReadTask, ask: Ask
       },
     },
     { onLeaf() {} },
-    { pageBytes, mayPage: true, plainStringBytesMax: Infinity, serial: [0, 0] },
+    { pageBytes, plainStringBytesMax: Infinity, serial: [0, 0] },
   );
   const found = stateOf(state);
   const value = isPaged(found.value) ? bindValue(found.value, pages.sourceOf('')) : found.value;

@@ -119,7 +119,6 @@ export class PinnedCollection {
     const loader = this.#context.coordinator.pages;
     return {
       pageBytes: loader.pageBytes,
-      mayPage: true,
       memory: loader.memory,
       keyRef: (key) => loader.keyRef(key),
       nameOf: (key, bytes) => loader.nameOf(key, bytes),

@@ -63,7 +63,6 @@ function observed(source: PageSource, touched: Map<PageName, Uint8Array | undefi
   return {
     keyId: source.keyId,
     pageBytes: source.pageBytes,
-    mayPage: source.mayPage,
     nameOf: (page) => source.nameOf(page),
     get(ref) {
       if (!touched.has(ref.name)) bytes += ref.length;

@@ -209,7 +209,6 @@ function namingSource(loader: PageLoader, key: KeyRef): PageSource {
   return {
     keyId: key.id(),
     pageBytes: loader.pageBytes,
-    mayPage: true,
     get: () => undefined,
     nameOf: (bytes) => loader.nameOf(key, bytes),
   };

@@ -32,8 +32,6 @@ export interface IndexTaskOptions extends Omit<IndexStorage, 'random' | 'committ
   readonly scheduler: Scheduler;
   readonly space: Pick<Space, 'shortage'>;
   readonly log: Log;
-  /** Whether the stored configuration has the feature level of the index. */
-  readonly isLevelReached: () => boolean;
   /** Checks a record, and starts its repair if it is corrupt. */
   readonly isSound: (engineKey: Uint8Array, record: Uint8Array) => boolean;
 }
@@ -53,7 +51,7 @@ export class IndexTask {
   }
 
   onClusterChange(): void {
-    if (this.#options.isLevelReached()) this.#options.orderedKeys.enable();
+    this.#options.orderedKeys.enable();
   }
 
   onTick(): void {

@@ -2,7 +2,7 @@
  * A node's keys in order (`src/docs/ordered-keys.md`). This class decides whether the stored index can be trusted, and reports
  * the changes of records to it. `index-task.ts` does the background work.
  *
- * States: off (below the feature level) → building → complete, and back to building after a loss.
+ * States: off (until the node is a member) → building → complete, and back to building after a loss.
  */
 import { assert, messageOf } from '../../base/errors.js';
 import type { KeyRange } from '../../base/key-range.js';
@@ -45,7 +45,7 @@ export class OrderedKeys {
     this.#options = { ...options, committer: options.storage.mirror(this) };
   }
 
-  /** False below the feature level, during a build, and while storage has failed. */
+  /** False while it is off, during a build, and while storage has failed. */
   isComplete(): boolean {
     return this.isReadable() && this.build === undefined;
   }

@@ -39,7 +39,7 @@ export class Members {
   }
 
   get live(): RemotePeer[] {
-    return this.#options.peers().filter((peer) => peer.isLive && peer.supports(CONTEND));
+    return this.#options.peers().filter((peer) => peer.isLive);
   }
 
   get patienceMs(): number {
@@ -72,7 +72,6 @@ export class Members {
    * @returns undefined if the member did not answer in time.
    */
   async call<Q, R>(peer: RemotePeer, rpc: PeerRpc<Q, R>, request: NoInfer<Q>): Promise<R | undefined> {
-    if (!peer.supports(rpc)) return undefined;
     const { clock, roundTrips } = this.#options;
     const { patienceMs } = this;
     const { replyTimes } = peer;

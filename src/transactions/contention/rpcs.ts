@@ -2,7 +2,6 @@
 
 import { DATABASE_COUNT } from '../../base/databases.js';
 import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
-import { TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 import { KEY_NUMBER_BYTES } from './large-claims.js';
@@ -20,7 +19,6 @@ const pattern = s.tuple(
 );
 
 export const CONTEND = peerRpc('CONTEND', 0x75, {
-  level: TRANSACTIONS_LEVEL,
   request: s.steps({
     await: { id: s.bytes },
     turn: { ...named, brief: s.flag },

@@ -50,7 +50,7 @@ export class Inquiries {
 
   /** Opens a session, without which no inquiry is possible. Undefined if there is nothing to wait for. Never rejects. */
   open(target: RemotePeer): Promise<void> | undefined {
-    if (this.#sessions.has(target) || !target.supports(OPEN_SESSION)) return undefined;
+    if (this.#sessions.has(target)) return undefined;
     let opening = this.#opening.get(target);
     if (opening === undefined) {
       opening = target

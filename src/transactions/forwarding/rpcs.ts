@@ -1,7 +1,6 @@
 /** The peer RPCs that take a contended transaction to the arbiter, and its result back, and those of `inquiries.ts`. */
 import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
-import { FORWARDED_TRANSACTIONS_LEVEL, INQUIRIES_LEVEL } from '../../membership/config/feature-level.js';
 import { type EventOnKey, isKeyEvent } from '../../ops/key-events.js';
 import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
@@ -21,7 +20,6 @@ export const ticketSchema = s.tuple(s.string, s.integer(1), s.integer(1));
 export type Ticket = s.Infer<typeof ticketSchema>;
 
 export const FORWARD = peerRpc('FORWARD', 0x7e, {
-  level: FORWARDED_TRANSACTIONS_LEVEL,
   // Only a run shows which commands a script calls. An older member would fail the newer ones, and commit the rest.
   feature: 'commands-8',
   mayWait: true,
@@ -45,7 +43,6 @@ export const FORWARD = peerRpc('FORWARD', 0x7e, {
 });
 
 export const OFFER = peerRpc('OFFER', 0x7f, {
-  level: FORWARDED_TRANSACTIONS_LEVEL,
   request: s.map({
     call: s.string,
     id: s.where(s.bytes, ({ length }) => length === ID_BYTES),
@@ -57,13 +54,11 @@ export const OFFER = peerRpc('OFFER', 0x7f, {
 });
 
 export const OPEN_SESSION = peerRpc('OPEN_SESSION', 0x98, {
-  level: INQUIRIES_LEVEL,
   request: s.empty,
   reply: s.map({ session: s.string }),
 });
 
 export const INQUIRE = peerRpc('INQUIRE', 0x99, {
-  level: INQUIRIES_LEVEL,
   mayWait: true,
   request: s.map({ sender: s.string, target: s.string, session: s.string, number: s.integer(1) }),
   reply: s.steps({ replied: { reply: s.bytes }, never: {}, unknown: {} }),

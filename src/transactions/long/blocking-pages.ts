@@ -62,12 +62,11 @@ export class BlockingPages implements ViewPages {
   }
 
   #newSource(key: string, prefix: string): PageSource {
-    const { pageBytes, mayPage, serial } = this.#paging;
+    const { pageBytes, serial } = this.#paging;
     let hashLo: number | undefined;
     const source = {
       keyId: key,
       pageBytes,
-      mayPage,
       wouldBlock: (ref: PageRef) => !this.#cache.has(prefix + ref.name),
       get: (ref: PageRef, plan?: UpcomingPages) => this.#get(key, prefix, ref, plan),
       nameOf: (bytes: Uint8Array) => {

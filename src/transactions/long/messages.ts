@@ -40,7 +40,6 @@ export interface RunTask {
   readonly enabledEvents?: readonly KeyEvent[] | undefined;
   readonly paging: {
     readonly pageBytes: number;
-    readonly mayPage: boolean;
     readonly plainStringBytesMax: number;
     /** New pages count from here. */
     readonly serial: readonly [hi: number, lo: number];

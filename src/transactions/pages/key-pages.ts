@@ -10,7 +10,6 @@ import { childRefs } from '../../collections/tree/refs.js';
 export class KeyPages implements PageSource {
   readonly keyId: string;
   readonly pageBytes: number;
-  readonly mayPage: boolean;
   readonly missing = new Map<PageName, PageRef>();
   readonly #source: PageSource;
   /** The inner pages that were read since the last load. */
@@ -19,7 +18,6 @@ export class KeyPages implements PageSource {
   constructor(source: PageSource) {
     this.keyId = source.keyId;
     this.pageBytes = source.pageBytes;
-    this.mayPage = source.mayPage;
     this.#source = source;
   }
 

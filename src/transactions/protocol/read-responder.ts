@@ -11,7 +11,7 @@ export interface ReadOptions {
   readonly terms?: RequestTerms | undefined;
   /** The step waits until the key's intent is resolved, like a client's request. Otherwise it sees the intent. */
   readonly waitsForIntents?: boolean;
-  /** A read that finds the key absent learns the GC watermark, if its replicas agree on that. Needs feature level 8. */
+  /** A read that finds the key absent learns the GC watermark, if its replicas agree on that. */
   readonly wantsWatermark?: boolean;
 }
 

@@ -10,7 +10,6 @@ import { TRANSACTION_BYTES_MAX } from '../../base/limits.js';
 import { Semaphore } from '../../base/semaphore.js';
 import { Collection, isCollection, isPaged, type Value } from '../../collections/collection.js';
 import type { NamedPage } from '../../collections/tree/page-source.js';
-import { LARGE_TRANSACTIONS_LEVEL } from '../../membership/config/feature-level.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import { randomId } from '../../ports/random-id.js';
@@ -82,7 +81,7 @@ export class RecordTrees {
     let bytes = 0;
     for (const [name, { value }] of writes) {
       bytes += KEY_WEIGHT + name.length + heldBytesOf(value);
-      if (bytes > this.#options.flatBytesMax) return this.#mayPage();
+      if (bytes > this.#options.flatBytesMax) return true;
     }
     return false;
   }
@@ -94,7 +93,7 @@ export class RecordTrees {
 
   /** Whether a value is a collection with more new bytes than a release should carry. */
   isOversized(value: Value | undefined): value is Collection {
-    return isCollection(value) && value.freshBytes > this.#carriedBytesMax() && this.#mayPage();
+    return isCollection(value) && value.freshBytes > this.#carriedBytesMax();
   }
 
   /**
@@ -176,10 +175,6 @@ export class RecordTrees {
       (read) => pages.using((scope) => scope.run(() => read(tree.bind(scope.source(key))))),
       pages.pageBytes,
     );
-  }
-
-  #mayPage(): boolean {
-    return this.#options.coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL;
   }
 
   #carriedBytesMax(): number {

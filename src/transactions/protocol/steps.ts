@@ -3,7 +3,6 @@ import { latin1 } from '../../base/bytes.js';
 import { requireKvError } from '../../base/errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
 import { copyValue, type Value } from '../../collections/collection.js';
-import { LASTING_MARKS_LEVEL } from '../../membership/config/feature-level.js';
 import { ABSENT, type FoundKey, provisionalBytes } from '../../ops/key-view.js';
 import { lastingMark } from '../../version/record.js';
 import { isSameVersion, type Version } from '../../version/version.js';
@@ -210,8 +209,7 @@ export class Steps {
         this.onReleased?.(id);
         if (!belongsTo(found, id)) return { result: false };
         if (written !== undefined) {
-          const mark =
-            this.registers.featureLevel >= LASTING_MARKS_LEVEL ? lastingMark(found.version) : found.version;
+          const mark = lastingMark(found.version);
           return { next: { value: written.value, expiryMs: written.expiryMs, mark }, result: true };
         }
         const previous = previousIn(provisionalBytes(found));

@@ -93,7 +93,6 @@ export class LongRuns<R> implements LongJob {
       mayGuess: input.states.assumeAbsent !== undefined,
       paging: {
         pageBytes: pages.pageBytes,
-        mayPage: pages.mayPage,
         plainStringBytesMax: pages.plainStringBytesMax,
         serial: [random.u32(), random.u32()],
       },

@@ -4,7 +4,6 @@
  */
 
 import { assert, definite, indefinite, type KvError } from '../../base/errors.js';
-import { UNLOCKED_READS_LEVEL } from '../../membership/config/feature-level.js';
 import { onKey } from '../../ops/key-events.js';
 import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
 import type { Holder, Steps } from '../protocol/steps.js';
@@ -275,10 +274,7 @@ export class Attempt {
 
   /** No key is observed after a conflict. The keys would probably change again, and only locks hold other transactions back. */
   #mayObserve(): boolean {
-    return (
-      this.steps.registers.featureLevel >= UNLOCKED_READS_LEVEL &&
-      this.batch.participants().every(({ job }) => job.conflicts === 0)
-    );
+    return this.batch.participants().every(({ job }) => job.conflicts === 0);
   }
 
   /** A watch that differs from a state that was locked after it has fired, whatever becomes of this attempt. */

@@ -1,7 +1,6 @@
 /** Listings while replicas differ, fail or move. */
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
-import { ORDERED_KEYS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { isIndexUnavailable } from '../../../src/replication/ranges/errors.js';
 import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
 import { patch } from '../../simulation/planted/planted-bug.js';
@@ -130,14 +129,4 @@ t.test('a listing waits briefly for incomplete indexes', async (t) => {
   t.ok(isIndexUnavailable(await keys().catch((error) => error)));
   cluster.clock.setTimer(300, undo);
   t.strictSame(await keys(), KEYS);
-});
-
-t.test('a listing is refused below its feature level', async (t) => {
-  const { keys } = await filled({
-    nodes: ['a'],
-    options: { featureLevelMax: ORDERED_KEYS_LEVEL - 1 },
-  });
-  const error = await keys().catch((thrown) => thrown);
-  t.matchStrict(error, { code: 'BAD_REQUEST', message: /feature level/ });
-  t.ok(isIndexUnavailable(error));
 });

@@ -28,7 +28,6 @@ const allPages = new Map<string, Uint8Array>();
 const source: PageSource = {
   keyId: 'k',
   pageBytes: 128,
-  mayPage: true,
   get: ({ name }) => allPages.get(name),
   nameOf: (bytes) => {
     const name = pageName(0, allPages.size, bytes, HASH_LO);

@@ -85,11 +85,6 @@ t.test('only an edit pages a string, and a SET makes it plain again', async (t) 
   t.strictSame(states, [false, false, true, true]);
 });
 
-t.test('below feature level 11, a string stays plain', async (t) => {
-  const { isPaged } = await twins({ options: { featureLevelMax: 10 } });
-  t.equal(await isPaged('paged'), false);
-});
-
 t.test('the library, kvcli, scans, SORT and backups see the bytes', async (t) => {
   const { cluster, redis, stranger } = await twins();
   const client = await cluster.until(openLibrary(cluster, new SeededRandom(1), 'library'));

@@ -3,16 +3,15 @@
 import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
 import { encodeValue } from '../../../src/collections/collection.js';
 import { ManyValues } from '../../../src/gateway/redis/execution/many-values.js';
-import { LASTING_MARKS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { KeyView } from '../../../src/ops/key-view.js';
 import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.js';
 import { BackupIntents } from '../../../src/service/backup/backup-intents.js';
 import { decodeIntent } from '../../../src/transactions/protocol/intent.js';
-import { Registers } from '../../../src/transactions/protocol/registers.js';
 import { decodeTransactionRecord } from '../../../src/transactions/protocol/transaction-record.js';
 import { Snapshot } from '../../../src/transactions/snapshot.js';
 import { encodeRecord, recordValue } from '../../../src/version/record.js';
 import { decodeRecord } from '../../support/decoded-record.js';
+import { storePlainMarks } from '../../transactions/plain-marks.js';
 import type { Interleaving } from './interleaving.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import {
@@ -124,7 +123,7 @@ const expiryDropsMark = bug(
     await run.start('a', set('x', 'v3'), set('y', 'v3', 50));
     await readY.proceed();
   },
-  () => patch(Registers.prototype, { featureLevel: LASTING_MARKS_LEVEL - 1 }),
+  storePlainMarks,
 );
 
 const backupAsksCluster = bug(

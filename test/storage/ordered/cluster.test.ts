@@ -1,8 +1,9 @@
 /** The ordered index in the life of a node. */
 import t from 'tap';
-import { ORDERED_KEYS_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { descriptorKey, firstBytes, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.js';
+import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
 import { listerOn } from '../../replication/listing/rig.js';
+import { patch } from '../../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../../support/cluster.js';
 import { assertIndexed, statesOfRecords, TINY } from './rig.js';
 
@@ -47,13 +48,13 @@ t.test('a new or crashed node needs no build, but one that may have lost its tai
 });
 
 t.test(
-  'existing keys are indexed once the feature level rises, and again if the head was never stored',
+  'the keys of a directory without an index are indexed, and again if the head was never stored',
   async (t) => {
-    const cluster = await filled({ options: { featureLevelMax: ORDERED_KEYS_LEVEL - 1 } });
+    const undo = patch(OrderedKeys.prototype, { enable() {} });
+    const cluster = await filled().finally(undo);
     const machine = cluster.machine('a');
     t.equal(statusOf(cluster).state, 'off');
     t.notOk(machine.disk.has(leafKey(0)));
-    machine.options = { ...machine.options, featureLevelMax: ORDERED_KEYS_LEVEL };
     for (let run = 0; run < 2; run++) {
       cluster.crash('a');
       machine.disk.edit(ORDERED_HEAD_KEY, undefined);

@@ -53,7 +53,6 @@ export async function openRig({ content = new Map(), ...options }: RigOptions = 
   const task = new IndexTask({
     ...parts,
     scheduler,
-    isLevelReached: () => true,
     isSound: () => true,
   });
   await Promise.all([storage.start(async () => {}), clock.settle()]);

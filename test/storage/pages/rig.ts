@@ -37,7 +37,6 @@ export function keyOf(id: string): KeyRef {
 /** Keeps every page of every version of one key. */
 class Source implements PageSource {
   readonly pageBytes = 64;
-  readonly mayPage = true;
   readonly keyId: string;
   readonly key: KeyRef;
   readonly #pages = new Map<PageName, Uint8Array>();

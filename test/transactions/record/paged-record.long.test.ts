@@ -1,4 +1,4 @@
-/** Paged records with expired leases, slow resolvers, full disks and an older feature level. */
+/** Paged records with expired leases, slow resolvers and full disks. */
 import t from 'tap';
 import { TRANSACTION_BYTES_MAX } from '../../../src/base/limits.js';
 import { pause } from '../../../src/ports/pause.js';
@@ -62,13 +62,6 @@ t.test('a large transaction has few bytes of releases in flight', async (t) => {
   t.equal(releases.held.length, 4);
   releases.resume();
   t.equal(await run('b', ['STRLEN', 'h']), ':500000');
-});
-
-t.test('below feature level 8, the record stays flat', async (t) => {
-  const rig = await recordRig({ featureLevelMax: 7 });
-  const uploads = stall(LeasedTree.prototype, 'put');
-  await rig.cluster.until(rig.transact()).finally(uploads.stop);
-  t.strictSame([await rig.read(), uploads.isReached()], [AFTER, false]);
 });
 
 t.test('replicas that fill up after the locks take the record and the releases', async (t) => {

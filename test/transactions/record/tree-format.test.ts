@@ -21,7 +21,7 @@ function sourceOf(pages: ReadonlyMap<string, Uint8Array>): PageSource {
   let serial = 0;
   // The serials are not in the order of the pages.
   const nameOf = (bytes: Uint8Array) => pageName(serial % 3, serial++, bytes, 0);
-  return { keyId: 'k', pageBytes: PAGE_BYTES, mayPage: true, get: ({ name }) => pages.get(name), nameOf };
+  return { keyId: 'k', pageBytes: PAGE_BYTES, get: ({ name }) => pages.get(name), nameOf };
 }
 
 function listOf(length: number): Collection {

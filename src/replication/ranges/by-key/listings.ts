@@ -8,8 +8,7 @@ import {
   storedKeyAt,
   storedKeysAt,
 } from '../../../base/key-range.js';
-import { featureProblem, requireMembership } from '../../../membership/availability.js';
-import { ORDERED_KEYS_LEVEL } from '../../../membership/config/feature-level.js';
+import { requireMembership } from '../../../membership/availability.js';
 import type { FoundKey } from '../../../ops/key-view.js';
 import type { Clock } from '../../../ports/clock.js';
 import { recordVersion } from '../../../version/record.js';
@@ -188,8 +187,6 @@ export class Listings {
   #currentQuorum(): ListQuorum {
     const { placement } = this.#options.coordinator;
     requireMembership(placement);
-    const problem = featureProblem('ordered listings', ORDERED_KEYS_LEVEL, placement);
-    if (problem !== undefined) throw new ListingError(problem.code, problem.message, 'level');
     if (this.#quorum?.placement !== placement) this.#quorum = new ListQuorum(placement);
     return this.#quorum;
   }

@@ -1,7 +1,6 @@
 /** The peer RPC that fetches a *run*: a bounded number of a replica's records, in key order. */
 import { latin1, latin1Bytes } from '../../../base/bytes.js';
 import type { KeyRange } from '../../../base/key-range.js';
-import { ORDERED_KEYS_LEVEL } from '../../../membership/config/feature-level.js';
 import { senderEpoch } from '../../../wire/epoch.js';
 import { peerRpc, type ReplyOf, type RequestOf } from '../../../wire/peer-rpc.js';
 import * as s from '../../../wire/schema.js';
@@ -20,7 +19,6 @@ const range = s.convert(
 );
 
 export const REPLICA_LIST = peerRpc('REPLICA_LIST', 0x56, {
-  level: ORDERED_KEYS_LEVEL,
   request: s.map({
     epoch: senderEpoch,
     ranges: s.where(s.array(range, RANGES_MAX), (ranges) =>
