@@ -58,7 +58,7 @@ t.test('imports from lower layers pass', async (t) => {
     ['src/os/disk.ts', 'node:fs'],
     ['src/base/crc32.ts', 'node:zlib'],
     ['cli/kvcli.ts', 'node:net'],
-    ['src/storage/level/level-engine.ts', 'classic-level'],
+    ['src/storage/level/level-reader.ts', 'classic-level'],
   ];
   for (const [path, specifier] of fine)
     t.strictSame(found(path, importOf(specifier)), [], `${path} ← ${specifier}`);

@@ -49,6 +49,10 @@ const MEMORY_MIB_MIN = 128;
 const COLLECTION_BYTES_MIN = 1024;
 
 const ZONE = text('zone', 'up to 64 letters, digits, ".", "_" or "-"', (zone) => /^[\w.-]{0,64}$/.test(zone));
+const ENGINE = {
+  ...oneOf('engine', ['auto', 'log', 'memory']),
+  allowed: 'auto, log or memory; omit it, and the node converts a LevelDB directory to the log engine',
+};
 const QUORUM = {
   ...integer('n', 0, REPLICAS_MAX),
   allowed: `an integer from 0 to ${REPLICAS_MAX}, at most --replicas; 0 for a majority`,
@@ -146,10 +150,10 @@ const TABLE = {
     fallback: 'always',
     help: 'when to fsync writes: always (before each reply), everysec or never',
   }),
-  /** `auto`: the directory's existing engine, or `log` for a new directory. */
-  storage: option(oneOf('engine', ['auto', 'log', 'level', 'memory']), {
+  /** `auto` is `log` for a node with a data directory. Both convert a LevelDB directory. */
+  storage: option(ENGINE, {
     fallback: 'auto',
-    help: 'storage engine: log, level (LevelDB), memory (not persistent), or auto to detect it from the data directory',
+    help: 'storage engine: log, memory (not persistent), or auto for log',
   }),
   /** Seconds before a tombstone may be collected. */
   tombstoneGrace: option(integer('seconds', 15, YEAR_SECONDS), {

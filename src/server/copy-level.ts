@@ -1,14 +1,24 @@
-/** Copies a LevelDB store into a log engine, and logs the progress. An interrupted copy resumes at the next start. */
+/**
+ * Copies a LevelDB store into a log engine, and logs the progress. An interrupted copy resumes at the next start.
+ * After a refusal, the release that wrote the store can still run on it.
+ */
 import { join } from 'node:path';
 import { definite } from '../base/errors.js';
-import { removeAll } from '../os/data-directory.js';
+import { exists, removeAll } from '../os/data-directory.js';
+import { SystemDisk } from '../os/disk-space.js';
+import { FileDirectory } from '../os/file-directory.js';
 import { readText } from '../os/text-file.js';
 import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
-import { beginMigration, migrateEngine, migrationSource } from '../storage/level/engine-migration.js';
-import { LevelEngine } from '../storage/level/level-engine.js';
+import {
+  beginMigration,
+  migrateEngine,
+  sizeOf,
+  sourceFingerprint,
+} from '../storage/level/engine-migration.js';
+import { LevelReader } from '../storage/level/level-reader.js';
+import { requireRoom } from '../storage/level/migration-room.js';
 import type { LogEngine } from '../storage/log/log-engine.js';
-import { lockedDirectory } from './locked-directory.js';
 
 const PROGRESS_MS = 2000;
 
@@ -18,37 +28,33 @@ export interface CopyOptions {
   readonly copyPath: string;
   /** Creates the target engine. Called again if a partial copy is discarded. */
   readonly makeEngine: () => LogEngine;
+  /** The memory in which the node must index the keys. */
+  readonly memoryBytes: number;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-export async function copyLevel({ path, copyPath, makeEngine, clock, log }: CopyOptions): Promise<void> {
-  // CURRENT names the manifest, which changes at every open. So it shows whether the store was opened since the copy
-  // began.
-  const source = (): string => {
-    const current = readText(join(path, 'CURRENT'));
-    if (current !== undefined) return current;
-    const message = `cannot read the file CURRENT in ${path}: restore the directory, or replace this node`;
-    throw definite('STORAGE_FAILED', message);
-  };
-  const unopened = source();
+export async function copyLevel(options: CopyOptions): Promise<void> {
+  const { path, copyPath, makeEngine, memoryBytes, clock, log } = options;
+  const unopened = fingerprint(path);
+  const from = await LevelReader.open(new FileDirectory(path), readText);
   let to = makeEngine();
-  await to.open();
-  const begun = migrationSource(to);
-  if (begun !== unopened) {
-    await to.close();
-    await removeAll(copyPath);
-    to = makeEngine();
-    await to.open();
-  }
-  const from = new LevelEngine({ path, readText, directory: lockedDirectory(path) });
   try {
+    const hasCopy = await exists(copyPath);
+    if (hasCopy) await to.open();
+    if (!hasCopy || sourceFingerprint(to) !== unopened) {
+      await to.close();
+      await removeAll(copyPath);
+      log.info('found LevelDB data; counting its keys before the migration to the log engine');
+      requireRoom(path, await sizeOf(from), { memoryBytes, disk: await new SystemDisk(path).measure() });
+      to = makeEngine();
+      await to.open();
+    }
     // Closing the engine would clear its report of dropped writes before any node has acted on it, so store the report
     // again.
     if (to.hasDroppedWrites) await to.recordDropped(to.droppedSlots);
-    await from.open();
     if (from.hasDroppedWrites) await to.recordDropped();
-    await beginMigration(to, source());
+    await beginMigration(to, fingerprint(path));
     log.info('migrating data to the log engine; if interrupted, the migration resumes at the next start');
     const { onProgress, done } = progress(clock, log);
     await migrateEngine({ from, to, onProgress, onUnreadable: (slot) => to.recordDropped([slot]) });
@@ -57,6 +63,14 @@ export async function copyLevel({ path, copyPath, makeEngine, clock, log }: Copy
     await from.close();
     await to.close();
   }
+}
+
+/** CURRENT names the manifest, which changes at every open. So it shows whether the store was opened since the copy began. */
+function fingerprint(path: string): string {
+  const current = readText(join(path, 'CURRENT'));
+  if (current !== undefined) return current;
+  const message = `cannot read the file CURRENT in ${path}: restore the directory, or replace this node`;
+  throw definite('STORAGE_FAILED', message);
 }
 
 function progress(

@@ -38,16 +38,11 @@ export class FileWatch implements Directory {
     this.#staysOpen = staysOpen;
   }
 
-  /**
-   * Call it when the store is open. It watches the lock, the files that were opened since {@link reset}, and all later ones.
-   * @param others files that the engine opens by itself.
-   */
-  async begin(others: readonly string[] = []): Promise<void> {
+  /** Call it when the store is open. It watches the lock, the files that were opened since {@link lock}, and all later ones. */
+  async begin(): Promise<void> {
     this.#version = await this.#readVersion();
-    for (const name of [LOCK_FILE, ...others]) {
-      const found = await this.stat(name).catch(() => undefined);
-      if (found !== undefined) this.#files.set(name, { id: this.#idToKeep(name, found.id) });
-    }
+    const lock = await this.stat(LOCK_FILE).catch(() => undefined);
+    if (lock !== undefined) this.#files.set(LOCK_FILE, { id: lock.id });
     // A large store takes minutes to open, so the first check looks at all files.
     this.#isWatching = this.#hasForeignChange = true;
   }
@@ -71,22 +66,18 @@ export class FileWatch implements Directory {
     return this.#directory.isCold;
   }
 
+  /** Forgets the files of the store that was open before. */
   lock(): Promise<void> {
-    this.reset();
+    this.#files = new Map();
+    this.#turns = this.#files.keys();
+    this.#isWatching = this.#hasForeignChange = false;
+    this.#problem = undefined;
     return this.#directory.lock();
   }
 
   unlock(): Promise<void> {
     this.#isWatching = false;
     return this.#directory.unlock();
-  }
-
-  /** Forgets the files of the store that was open before. */
-  reset(): void {
-    this.#files = new Map();
-    this.#turns = this.#files.keys();
-    this.#isWatching = this.#hasForeignChange = false;
-    this.#problem = undefined;
   }
 
   list(): ReturnType<Directory['list']> {
@@ -115,10 +106,6 @@ export class FileWatch implements Directory {
   remove(name: string): Promise<void> {
     this.#files.delete(name);
     return this.#change(() => this.#directory.remove(name));
-  }
-
-  #idToKeep(name: string, id: string): string | undefined {
-    return name === LOCK_FILE || this.#staysOpen(name) ? id : undefined;
   }
 
   async #change<Result>(change: () => Promise<Result>): Promise<Result> {

@@ -107,11 +107,9 @@ t.test('a directory has one node at a time, and keeps its data', async (t) => {
 t.test('a failed start removes only what it created', async (t) => {
   const root = scratchDirectory(t);
   const taken = await refusingAddress(t);
-  for (const storage of ['log', 'level'] as const) {
-    const error = await startNode({ data: join(root, 'a/b'), storage, listen: taken }).catch((e) => e);
-    t.ok(error instanceof KvError && error.code === 'CONNECT_FAILED', String(error));
-    t.strictSame(readdirSync(root), [], storage);
-  }
+  const error = await startNode({ data: join(root, 'a/b'), listen: taken }).catch((e) => e);
+  t.ok(error instanceof KvError && error.code === 'CONNECT_FAILED', String(error));
+  t.strictSame(readdirSync(root), []);
   await t.rejects(startCluster({ data: join(root, 'c'), nodes: [{}, {}, { listen: taken }] }), {
     code: 'CONNECT_FAILED',
   });

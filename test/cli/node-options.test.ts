@@ -96,7 +96,7 @@ const samples: Record<OptionKey, { typed: [string, string, unknown]; parsed: [un
     readQuorum: { typed: ['1', '2', 3], parsed: [1, 2, 3] },
     writeQuorum: { typed: ['1', '2', 3], parsed: [1, 2, 3] },
     fsync: { typed: ['always', 'never', 'everysec'], parsed: ['always', 'never', 'everysec'] },
-    storage: { typed: ['memory', 'level', 'log'], parsed: ['memory', 'level', 'log'] },
+    storage: { typed: ['memory', 'auto', 'log'], parsed: ['memory', 'auto', 'log'] },
     tombstoneGrace: { typed: ['15', '60', 3600], parsed: [15, 60, 3600] },
     excuseAfter: { typed: ['0', '15', 3600], parsed: [0, 15, 3600] },
     autoRemoveAfter: { typed: ['0', '60', 3600], parsed: [0, 60, 3600] },

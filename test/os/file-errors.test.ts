@@ -16,7 +16,6 @@ import { skip } from '../support/skip.js';
 
 type Callback = (error: Error | null, count?: number) => void;
 
-const NO_LOCK = async () => ({ close: async () => {} });
 /** Large enough for the thread pool. */
 const LARGE_BYTES = 100_000;
 const real = { ...fs, promises: { ...fs.promises } };
@@ -65,7 +64,7 @@ function onDirectorySync(t: Test, onSync: (path: string) => void): void {
 
 t.test('a failed close is reported, and does not end the process', async (t) => {
   const errors: string[] = [];
-  const directory = new FileDirectory(makeFolder(t), NO_LOCK, (error) => errors.push(error.message));
+  const directory = new FileDirectory(makeFolder(t), (error) => errors.push(error.message));
   const [idle, busy] = [await directory.open('a'), await directory.open('b')];
   const error = systemError('ENOSPC');
   // Without a callback, Node throws the error from the event loop.
@@ -80,7 +79,7 @@ t.test('a failed close is reported, and does not end the process', async (t) => 
 });
 
 t.test('a short read or write finishes although the file is closed meanwhile', async (t) => {
-  const directory = new FileDirectory(makeFolder(t), NO_LOCK);
+  const directory = new FileDirectory(makeFolder(t));
   const short =
     (call: typeof real.read | typeof real.write) =>
     (fd: number, bytes: Uint8Array, start: number, length: number, position: number, done: Callback) =>
@@ -116,7 +115,7 @@ t.test('a file that a corrupt file system cannot open counts as lost', async (t)
   if (process.platform !== 'linux') return skip(t, 'needs the error numbers of Linux');
   for (const [name, errno] of Object.entries({ EUCLEAN: 117, EBADMSG: 74 }))
     await t.test(name, async (t) => {
-      const directory = new FileDirectory(makeFolder(t), NO_LOCK);
+      const directory = new FileDirectory(makeFolder(t));
       inject(t, fs, { open: failing(unnamed(errno)) });
       t.equal(await openStored(directory, 'a'), undefined);
       t.matchStrict(await directory.open('a').catch(diskMessage), new RegExp(`fsck.*\\(${name}, injected`));
@@ -125,7 +124,7 @@ t.test('a file that a corrupt file system cannot open counts as lost', async (t)
 
 t.test('an exceeded quota is named by every operation', async (t) => {
   const folder = makeFolder(t);
-  const directory = new FileDirectory(folder, NO_LOCK);
+  const directory = new FileDirectory(folder);
   const file = await directory.open('a');
   t.teardown(() => file.close());
   const quota = () => unnamed(constants.errno.EDQUOT);
@@ -157,7 +156,7 @@ t.test('every new directory is synced in its parent', async (t) => {
   await makeDataDirectory(join(top, 'a', 'b'));
   t.strictSame([...synced], [top, join(top, 'a')]);
   synced.clear();
-  await new FileDirectory(join(top, 'a', 'b', 'log'), NO_LOCK).lock();
+  await new FileDirectory(join(top, 'a', 'b', 'log')).lock();
   t.strictSame([...synced], [join(top, 'a', 'b'), join(top, 'a', 'b', 'log')]);
 });
 
@@ -179,7 +178,7 @@ t.test('a directory fsync may be unsupported, but must not fail', async (t) => {
       const operations = [
         () => makeDataDirectory(join(top, 'data')),
         () => replaceText(join(top, 'CURRENT'), 'text'),
-        () => new FileDirectory(top, NO_LOCK).sync(),
+        () => new FileDirectory(top).sync(),
       ];
       for (const operation of operations)
         if (isTolerated) await t.resolves(operation());

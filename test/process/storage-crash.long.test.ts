@@ -1,7 +1,6 @@
 /**
  * A process that is killed with kill −9 at a random moment has lost nothing that it acknowledged: what is in the log is
- * the operating system's. Nor has one whose disk was full and then no longer: there LevelDB by itself loses what it
- * says it has written.
+ * the operating system's. Nor has one whose disk was full and then no longer.
  */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
@@ -13,7 +12,7 @@ import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { inFull } from '../support/long.js';
 import { skip } from '../support/skip.js';
-import { CRASH_ENGINES, crashEngine } from './fixtures/crash-engine.js';
+import { crashEngine } from './fixtures/crash-engine.js';
 import { crashCounter, crashKey } from './fixtures/storage-crash-data.js';
 
 const ROUNDS = Number(process.env.ROUNDS ?? inFull(20, 6));
@@ -21,56 +20,46 @@ const writer = fileURLToPath(new URL('./fixtures/storage-writer.js', import.meta
 const seed = Number(process.env.SEED ?? 1);
 t.comment(`SEED=${seed}`);
 
-for (const name of CRASH_ENGINES) {
-  t.test(`${name}: every acknowledged write is there after kill −9`, async (t) => {
-    const random = new SeededRandom(seed);
-    const path = join(t.testdir(), 'data');
-    const acknowledged = new Map<string, number>();
-    for (let round = 0; round < ROUNDS; round++) {
-      // Small buffers, so that logs become tables many times in a short life. A few lives see a sync.
-      const child = start(process.execPath, [writer, path, `${round}`, `${256 * 1024}`, name]);
-      const { last } = await killAfter(child, random.below(round % 5 === 0 ? 1500 : 400));
-      for (const [key, counter] of last) acknowledged.set(key, counter);
-      t.strictSame(
-        await findLost(name, path, last),
-        [],
-        `round ${round}: ${last.size} keys acknowledged (SEED=${seed})`,
-      );
-    }
+t.test('every acknowledged write is there after kill −9', async (t) => {
+  const random = new SeededRandom(seed);
+  const path = join(t.testdir(), 'data');
+  const acknowledged = new Map<string, number>();
+  for (let round = 0; round < ROUNDS; round++) {
+    // Small files, so that logs are closed and merged many times in a short life. A few lives see a sync.
+    const child = start(process.execPath, [writer, path, `${round}`, `${256 * 1024}`]);
+    const { last } = await killAfter(child, random.below(round % 5 === 0 ? 1500 : 400));
+    for (const [key, counter] of last) acknowledged.set(key, counter);
     t.strictSame(
-      await findLost(name, path, acknowledged),
+      await findLost(path, last),
       [],
-      `all rounds: ${acknowledged.size} keys (SEED=${seed})`,
+      `round ${round}: ${last.size} keys acknowledged (SEED=${seed})`,
     );
-    t.ok(acknowledged.size > 100 * ROUNDS, 'the test had something to lose');
-  });
+  }
+  t.strictSame(
+    await findLost(path, acknowledged),
+    [],
+    `all rounds: ${acknowledged.size} keys (SEED=${seed})`,
+  );
+  t.ok(acknowledged.size > 100 * ROUNDS, 'the test had something to lose');
+});
 
-  t.test(`${name}: every acknowledged write is there after the disk was full for a moment`, async (t) => {
-    if (spawnSync('prlimit', ['--version']).error !== undefined) {
-      skip(t, 'needs prlimit, of util-linux');
-      return;
-    }
-    const path = join(t.testdir(), 'data');
-    // No file of the child may grow past a size in the middle of a block, so the log fails half way through a record.
-    const limited = [
-      '--fsize=1000001:unlimited',
-      process.execPath,
-      writer,
-      path,
-      '0',
-      `${256 * 1024 * 1024}`,
-      name,
-    ];
-    const child = start('prlimit', limited);
-    child.stdout!.on('data', (chunk: Buffer) => {
-      if (chunk.includes('failed')) spawnSync('prlimit', ['--pid', `${child.pid}`, '--fsize=unlimited']);
-    });
-    const { last, failures, lastAfterFailure } = await killAfter(child, 1500);
-    t.ok(failures > 0, `the storage failed ${failures} times`);
-    t.ok(lastAfterFailure.size > 1000, `${lastAfterFailure.size} keys were acknowledged after that`);
-    t.strictSame(await findLost(name, path, last), []);
+t.test('every acknowledged write is there after the disk was full for a moment', async (t) => {
+  if (spawnSync('prlimit', ['--version']).error !== undefined) {
+    skip(t, 'needs prlimit, of util-linux');
+    return;
+  }
+  const path = join(t.testdir(), 'data');
+  // No file of the child may grow past a size in the middle of a block, so the log fails half way through a record.
+  const limited = ['--fsize=1000001:unlimited', process.execPath, writer, path, '0', `${256 * 1024 * 1024}`];
+  const child = start('prlimit', limited);
+  child.stdout!.on('data', (chunk: Buffer) => {
+    if (chunk.includes('failed')) spawnSync('prlimit', ['--pid', `${child.pid}`, '--fsize=unlimited']);
   });
-}
+  const { last, failures, lastAfterFailure } = await killAfter(child, 1500);
+  t.ok(failures > 0, `the storage failed ${failures} times`);
+  t.ok(lastAfterFailure.size > 1000, `${lastAfterFailure.size} keys were acknowledged after that`);
+  t.strictSame(await findLost(path, last), []);
+});
 
 interface Outcome {
   /** The last acknowledged counter of each key. */
@@ -121,12 +110,8 @@ function parse(output: string): Outcome {
 }
 
 /** Keys whose stored value is older than the acknowledged one, damaged, or absent. */
-async function findLost(
-  engineName: string,
-  path: string,
-  acknowledged: ReadonlyMap<string, number>,
-): Promise<string[]> {
-  const engine = crashEngine(engineName, path, 8 * 1024 * 1024);
+async function findLost(path: string, acknowledged: ReadonlyMap<string, number>): Promise<string[]> {
+  const engine = crashEngine(path, 8 * 1024 * 1024);
   await engine.open();
   // It would cost the node a sync.
   if (engine.hasDroppedWrites === true) throw new Error('a crash was taken for damage');

@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { equalBytes } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { FileDirectory } from '../../src/os/file-directory.js';
 import { SystemClock } from '../../src/os/system-clock.js';
 import { systemRandom } from '../../src/os/system-random.js';
 import type { Log } from '../../src/ports/log.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
-import { lockedDirectory } from '../../src/server/locked-directory.js';
 import { openEngine } from '../../src/server/open-engine.js';
 import { beginMigration } from '../../src/storage/level/engine-migration.js';
-import { LevelEngine } from '../../src/storage/level/level-engine.js';
 import { LogEngine } from '../../src/storage/log/log-engine.js';
-import { damageTables } from '../support/level-damage.js';
+import { damageLog, damageTables } from '../support/level-damage.js';
+import { levelDb, writeLevel } from '../support/level-store.js';
 import { longTest } from '../support/long-test.js';
 
 const clock = new SystemClock();
@@ -23,10 +23,7 @@ const SLOTS = 300;
 /** A directory in which LevelDB has one key. */
 async function levelData(t: Test): Promise<string> {
   const data = join(t.testdir(), 'data');
-  const level = new LevelEngine({ path: data });
-  await level.open();
-  await put(level, KEY, Uint8Array.of(3));
-  await level.close();
+  await writeLevel(data, [[KEY, Uint8Array.of(3)]]);
   return data;
 }
 
@@ -61,10 +58,51 @@ t.test('migration is refused before it starts if a log-engine folder already exi
   t.equal(readFileSync(join(data, 'CURRENT'), 'utf8'), current);
 });
 
+t.test('a LevelDB directory converts when it is opened', async (t) => {
+  const data = await levelData(t);
+  const { engine, name } = await openEngine({ storage: 'auto', data }, clock, SILENT);
+  t.equal(name, 'log');
+  t.strictSame(readdirSync(data).sort(), ['CURRENT', 'log-engine']);
+  await engine.open();
+  t.strictSame(engine.getSync(KEY), Uint8Array.of(3));
+  t.notOk(engine.hasDroppedWrites);
+  await engine.close();
+});
+
+t.test(
+  'refusals leave the data with LevelDB, and its dropped writes still reach the new store',
+  async (t) => {
+    const data = join(t.testdir(), 'data');
+    const keyOf = (i: number) => Uint8Array.of(0, 1, i >>> 8, i);
+    await writeLevel(
+      data,
+      Array.from({ length: 900 }, (_, i) => [keyOf(i), new Uint8Array(100)]),
+    );
+    damageLog(data, (log) => log.fill(1, 50, 60));
+    for (let attempt = 0; attempt < 3; attempt++) {
+      await t.rejects(openEngine({ storage: 'auto', data }, clock, SILENT, 64_000), {
+        code: 'STORAGE_FAILED',
+        message: /it has \d+ keys, but .* hold only 100 keys; give the node/,
+      });
+    }
+    t.notMatch(readdirSync(data).join(), /log-engine/);
+    const level = levelDb(data);
+    t.ok(await level.has(keyOf(899)));
+    await level.close();
+
+    const { engine } = await openEngine({ storage: 'auto', data }, clock, SILENT);
+    await engine.open();
+    t.ok(engine.getSync(keyOf(899)));
+    t.ok(engine.hasDroppedWrites);
+    t.equal(engine.droppedSlots, undefined, 'in any slot');
+    await engine.close();
+  },
+);
+
 longTest('a resumed migration still reports the slots that it could not read', async (t) => {
   const data = await levelData(t);
   const copy = new LogEngine({
-    directory: lockedDirectory(join(data, 'log-engine.new')),
+    directory: new FileDirectory(join(data, 'log-engine.new')),
     clock,
     random: systemRandom(),
   });
@@ -83,7 +121,7 @@ longTest('a resumed migration still reports the slots that it could not read', a
 
 longTest('migrating corrupt LevelDB tables loses only the unreadable slots', async (t) => {
   const path = join(t.testdir(), 'data');
-  const level = new LevelEngine({ path, writeBufferBytes: 256 * 1024, fileBytesMax: 256 * 1024 });
+  const level = levelDb(path, { writeBufferSize: 256 * 1024, maxFileSize: 256 * 1024 });
   const random = new SeededRandom(1);
   const written = new Map<number, Uint8Array>();
   /** In an order in which all tables overlap, so that they are soon merged. */
@@ -91,7 +129,7 @@ longTest('migrating corrupt LevelDB tables loses only the unreadable slots', asy
     for (let i = 0; i < SLOTS; i++) {
       const slot = (i * 79) % SLOTS;
       const value = Uint8Array.from({ length: 5000 }, () => random.u32());
-      await put(level, Uint8Array.of(slot >>> 8, slot, 1), value);
+      await level.put(Uint8Array.of(slot >>> 8, slot, 1), value);
       written.set(slot, value);
     }
   };
@@ -99,14 +137,6 @@ longTest('migrating corrupt LevelDB tables loses only the unreadable slots', asy
   for (let i = 0; i < 2; i++) await overwrite();
   await level.close();
   damageTables(path);
-  for (const opening of ['opened', 'opened again']) {
-    await level.open();
-    const failing = async (): Promise<void> => {
-      for (let i = 0; i < 10; i++) await overwrite();
-    };
-    await t.rejects(failing(), { message: /Corruption.*restart this node with --storage log/ }, opening);
-    await level.close();
-  }
 
   const { engine } = await openEngine({ storage: 'log', data: path }, clock, SILENT);
   await engine.open();

@@ -8,7 +8,11 @@ import type {
   EngineRange,
   StorageEngine,
 } from '../../src/ports/storage-engine.js';
-import { beginMigration, migrateEngine, migrationSource } from '../../src/storage/level/engine-migration.js';
+import {
+  beginMigration,
+  migrateEngine,
+  sourceFingerprint,
+} from '../../src/storage/level/engine-migration.js';
 import { LogEngine } from '../../src/storage/log/log-engine.js';
 import { MemoryEngine } from '../../src/storage/memory-engine.js';
 import { VirtualFiles } from '../support/virtual-directory.js';
@@ -42,7 +46,7 @@ t.test('migration copies everything despite repeated kills and power losses', as
   for (let isDone = false; !isDone; ends++) {
     const to = engineOn();
     await to.open();
-    t.equal(migrationSource(to), ends === 0 ? undefined : 'a store');
+    t.equal(sourceFingerprint(to), ends === 0 ? undefined : 'a store');
     await beginMigration(to, 'a store');
     // The first lives are too short for all of it.
     const life = random.below(ends < 4 ? 100 : 2000);

@@ -182,6 +182,7 @@ export function checkFile(path: string, text: string): Finding[] {
 /** What package.json says that others need to run the package, and only its developers need. */
 export interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
   readonly devDependencies: Readonly<Record<string, string>>;
 }
 
@@ -193,7 +194,7 @@ export function checkDependencies(
   files: readonly { readonly path: string; readonly text: string }[],
   manifest: Manifest,
 ): Finding[] {
-  const runtime = new Set(Object.keys(manifest.dependencies));
+  const runtime = new Set(Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies }));
   const users = new Map<string, Finding[]>([...runtime].map((name) => [name, []]));
   const findings: Finding[] = [];
   for (const { path, text } of files) {

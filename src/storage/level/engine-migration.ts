@@ -1,5 +1,5 @@
 /**
- * Migrates a store to another engine by copying every entry.
+ * Migrates a LevelDB store to the log engine by copying every entry.
  *
  * Progress is recorded in the new store after each batch, so an interrupted migration resumes at the slot that it had
  * reached. The old store is only read. Unreadable data is skipped and reported, so that the node recovers those slots
@@ -24,8 +24,25 @@ import {
 const CHUNK = 1024;
 const BATCH_BYTES = 1024 * 1024;
 
+export type SourceIterator = Pick<EngineIterator, 'next' | 'close'>;
+
+/** What a migration needs of the old store. */
+export interface MigrationSource {
+  getSync(key: Uint8Array): Uint8Array | undefined;
+  iterate(range: EngineRange): SourceIterator;
+}
+
+/** Of what a migration would copy. */
+export interface StoreSize {
+  readonly entries: number;
+  /** The entries that count against a node's capacity: records including tombstones, and pages. */
+  readonly keys: number;
+  /** Of all keys and values, uncompressed. */
+  readonly bytes: number;
+}
+
 export interface MigrationOptions {
-  readonly from: StorageEngine;
+  readonly from: MigrationSource;
   readonly to: StorageEngine;
   /** Called after each batch, with the entries copied by this call and the fraction of partitions completed. */
   readonly onProgress?: (entries: number, share: number) => void;
@@ -33,15 +50,29 @@ export interface MigrationOptions {
   readonly onUnreadable: (slot: Slot) => Promise<void>;
 }
 
-/** The source that was passed to {@link beginMigration}, or undefined if no migration has begun. */
-export function migrationSource(to: StorageEngine): string | undefined {
+/** Reads the whole store. */
+export async function sizeOf(from: MigrationSource): Promise<StoreSize> {
+  const source = new Source(from, new Uint8Array(0), async () => {});
+  const size = { entries: 0, keys: 0, bytes: 0 };
+  for (let entries = await source.next(); entries.length > 0; entries = await source.next()) {
+    size.entries += entries.length;
+    for (const [key, value] of entries) {
+      if (partOf(key) < HINTS) size.keys++;
+      size.bytes += key.length + value.length;
+    }
+  }
+  return size;
+}
+
+/** The fingerprint that was passed to {@link beginMigration}, or undefined if no migration has begun. */
+export function sourceFingerprint(to: StorageEngine): string | undefined {
   const stored = to.getSync(TAKEOVER_SOURCE_KEY);
   return stored === undefined ? undefined : Buffer.from(stored).toString();
 }
 
 /** Durably records a fingerprint of the source. A migration resumes only if its source is unchanged. */
-export function beginMigration(to: StorageEngine, source: string): Promise<void> {
-  return write(to, [[TAKEOVER_SOURCE_KEY, Buffer.from(source)]], true);
+export function beginMigration(to: StorageEngine, fingerprint: string): Promise<void> {
+  return write(to, [[TAKEOVER_SOURCE_KEY, Buffer.from(fingerprint)]], true);
 }
 
 /** Starts or resumes the copy. When it resolves, everything is durable. */
@@ -71,14 +102,14 @@ export async function migrateEngine(options: MigrationOptions): Promise<void> {
  * of its range. So each partition gets its own iterator, and an unfinished partition is read again from its start.
  */
 class Source {
-  readonly #engine: StorageEngine;
+  readonly #engine: MigrationSource;
   readonly #onUnreadable: (slot: Slot) => Promise<void>;
   #part: number;
   /** The current partition has unreadable data. Reading one entry at a time salvages the entries before it. */
   #isCorrupt = false;
-  #iterator: EngineIterator | undefined;
+  #iterator: SourceIterator | undefined;
 
-  constructor(engine: StorageEngine, position: Uint8Array, onUnreadable: (slot: Slot) => Promise<void>) {
+  constructor(engine: MigrationSource, position: Uint8Array, onUnreadable: (slot: Slot) => Promise<void>) {
     this.#engine = engine;
     this.#part = partOf(position);
     this.#onUnreadable = onUnreadable;
@@ -134,7 +165,7 @@ const HINTS = PAGES + SLOT_COUNT;
 const METADATA = HINTS + 1;
 const PARTS = METADATA + 1;
 
-function hasPages(engine: StorageEngine): boolean {
+function hasPages(engine: MigrationSource): boolean {
   try {
     return engine.getSync(PAGE_SLOTS_KEY) !== undefined;
   } catch {

@@ -16,7 +16,7 @@ t.test('errors of the disk say what to do, and what the system said', async (t) 
 t.test('the error of a failed open includes the advice', async (t) => {
   const path = join(t.testdir(), 'file');
   writeFileSync(path, '');
-  await t.rejects(crashEngine('log', join(path, 'data'), 1_000_000).open(), {
+  await t.rejects(crashEngine(join(path, 'data'), 1_000_000).open(), {
     code: 'STORAGE_FAILED',
     message: /cannot open .*: a component of the path is not a directory: choose another path \(ENOTDIR/,
   });

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { FileDirectory } from '../../../src/os/file-directory.js';
 import { SystemClock } from '../../../src/os/system-clock.js';
 import { systemRandom } from '../../../src/os/system-random.js';
-import { lockedDirectory } from '../../../src/server/locked-directory.js';
 import { LogEngine } from '../../../src/storage/log/log-engine.js';
 import { storageEngineContract } from '../../contract/storage-engine.js';
 import { until } from '../../process/program.js';
@@ -14,7 +14,7 @@ function engineAt(path: string, fileBytes?: number, groupEntriesMax?: number): L
   const sizes =
     fileBytes === undefined ? {} : { fileBytesMax: fileBytes, fileBytesMin: fileBytes, garbageBytes: 0 };
   return new LogEngine({
-    directory: lockedDirectory(path),
+    directory: new FileDirectory(path),
     clock: new SystemClock(),
     random: systemRandom(),
     groupEntriesMax,

@@ -3,10 +3,10 @@ import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { FileDirectory } from '../../../src/os/file-directory.js';
 import { SystemClock } from '../../../src/os/system-clock.js';
 import { systemRandom } from '../../../src/os/system-random.js';
 import type { Directory } from '../../../src/ports/directory.js';
-import { lockedDirectory } from '../../../src/server/locked-directory.js';
 import type { DataFile } from '../../../src/storage/log/data-file.js';
 import { KeyHash } from '../../../src/storage/log/key-hash.js';
 import { LogEngine } from '../../../src/storage/log/log-engine.js';
@@ -23,7 +23,7 @@ const FULL = 64;
 const SEEDS = 40;
 
 function engineAt(path: string): LogEngine {
-  return engineIn(lockedDirectory(path));
+  return engineIn(new FileDirectory(path));
 }
 
 function engineIn(directory: Directory): LogEngine {

@@ -3,9 +3,7 @@ import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { slotOf } from '../../../src/ring/slot.js';
-import { pageRange } from '../../../src/storage/keyspace.js';
 import { migrateEngine } from '../../../src/storage/level/engine-migration.js';
-import { LevelEngine } from '../../../src/storage/level/level-engine.js';
 import { LogEngine } from '../../../src/storage/log/log-engine.js';
 import { LogDisk } from '../../support/log-disk.js';
 import { memoryStore } from '../../support/memory-store.js';
@@ -14,7 +12,6 @@ import { VirtualFiles } from '../../support/virtual-directory.js';
 import { EXACT, keyOf, newDisk, Rig, Tree } from './rig.js';
 
 const CACHE_BYTES = 64 * 1024;
-const directory = t.testdir();
 const texts = (pages: readonly (Uint8Array | undefined)[]) => pages.map((page) => page && latin1(page));
 const inMemory = { engine: (clock: VirtualClock) => memoryStore(clock) };
 const logDisk = new LogDisk(new SeededRandom(1));
@@ -22,7 +19,6 @@ logDisk.setPageCacheShare(0.5);
 const DISKS = {
   memory: inMemory,
   log: logDisk,
-  level: { engine: () => new LevelEngine({ path: directory }) },
 };
 
 for (const [name, disk] of Object.entries(DISKS)) {
@@ -54,18 +50,6 @@ for (const [name, disk] of Object.entries(DISKS)) {
     await rig.finish(rig.engine.close());
   });
 }
-
-t.test('LevelDB lists pages without their bytes', async (t) => {
-  const rig = await Rig.open({ engine: () => new LevelEngine({ path: `${directory}/listed` }) });
-  const { pages } = rig.write(Tree.of('a'));
-  await rig.commit();
-  const entries = await rig.engine.iterate({ ...pageRange(), isKeysOnly: true }).next(1000);
-  t.strictSame(
-    entries.map(([, value]) => value.length),
-    pages.map(() => 0),
-  );
-  await rig.engine.close();
-});
 
 t.test('queued pages are copied, and stay readable when the cache overflows or shrinks', async (t) => {
   const { pages, cache } = await Rig.open(newDisk(), CACHE_BYTES);
