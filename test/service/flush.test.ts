@@ -200,17 +200,6 @@ longTest('counters that every node increments throughout are reset exactly once'
   t.strictSame(await cluster.until(Promise.all(counting)), [[1], [1], [1]]);
 });
 
-/** Makes peers answer like release 0.5.0, which ignores `ifHeld` and reports nothing. @returns the undo. */
-function withOldPeers(): () => void {
-  const { call } = PeerLink.prototype;
-  return patch(PeerLink.prototype, {
-    call(rpc, request, timeoutMs) {
-      if (rpc.type !== FLUSH_FENCE.type) return call.call(this, rpc, request, timeoutMs) as never;
-      return call.call(this, rpc, { ...request, ifHeld: undefined }, timeoutMs).then(() => ({})) as never;
-    },
-  });
-}
-
 /** Runs a fault during which `c` appends to an old key, by calling `append`. */
 type Fault = (cluster: Cluster, append: () => Promise<unknown>) => Promise<unknown>;
 
@@ -223,13 +212,12 @@ const stallOf =
     cluster.resume('a');
   };
 
-const LOST_HOLDS: Record<string, { fault: Fault; delayMs?: number; isMixed?: true; appended?: string }> = {
+const LOST_HOLDS: Record<string, { fault: Fault; delayMs?: number; appended?: string }> = {
   'its node stalls': { fault: stallOf(1500) },
   'its node stalls until its links close': { fault: stallOf(8000) },
   'a member gets the hold late': { delayMs: 600, fault: (_, append) => append() },
   'a member gets everything very late': { delayMs: 1500, fault: (_, append) => append() },
   'a member gets the fence late': { fault: delayFence },
-  'a member of release 0.5.0 gets the fence late': { fault: delayFence, isMixed: true },
   'a member restarts': {
     // The other replicas have the fence by then.
     appended: ':1',
@@ -251,10 +239,9 @@ async function delayFence(cluster: Cluster, append: () => Promise<unknown>): Pro
 const appendOn = async (cluster: Cluster) =>
   (await RespClient.connect(cluster, 'c')).run('APPEND', OLD[0]!, 'x');
 
-for (const [name, { fault, delayMs = 0, isMixed, appended = ':5' }] of Object.entries(LOST_HOLDS))
+for (const [name, { fault, delayMs = 0, appended = ':5' }] of Object.entries(LOST_HOLDS))
   t.test(`a flush deletes a key that an atomic operation has extended, if ${name}`, async (t) => {
     const cluster = await filled();
-    if (isMixed) t.teardown(withOldPeers());
     const holds = t.capture(FlushFences.prototype, 'hold', FlushFences.prototype.hold);
     const redis = await RespClient.connect(cluster, 'a');
     // The fault begins before b's report arrives.
@@ -269,14 +256,12 @@ for (const [name, { fault, delayMs = 0, isMixed, appended = ':5' }] of Object.en
     t.strictSame(await keysOn(cluster, 'b'), []);
   });
 
-for (const [name, isUsed, isMixed] of [
-  ['succeeds if no operation has passed it', false, false],
-  ['fails if an operation has passed it', true, false],
-  ['fails if a member of release 0.5.0 may have passed it', true, true],
+for (const [name, isUsed] of [
+  ['succeeds if no operation has passed it', false],
+  ['fails if an operation has passed it', true],
 ] as const)
   longTest(`a flush whose fence has lapsed spares later writes, and ${name}`, async (t) => {
     const cluster = await filled();
-    if (isMixed) t.teardown(withOldPeers());
     const finish = await stalledFlush(cluster);
     await listerOn(cluster).write(['later']);
     await stallOf(11_000)(cluster, async () => isUsed && appendOn(cluster));

@@ -2,7 +2,7 @@
 import { definite, indefinite, KvError } from '../../base/errors.js';
 import { majority } from '../../membership/config/cluster-config.js';
 import type { Timer } from '../../ports/clock.js';
-import { FENCE_LEASE_MS, type FlushScope } from '../../replication/coordinator/flush-fences.js';
+import type { FlushScope } from '../../replication/coordinator/flush-fences.js';
 import type { Placement, ReplicaPeer } from '../../replication/peer.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import { isObservable } from '../backup/clock-advance.js';
@@ -33,8 +33,6 @@ export class Fence {
   readonly #hold: Hold;
   readonly #scope: FlushScope;
   #renewal: Timer | undefined;
-  #renewedMs = 0;
-  #hasMissedRenewal = false;
 
   private constructor(options: FenceOptions, hold: Hold) {
     const { database, ports } = options;
@@ -149,10 +147,8 @@ export class Fence {
         FLUSH_FENCE,
         step,
         (member, { breached, guarded }) => {
-          // Release 0.5.0 does not report `breached`.
-          if (breached ?? this.#mayHaveLapsed()) names.push(member.name);
-          // An older release guards no fence, but a flush must still succeed during an upgrade.
-          if (guarded !== false) guards.add(member);
+          if (breached !== false) names.push(member.name);
+          if (guarded === true) guards.add(member);
         },
       );
       if (names.length > 0) throw mayRemain(`a stall let its fence lapse on ${names.join(', ')}`);
@@ -185,18 +181,10 @@ export class Fence {
   /** A renewal also informs members that have connected or restarted since. */
   #renewLater(): void {
     const { ports, rounds } = this.#options;
-    this.#renewedMs = ports.clock.monotonicMs();
     this.#renewal = ports.clock.setTimer(RENEWAL_MS, () => {
-      this.#hasMissedRenewal = this.#mayHaveLapsed();
       this.#renewLater();
       void rounds.announce({ step: 'set', ...this.#scope, time: this.time, relays: true });
     });
-  }
-
-  /** Whether this node has ever stalled for nearly as long as the members keep a fence. */
-  #mayHaveLapsed(): boolean {
-    const sinceMs = this.#options.ports.clock.monotonicMs() - this.#renewedMs;
-    return this.#hasMissedRenewal || sinceMs >= FENCE_LEASE_MS - RENEWAL_MS;
   }
 }
 

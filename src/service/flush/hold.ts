@@ -19,8 +19,8 @@ export class Hold {
   readonly #r: number;
   /** The members that an attempt has missed. Later attempts ask them first, so that the others' holds do not lapse meanwhile. */
   readonly #slow = new Set<ReplicaPeer>();
-  /** The members whose reports are in the last attempt's time, and when each was asked (monotonic). */
-  #askedMs = new Map<ReplicaPeer, number>();
+  /** The members whose reports are in the last attempt's time. */
+  #reported = new Set<ReplicaPeer>();
   #lastId = '';
 
   constructor(parts: ClusterParts, rounds: QuorumRounds, r: number) {
@@ -30,7 +30,7 @@ export class Hold {
   }
 
   get members(): ReplicaPeer[] {
-    return [...this.#askedMs.keys()];
+    return [...this.#reported];
   }
 
   /** @returns the fence's time. @throws KvError */
@@ -39,34 +39,29 @@ export class Hold {
     await rounds.awaitReturn(this.members);
     const request = { epoch: placement.epoch, ...scope };
     const coverage = new Coverage(placement, this.#r);
-    const askedMs = new Map<ReplicaPeer, number>();
+    const reported = new Set<ReplicaPeer>();
     let time = 0;
-    const recorder = (nowMs: number) => (member: ReplicaPeer, reply: ReplyOf<typeof FLUSH_HOLD>) => {
-      askedMs.set(member, nowMs);
+    const record = (member: ReplicaPeer, reply: ReplyOf<typeof FLUSH_HOLD>) => {
+      reported.add(member);
       coverage.add(member, reply.nonVoting);
       time = Math.max(time, reply.time);
     };
     const { clock, coordinator } = this.#parts;
     const extraMs = Math.min(EXTRA_HOLD_MS_MAX, 2 * (await this.#slowRoundTripMs()));
     this.#lastId = scope.id;
-    const [failure] = await rounds.askEach(
-      this.#liveSlow(),
-      FLUSH_HOLD,
-      { ...request, extraMs },
-      recorder(clock.monotonicMs()),
-    );
+    const [failure] = await rounds.askEach(this.#liveSlow(), FLUSH_HOLD, { ...request, extraMs }, record);
     if (failure !== undefined) return unheld(failure.member, `did not hold: ${failure.error.message}`);
     const [live, startMs] = [rounds.liveMembers(), clock.monotonicMs()];
     const problem = await rounds.run({
       rpc: FLUSH_HOLD,
-      requestFor: (member) => (askedMs.has(member) ? undefined : request),
-      onReply: recorder(startMs),
+      requestFor: (member) => (reported.has(member) ? undefined : request),
+      onReply: record,
       hasQuorum: () => coverage.isComplete,
     });
     if (clock.monotonicMs() - startMs > holdMsOf(coordinator.roundTrips)) await rounds.awaitReturn(live);
     // A later report is not in the time.
-    this.#askedMs = new Map(askedMs);
-    const missed = rounds.liveMembers().filter((member) => !askedMs.has(member));
+    this.#reported = new Set(reported);
+    const missed = rounds.liveMembers().filter((member) => !reported.has(member));
     for (const member of missed) this.#slow.add(member);
     return coverage.check(problem) ?? (missed[0] && unheld(missed[0], `did not hold${problem}`)) ?? time;
   }
@@ -99,14 +94,9 @@ export class Hold {
   }
 
   async #confirmOn(members: ReplicaPeer[], step: FenceStep): Promise<Retry | undefined> {
-    const { clock, coordinator } = this.#parts;
     let lapsed: ReplicaPeer | undefined;
     const failures = await this.#rounds.askEach(members, FLUSH_FENCE, step, (member, { held }) => {
-      const askedMs = this.#askedMs.get(member);
-      // Release 0.5.0 does not report `held`, so only the elapsed time can tell.
-      const isKept =
-        askedMs !== undefined && (held ?? clock.monotonicMs() - askedMs < holdMsOf(coordinator.roundTrips));
-      if (!isKept) lapsed = member;
+      if (held !== true || !this.#reported.has(member)) lapsed = member;
     });
     if (lapsed !== undefined) return unheld(lapsed, 'lost its hold in a stall or a restart');
     const failure = failures.find(({ error }) => !isBehindFence(error));

@@ -21,7 +21,7 @@ export const userKey = s.where(
 );
 
 export const FLUSH_HOLD = peerRpc('FLUSH_HOLD', 0x88, {
-  /** `extraMs` lengthens the hold, for a slow link. Release 0.5.0 ignores it. */
+  /** `extraMs` lengthens the hold, for a slow link. */
   request: s.map({ epoch: senderEpoch, ...scope, extraMs: s.optional(s.integer(0, EXTRA_HOLD_MS_MAX)) }),
   /** `time` is at least that of every version that the member has issued or accepted. */
   reply: s.map({ time, nonVoting: s.array(slotSchema) }),
@@ -35,7 +35,7 @@ export const FLUSH_FENCE = peerRpc('FLUSH_FENCE', 0x89, {
     set: { ...scope, time, relays: s.boolean, ifHeld: s.optional(s.boolean) },
     end: { id, relays: s.boolean },
   }),
-  /** The reply to `set` is a `FenceReport`, of which release 0.6.0 omits `guarded`, and 0.5.0 everything. */
+  /** The reply to `set` is a `FenceReport`. The other replies are empty. */
   reply: s.map({
     held: s.optional(s.boolean),
     breached: s.optional(s.boolean),
