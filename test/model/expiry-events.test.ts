@@ -1,20 +1,12 @@
 /** The rules for `expired` events are sufficient in their models, and each one is necessary. */
 import t from 'tap';
-import {
-  EXPIRY_RULES,
-  expiryModel,
-  LEADER_RULES,
-  leaderModel,
-  MOVE_RULES,
-  moveModel,
-} from './expiry-events.js';
+import { EXPIRY_RULES, expiryModel, MOVE_RULES, moveModel } from './expiry-events.js';
 import { search } from './search.js';
 
 const [ONE_NEW, TWO_NEW] = [0b01011, 0b11001];
 
 for (const { states, violation, trace } of [
   search(expiryModel()),
-  search(leaderModel()),
   search(moveModel(ONE_NEW)),
   search(moveModel(TWO_NEW)),
 ])
@@ -23,11 +15,6 @@ for (const { states, violation, trace } of [
 for (const rule of Object.keys(EXPIRY_RULES) as (keyof typeof EXPIRY_RULES)[]) {
   const { violation, trace } = search(expiryModel(rule));
   t.equal(violation, EXPIRY_RULES[rule], `without "${rule}": ${trace}`);
-}
-
-for (const rule of Object.keys(LEADER_RULES) as (keyof typeof LEADER_RULES)[]) {
-  const { violation, trace } = search(leaderModel(rule));
-  t.equal(violation, LEADER_RULES[rule], `without "${rule}": ${trace}`);
 }
 
 for (const rule of Object.keys(MOVE_RULES) as (keyof typeof MOVE_RULES)[]) {

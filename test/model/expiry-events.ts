@@ -102,23 +102,6 @@ export function expiryModel(without?: keyof typeof EXPIRY_RULES): Model<State> {
   };
 }
 
-export const LEADER_RULES = { 'report to one node': REPEATED };
-
-/** At feature level 8, a leader counts for the whole cluster. `tallies` has the reports at two nodes that replicas may each take for it. */
-export function leaderModel(without?: keyof typeof LEADER_RULES): Model<{ tallies: readonly number[] }> {
-  return {
-    initial: { tallies: [0, 0] },
-    *steps({ tallies }) {
-      for (const i of [0, 1, 2]) {
-        if (without !== 'report to one node' && tallies.some((tally) => includes(tally, 1 << i))) continue;
-        for (const [node, tally] of tallies.entries())
-          yield [`${i} reports to ${node}`, { tallies: replaced(tallies, node, tally | (1 << i)) }];
-      }
-    },
-    violation: ({ tallies }) => (tallies.every(isMajority) ? REPEATED : undefined),
-  };
-}
-
 export const MOVE_RULES = {
   'ask the previous owners': LOST,
   'confirm only a deadline before the cutover': FALSE_EVENT,

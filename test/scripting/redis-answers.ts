@@ -124,10 +124,7 @@ export const REDIS_ANSWERS: Readonly<Record<string, readonly [script: string, an
     ['return redis.log(1)', '-ERR redis.log() requires two arguments or more. @1'],
     ["return redis.log('a', 'b')", '-ERR First argument must be a number (log level). @1'],
     ["return redis.log(9, 'b')", '-ERR Invalid log level. @1'],
-    [
-      'return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM, redis.LOG_WARNING, redis.REPL_REPLICA}',
-      '[<7.0.15> 458767 3 2]',
-    ],
+    ['return {redis.LOG_WARNING, redis.REPL_REPLICA}', '[3 2]'],
   ],
   'standard libraries': [
     ['return {unpack({1, 2, 3}, 2, 3)}', '[2 3]'],

@@ -14,7 +14,7 @@ t.test('echoed arguments are unchanged', async (t) => {
 t.test('HELLO describes the server, and selects the protocol', async (t) => {
   const client = new Rig().connect();
   const fields =
-    '$6\r\nserver\r\n$6\r\nquoral\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n$5\r\nproto\r\n:N\r\n$2\r\nid\r\n:1\r\n' +
+    '$6\r\nserver\r\n$6\r\nquoral\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:N\r\n$2\r\nid\r\n:1\r\n' +
     '$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n';
   t.equal(await client.line('HELLO'), `*14\r\n${fields.replace(':N', ':2')}`);
   t.equal(await client.line('HELLO 3'), `%7\r\n${fields.replace(':N', ':3')}`);

@@ -59,7 +59,7 @@ t.test('INFO has the fields that redis-cli --stat and clients read', async (t) =
   await client.line('PING');
   const info = await fields(client);
   const expected: Readonly<Record<string, string>> = {
-    redis_version: '7.0.15',
+    redis_version: '7.4.0',
     redis_mode: 'standalone',
     server_name: 'quoral',
     quoral_version: '1.2.3',

@@ -3,6 +3,8 @@ import t from 'tap';
 import { Collection } from '../../../src/collections/collection.js';
 import { parseCollection } from '../../../src/collections/parse.js';
 import { decodePart } from '../../../src/collections/parts.js';
+import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.js';
+import { COLLECTION_PROGRAM } from '../../../src/service/programs/collection-transaction.js';
 import { unpackRecords } from '../../../src/wire/backup-records.js';
 import { BACKUP } from '../../../src/wire/message-type.js';
 import { clientOf } from '../../cli/restore/rig.js';
@@ -52,6 +54,17 @@ t.test('a consumer that polls is not idle, and most polls write nothing', async 
     await client.lines('XADD s * a 3', read('unfed'));
     t.strictSame((await timesOf(client)).unfed, [0, 0]);
   }
+});
+
+t.test('a forwarded command tells a peer of the previous release to record polls', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const { collections } = cluster.machine('a').node!.host!.service;
+  const args = ['g', 'c', '0', '1-1'].map((word) => Buffer.from(word));
+  const command = COLLECTION_COMMANDS.get('xclaim')!;
+  t.equal(collections.commandOperation(command, args, 2).hasConsumerTimes, true);
+  const settings = { ...collections.settingsFor(command), protocol: 2 } as const;
+  const input = COLLECTION_PROGRAM.input.write({ command: command.name, args, settings });
+  t.matchStrict(input, { settings: { hasConsumerTimes: true } });
 });
 
 t.test('a stream leaves the cluster in the form that earlier releases accept', async (t) => {
