@@ -71,7 +71,6 @@ t.test('imports from higher layers, siblings or outside are reported', async (t)
     ['src/replication/replica.ts', '../node/node.js', /layer 4.*layer 7/],
     ['src/gateway/session.ts', '../node/node.js', /layer 6.*layer 7/],
     ['src/gateway/session.ts', '../replication/coordinator.js', /go through src\/service/],
-    ['src/gateway/session.ts', '../legacy-retries/legacy-retries.js', /its sibling/],
     ['src/version/record.ts', '../wire/frame.js', /sibling/],
     ['src/wire/frame.ts', '../ring/hash.js', /sibling/],
     ['src/ring/hash.ts', '../version/version.js', /sibling/],

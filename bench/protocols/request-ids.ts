@@ -1,5 +1,4 @@
 /** Gives the increments of one connection request ids, as the client library does. */
-import { randomBytes } from 'node:crypto';
 import { NodeClock } from '../../src/client/transport/node-clock.js';
 import { systemRandom } from '../../src/os/system-random.js';
 import type { Clock } from '../../src/ports/clock.js';
@@ -30,10 +29,9 @@ export class RequestIds {
     else this.#nodeClock?.observe(replyTime(body));
   }
 
-  /** The id fields of a CHANGE: a legacy id for nodes that accept no request ids. */
+  /** The id field of a CHANGE. The WELCOME must have arrived. */
   open(entry: number, key: Uint8Array): Body {
-    if (this.#nodeClock === undefined) return { id: randomBytes(16) };
-    const request = this.#issuer.open(key, this.#nodeClock.stamp(this.#clock.monotonicMs()));
+    const request = this.#issuer.open(key, this.#nodeClock!.stamp(this.#clock.monotonicMs()));
     this.#open[entry] = request;
     return { request: requestIdField(this.#issuer.attempt(request, false)) };
   }

@@ -51,12 +51,6 @@ export function defaultTimeoutMs(roundTripMs: number): number {
 }
 
 /**
- * How long a request with a legacy id may take, including all attempts. Replicas remember the id for twice as long,
- * which allows for an attempt that the network delays by the same amount.
- */
-export const LEGACY_REQUEST_MS_MAX = REQUEST_TIMEOUT_MS_MAX / 2;
-
-/**
  * Most keys in a small transaction that writes several keys, including those that it only reads or watches. BullMQ removes 1000 jobs in one
  * script, with six keys or more each.
  */

@@ -258,7 +258,7 @@ export class Dispatcher implements NodeListener {
   /** No attempt has taken effect, or ever will. The write starts over as a transaction. */
   #onTooLong(request: Request, connection: ClientConnection): void {
     this.#ids.close(request);
-    request.attemptsInDoubt = 0;
+    request.isInDoubt = false;
     request.body = { ...request.body, long: true };
     if (this.#mayExtendDeadline(request)) request.deadlineMs = this.#clock.monotonicMs() + request.timeoutMs;
     this.#sendAgain(request, connection);
@@ -308,7 +308,6 @@ export class Dispatcher implements NodeListener {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
-    if (!error.definite) this.#ids.onIndeterminateReply(request);
     if (error.code === 'QUORUM_TIMEOUT') this.#slow.onTimeout(request, nowMs, this.timeouts);
     if (error.code === 'AUTH_REQUIRED') connection.node.onLoginRevoked(connection);
     this.#onAttemptFailed(request, error, nowMs);
@@ -352,7 +351,6 @@ export class Dispatcher implements NodeListener {
     request.sentAtMs = nowMs;
     const hasId = request.type === CHANGE && this.#settings.retries > 0 && !request.isLongWrite;
     let idFields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
-    // Nodes would count the field as content of a request with a legacy id, which must not differ between attempts.
     if (request.requestId !== undefined && this.#pool.routesByDistance(request))
       idFields = { ...idFields, redirect: true };
     connection.inFlight++;
@@ -367,9 +365,8 @@ export class Dispatcher implements NodeListener {
     this.#wakeAt(request, nowMs + this.timeouts.silenceMs, nowMs);
   }
 
-  /** Nodes remember a legacy id only for a few seconds. */
-  #mayExtendDeadline({ inheritsTimeout, background, legacyId }: Request): boolean {
-    return inheritsTimeout && !this.#settings.isTimeoutGiven && !background && legacyId === undefined;
+  #mayExtendDeadline({ inheritsTimeout, background }: Request): boolean {
+    return inheritsTimeout && !this.#settings.isTimeoutGiven && !background;
   }
 
   /** The node ends the requests that do not wait by their own budgets. One that has waited gets a fresh timeout there too. */
@@ -403,7 +400,7 @@ export class Dispatcher implements NodeListener {
     this.#extendDeadline(request);
     request.failures++;
     const { code, definite: isDefinite } = error;
-    if (!request.isRead && !isDefinite) request.attemptsInDoubt++;
+    if (!request.isRead && !isDefinite) request.isInDoubt = true;
     const { isRepeatable, isInDoubt, failures } = request;
     const delayMs = retryDelayMs(failures, this.#random);
     const isRetryable = mayRetry({
@@ -498,7 +495,7 @@ export class Dispatcher implements NodeListener {
   /** Resends a request to another node, and abandons the current attempt. */
   #failOver(request: Request, from: ClientConnection, nowMs: number): void {
     request.failures++;
-    if (!request.isRead) request.attemptsInDoubt++;
+    if (!request.isRead) request.isInDoubt = true;
     request.lastError = definite(
       'TIMEOUT',
       `${from.label} did not respond for ${this.timeouts.silenceMs} ms`,

@@ -24,11 +24,11 @@ import { opensLink } from '../wire/peer-login-messages.js';
 import type { ClientScheduler } from './client-scheduler.js';
 import type { Admission } from './connection-limit.js';
 import { LoginGate } from './login-gate.js';
-import type { NativeHost } from './native/requests.js';
 import { NativeSession, type OtherFrames } from './native/session.js';
 import { ReadProgress, STUCK_CHECKS_MAX } from './read-progress.js';
 import { NO_MASTER } from './redis/commands/sentinel.js';
 import { RedisSession } from './redis/connection/session.js';
+import type { RedisHost } from './redis/host.js';
 import type { StallGuard } from './stall-guard.js';
 
 const FRAME_FIRST_BYTE_MAX = 1;
@@ -43,7 +43,7 @@ const CUT_OFF = definite('QUORUM_UNAVAILABLE', 'this node is cut off from its pe
 
 export interface InboundOptions {
   readonly flusher: Flusher;
-  readonly host: NativeHost;
+  readonly host: RedisHost;
   readonly onOtherFrame: OtherFrames;
   readonly stallGuard: StallGuard;
   readonly scheduler: ClientScheduler;
@@ -201,7 +201,6 @@ export class InboundConnection implements ConnectionHandler {
     this.#held.push(copyBytes(bytes));
     this.#connection.pause();
     if (isWaiting) return true;
-    this.#client?.onHeld(stallGuard.readUpToMs);
     if (account.mayReceive) this.#waitForTurn();
     else account.waitToReceive(() => this.#waitForTurn());
     return true;

@@ -48,11 +48,6 @@ export class StallGuard {
     return this.#clock.isSettling;
   }
 
-  /** The earliest time (monotonic) at which input that arrives now can have been sent. Older input has been read. */
-  get readUpToMs(): number {
-    return this.#tickedMs;
-  }
-
   /** Called every 500 ms. */
   onTick(nowMs: number): void {
     if (!this.#isReconnecting) this.#detectStall(nowMs);

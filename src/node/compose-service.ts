@@ -75,11 +75,7 @@ export function composeService(context: ServiceContext) {
   const streams = new ReplyStreams(leasing, options.pieceBytes);
   const longReads = new LongReads(clock, coordinator, transactions.longQueue, streams);
   const executor = new Executor(clock, hasher, coordinator, log, streams, longReads);
-  const forwarding = new Forwarding(
-    executor,
-    new ReceiptForwarder(executor, random, transactions.inquiries),
-    parts.legacy.forwarder(executor, random),
-  );
+  const forwarding = new Forwarding(executor, new ReceiptForwarder(executor, random, transactions.inquiries));
   const recordSync = new RecordSync({
     links: () => parts.peers.links(),
     isStored: (key) => parts.store.readRemains(executor.keyRef(key).hashHi, key, 0, key.length) !== undefined,

@@ -1,5 +1,4 @@
 /** Builds the parts of a node and connects them: storage, replica, coordinator, membership and peer links. */
-import { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import { ConfigExchange } from '../links/config-exchange.js';
 import { Handshake } from '../links/handshake.js';
 import type { LinkContext } from '../links/link-context.js';
@@ -101,12 +100,8 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     dueIndex,
     orderedKeys: stored.orderedKeys,
   };
-  const legacy = new LegacyRetries(clock, !stored.isNew, (key, time, node) =>
-    replica.acceptor.acceptanceStatusOf(key, time, node),
-  );
-  const replica: Replica = new Replica({
+  const replica = new Replica({
     ...held,
-    legacyTable: legacy.table,
     flushFences: stored.flushFences,
     diskBacklog: options.diskBacklog,
     clock,
@@ -153,7 +148,6 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     placement: EMPTY_PLACEMENT,
     work: new WorkBudget(clock, options.workLimits),
     roundTrips,
-    legacyCheck: legacy.check,
     requestsMax: options.requestsMax,
     namedRecordBytesMin: options.namedRecordBytesMin,
     twoPhaseAfterConflictsMs: options.twoPhaseAfterConflictsMs,
@@ -211,7 +205,6 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     isSound,
     diskWatch,
     descriptors,
-    legacy,
     isNew: stored.isNew,
     corruptRecovery: recovery,
     history,

@@ -1,6 +1,5 @@
 /** The interfaces of a node's components and of its environment. `compose.ts` builds the components. */
 
-import type { LegacyRetries } from '../legacy-retries/legacy-retries.js';
 import type { Handshake } from '../links/handshake.js';
 import type { LinkContext } from '../links/link-context.js';
 import type { PeerLink } from '../links/peer-link.js';
@@ -82,7 +81,6 @@ export interface NodeParts extends ClusterParts, PageCopyParts {
   readonly corruptRecovery: CorruptRecovery;
   readonly history: LogHistory;
   readonly witnessed: WitnessedPositions;
-  readonly legacy: LegacyRetries;
   readonly heldVersions: HeldVersions;
   readonly hints: Hints;
   readonly agreement: Agreement;

@@ -30,7 +30,6 @@ export interface PeerRpcTargets
       | 'clock'
       | 'coordinator'
       | 'hybridClock'
-      | 'legacy'
       | 'replica'
       | 'transactions'
       | 'witnessed'
@@ -74,7 +73,6 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.flushes,
     targets.forwarding,
     targets.hintReceiver,
-    targets.legacy,
     targets.levelUpgrade,
     targets.moving,
     targets.outageEvents,

@@ -208,6 +208,10 @@ export class Service {
     return this.#backend.executor.clockField();
   }
 
+  refusal(): Body {
+    return this.#backend.executor.refusal();
+  }
+
   /** The reply to a CHANGE that was refused or redirected. Rethrows any other error. */
   refusalOf(error: unknown): Body {
     return this.#backend.executor.refusalOf(error);

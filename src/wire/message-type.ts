@@ -96,8 +96,6 @@ export const FLAG_ANY_TYPE = 2;
 export const FLAG_EXPIRY_ABSOLUTE = 1;
 /** SET: an upper bound on the version time precedes the value. */
 export const FLAG_BOUNDED = 2;
-/** CHANGE: the legacy id is only a fallback, so a node that accepts request ids refuses the attempt. */
-export const FLAG_FALLBACK = 1;
 /** DONE, APPLIED: the write replaced a live record. */
 export const FLAG_EXISTED = 1;
 /** APPLIED: the body ends with the version that a tombstone replaced. */

@@ -41,7 +41,7 @@ export const requestIdSchema = s.described(
 const CLOCK = s.tuple(s.count, s.count);
 const VERSION_TIME = s.tuple(s.count);
 
-/** The `clock` field, from which clients choose stamps. A node sends it only if it accepts request ids. */
+/** The `clock` field, from which clients choose stamps. */
 export function clockField({ physical, logical }: ClockReading): unknown[] {
   return [physical, logical];
 }

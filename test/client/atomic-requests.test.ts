@@ -1,7 +1,9 @@
 /** What atomic operations of the library look like on the wire, and which of them are sent again. */
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
-import { CHANGE, FLAG_FALLBACK } from '../../src/wire/message-type.js';
+import { CHANGE } from '../../src/wire/message-type.js';
+import { requestIdSchema } from '../../src/wire/request-id.js';
+import { parse } from '../../src/wire/schema.js';
 import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
 
 const version = { time: 2 ** 52 + 5, node: 0xfffffffe };
@@ -73,11 +75,12 @@ async function answering(...answers: ((request: Received) => void)[]) {
     };
   }
   const attempts = () => cluster.received.map((request) => bodyOf(request) as Record<string, unknown>);
-  return { cluster, kv, attempts };
+  const ids = () => attempts().map(({ request }) => parse(requestIdSchema, request)!);
+  return { cluster, kv, attempts, ids };
 }
 
 t.test('after a definite error, an operation restarts with its remaining time', async (t) => {
-  const { cluster, kv, attempts } = await answering(
+  const { cluster, kv, attempts, ids } = await answering(
     (request) => request.error('CLOCK_NOT_READY', true),
     (request) => request.error('QUORUM_CONTESTED', true),
     (request) => request.result({ value: '5' }),
@@ -86,17 +89,14 @@ t.test('after a definite error, an operation restarts with its remaining time', 
   const [first, second, third] = attempts();
   t.not(cluster.received[1]!.node, cluster.received[0]!.node, 'at another node');
   t.ok(Number(first!.budget) > Number(second!.budget) && Number(second!.budget) > Number(third!.budget));
-  const ids = attempts().map(({ id }) => Buffer.from(id as Uint8Array).toString('hex'));
-  t.equal(new Set(ids).size, 3);
-  t.ok(ids.every((id) => /^[\da-f]{32}$/.test(id)));
   t.strictSame(
-    attempts().map(({ age }) => age),
-    [undefined, undefined, undefined],
+    ids().map(({ sequence, isRetry }) => [sequence, isRetry]),
+    [1, 2, 3].map((sequence) => [sequence, false]),
   );
 });
 
 t.test('after an indeterminate error, a retry keeps its request id', async (t) => {
-  const { cluster, kv, attempts } = await answering(
+  const { cluster, kv, ids } = await answering(
     (request) => request.node.drop(),
     (request) => request.error('QUORUM_CONTESTED', false),
     (request) => request.error('QUORUM_CONTESTED', false),
@@ -104,76 +104,31 @@ t.test('after an indeterminate error, a retry keeps its request id', async (t) =
     (request) => request.result({ value: '5' }),
   );
   t.equal(await cluster.run(kv.increment('k')), 5);
-  const [first, ...others] = attempts();
-  t.equal(others.length, 4, 'once per unresolved attempt');
-  t.equal(first!.age, undefined);
-  let before = 0;
-  for (const { id, age } of others) {
-    t.strictSame(id, first!.id);
-    t.ok(Number.isInteger(age) && Number(age) > before, `${age}`);
-    before = Number(age);
-  }
+  const [first, ...others] = ids();
+  t.equal(first!.isRetry, false);
+  t.strictSame(others, new Array(4).fill({ ...first, isRetry: true }), 'once per unresolved attempt');
 });
 
-t.test('attempts with a legacy id have the same content when the routing changes between them', async (t) => {
-  const cluster = new ScriptedCluster();
-  const { members } = cluster.config;
-  cluster.config = { ...cluster.config, members: members.map((each) => ({ ...each, zone: each.name })) };
-  const kv = await cluster.connect({ zone: 'n1' });
-  await cluster.warm(kv);
-  for (const node of cluster.nodes) node.script = () => true;
-  const sum = kv.increment('k');
-  await cluster.pass(2);
-  // The new ring has no member in the client's zone.
-  cluster.reconfigure(cluster.nodes);
-  await cluster.run(kv.ring());
-  cluster.received[0]!.node.drop();
-  await cluster.pass(100);
-  cluster.received[1]!.result({ value: '5' });
-  t.equal(await cluster.run(sum), 5);
-  const [first, retry] = cluster.received.map(bodyOf).map(({ age: _age, budget: _budget, ...rest }) => rest);
-  t.strictSame(retry, first, 'nodes compare a checksum of the content');
-});
-
-t.test('which attempts with a legacy id a node with receipts must refuse', async (t) => {
-  const lost = (request: Received) => request.node.drop();
-  const failed = (request: Received) => request.error('CLOCK_NOT_READY', true);
-  const undecided = (request: Received) => request.error('QUORUM_CONTESTED', false);
-  for (const [answers, expected] of [
-    [[failed], [true, true]],
-    [
-      [lost, failed],
-      [true, false, false],
-    ],
-    [
-      [lost, lost],
-      [true, false, true],
-    ],
-    [
-      [lost, undecided],
-      [true, false, true],
-    ],
-    [
-      [undecided, lost],
-      [true, false, false],
-    ],
-  ] as const) {
-    const { cluster, kv } = await answering(...answers, (request) => request.result({ value: '5' }));
-    await cluster.run(kv.increment('k'));
-    const flagged = cluster.received.map(({ frame }) => frame.flags === FLAG_FALLBACK);
-    t.strictSame(flagged, expected, answers.map(({ name }) => name).join(', '));
-  }
+t.test('without a clock in WELCOME, the stamp is the lowest until a refusal brings one', async (t) => {
+  const { cluster, kv, ids } = await answering(
+    (request) => request.result({ refused: true, clock: [0, 2 ** 40] }),
+    (request) => request.result({ value: '5' }),
+  );
+  t.equal(await cluster.run(kv.increment('k')), 5);
+  t.strictSame(
+    ids().map(({ stamp }) => stamp),
+    [1, 2 ** 40 + 1],
+  );
 });
 
 t.test('an operation fails over from a silent node', async (t) => {
-  const { cluster, kv, attempts } = await answering(
+  const { cluster, kv, ids } = await answering(
     () => {},
     (request) => request.result({ length: 1 }),
   );
   t.equal(await cluster.run(kv.append('k', 'v')), 1);
-  const [first, second] = attempts();
-  t.strictSame(second!.id, first!.id);
-  t.ok(Number(second!.age) >= 500);
+  const [first, second] = ids();
+  t.strictSame(second, { ...first, isRetry: true });
 });
 
 t.test('a definite error after an in-doubt attempt is reported as indefinite', async (t) => {
@@ -204,16 +159,15 @@ t.test('with retries: 0 an atomic operation is sent once, without an id', async 
   t.strictSame(cluster.received.map(bodyOf), [{ op: 'increment', by: '1', budget: 2000 }]);
 });
 
-t.test('retries end within the deduplication window', async (t) => {
-  const { cluster, kv, attempts } = await answering(
+t.test('retries go on until the timeout', async (t) => {
+  const { cluster, kv } = await answering(
     ...Array.from({ length: 200 }, () => (request: Received) => request.error('QUORUM_CONTESTED', false)),
   );
   const startMs = cluster.clock.monotonicMs();
   const error = await cluster.failure<KvError>(kv.increment('k', 1, { timeoutMs: 10_000 }));
   t.matchStrict(error, { code: 'QUORUM_CONTESTED', definite: false });
   const tookMs = cluster.clock.monotonicMs() - startMs;
-  t.ok(tookMs > 4500 && tookMs < 5100, `${tookMs} ms`);
-  t.ok(attempts().every(({ age }) => Number(age ?? 0) < 5000));
+  t.ok(tookMs > 9000 && tookMs < 10_100, `${tookMs} ms`);
 });
 
 t.test('values count against the bytes in flight', async (t) => {

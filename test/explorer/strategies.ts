@@ -201,11 +201,6 @@ const calling =
   (needs: Needs): Needs =>
   (drawn) => ({ ...needs(drawn), isAtomic: true });
 
-/** Attempts may be delayed for any time, which takes receipts. */
-const delaying =
-  (needs: Needs): Needs =>
-  (drawn) => ({ ...calling(needs)(drawn), isLevelHeld: false });
-
 /** Tombstones are collected at once. */
 const shrinkingAndCollecting: Needs = (drawn) => ({ ...shrinking(drawn), graceMs: BRIEF_GRACE_MS });
 
@@ -215,18 +210,18 @@ function isOrdered({ kind }: Offer): boolean {
 
 /** They are many and alike, so each is drawn less often. */
 const RETRYING: readonly Strategy[] = [
-  playing('late first attempt', retries.lateFirstAttempt, delaying(replaceable)),
-  playing('late retry', retries.lateRetry, delaying(replaceable)),
+  playing('late first attempt', retries.lateFirstAttempt, calling(replaceable)),
+  playing('late retry', retries.lateRetry, calling(replaceable)),
   playing('late after no change', retries.lateAfterNoChange, calling(replaceable)),
   playing('late reply', retries.lateReply, calling(replaceable)),
   playing('late forwarded attempt', retries.lateForwarded, calling(replaceable)),
-  playing('late after its receipt', retries.lateAfterReceipt, delaying(replaceable)),
-  playing('late after collection', retries.lateAfterCollection, delaying(collecting)),
-  playing('late after wipes', retries.lateAfterWipes, delaying(collecting)),
-  playing('late after an old tombstone', retries.lateAfterOldTombstone, delaying(collecting)),
-  playing('late after a move', retries.lateAfterMove, delaying(shrinkingAndCollecting)),
-  playing('retry after eviction', retries.retryAfterEviction, delaying(replaceable)),
-  playing('overwritten at once', retries.overwrittenAtOnce, delaying(replaceable)),
+  playing('late after its receipt', retries.lateAfterReceipt, calling(replaceable)),
+  playing('late after collection', retries.lateAfterCollection, calling(collecting)),
+  playing('late after wipes', retries.lateAfterWipes, calling(collecting)),
+  playing('late after an old tombstone', retries.lateAfterOldTombstone, calling(collecting)),
+  playing('late after a move', retries.lateAfterMove, calling(shrinkingAndCollecting)),
+  playing('retry after eviction', retries.retryAfterEviction, calling(replaceable)),
+  playing('overwritten at once', retries.overwrittenAtOnce, calling(replaceable)),
   playing('receipt at one replica', retries.receiptAtOneReplica, calling(replaceable)),
   playing('outcome unknown', retries.outcomeUnknown, calling(replaceable)),
 ].map((strategy) => ({ ...strategy, weight: 0.5 }));

@@ -24,7 +24,7 @@ t.test('only a client that knows WRONG_TYPE gets it', async (t) => {
     (client) => client.get('h'),
     (client) => client.call(SCAN, { values: true }),
     (client) => client.call(CHANGE, { op: 'increment' }, 'h'),
-    (client) => client.call(CHANGE, { op: 'delete', get: true, id: new Uint8Array(16) }, 'h'),
+    (client) => client.call(CHANGE, { op: 'delete', get: true }, 'h'),
     (client) => client.call(TRANSACT, { operations: [{ key, op: 'get' }] }),
   ];
   for (const request of requests) {

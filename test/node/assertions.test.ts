@@ -2,7 +2,6 @@
 import t, { type Test } from 'tap';
 import { assert, indefinite } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX } from '../../src/base/limits.js';
-import { CALL_FATE } from '../../src/legacy-retries/rpcs.js';
 import { Agreement } from '../../src/membership/agreement.js';
 import { SlotOwners } from '../../src/membership/config/slot-owners.js';
 import { Vouching } from '../../src/replication/anti-entropy/vouching.js';
@@ -25,7 +24,6 @@ import { Batches } from '../../src/transactions/sharing/batches.js';
 import { Series } from '../../src/transactions/sharing/series.js';
 import { readResult } from '../../src/wire/peer-rpc.js';
 import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { add, bytes, get, sessionOn } from '../transactions/rig.js';
@@ -186,8 +184,6 @@ t.test('an oversized key from a peer is refused before it reaches an assertion',
   await cluster.run(20);
   const peer = await impostor(cluster);
   const key = new Uint8Array(KEY_BYTES_MAX + 1);
-  const fate = { ballot: [9, 1], calls: [], slot: 0, version: [8, 1], key, hash: [0, 0] };
-  t.equal(brief(await cluster.until(peer.call(CALL_FATE.type, fate))), 'BAD_REQUEST!');
   const lookup = {
     backup: 'b',
     isLookup: true,

@@ -22,19 +22,6 @@ for (const pauseMs of [1500, 4000, 7000, 10_000, 10_300, 13_000, 60_000]) {
   });
 }
 
-t.test('a request that is sent after a long stall is not mistaken for an old one', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c'] });
-  const client = cluster.client('b');
-  await cluster.until(client.set('k', 'v'));
-  cluster.pause('b');
-  const held = client.get('k');
-  await cluster.run(60_000);
-  cluster.resume('b');
-  await cluster.until(held);
-  const answer = await cluster.until(client.append('k', '+', { id: new Uint8Array(16) }));
-  t.matchStrict(answer, { kind: 'value', value: 'v' });
-});
-
 t.test('a handshake that arrives in pieces does not wait with the clients', async (t) => {
   const body = encodeBody({ protocol: 1, role: 'peer', name: 'x' });
   const hello = rawFrame({ type: HELLO, flags: 0, id: 1, key: new Uint8Array(0), body });

@@ -2,7 +2,6 @@
  * Clients count while one node after the other is killed with kill −9, and send again what was not answered, to whichever node. Each
  * increment takes effect once: the counters are what was acknowledged, and no two increments get the same answer.
  */
-import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { SystemClock } from '../../src/os/system-clock.js';
@@ -11,12 +10,13 @@ import { CHANGE } from '../../src/wire/message-type.js';
 import { FrameClient } from '../support/frame-client.js';
 import { inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
+import { attemptsOf } from '../support/request-ids.js';
 
 const CLIENTS = 20;
 const COUNTERS = 30;
 const KILLS = inFull(4, 2);
 const BUDGET_MS = 1000;
-/** A call is good for five seconds, the last try included. */
+/** How long an increment is retried. */
 const TRIED_MS_MAX = 3900;
 
 class Counter {
@@ -40,19 +40,23 @@ t.test('every increment takes effect once, whichever node is killed', async (t) 
   const increment = async (
     clients: readonly FrameClient[],
     counter: Counter,
-    first: number,
+    number: number,
+    sequence: number,
   ): Promise<void> => {
     const startMs = performance.now();
-    const id = randomBytes(16);
+    const { first, retry } = attemptsOf(number, sequence, Date.now());
     for (let tries = 0, isOpen = false; ; tries++) {
-      const age = tries === 0 ? 0 : Math.ceil(performance.now() - startMs);
-      if (age > TRIED_MS_MAX) {
+      if (performance.now() - startMs > TRIED_MS_MAX) {
         if (isOpen) counter.unknown++;
         return;
       }
-      const client = clients[(first + tries) % clients.length]!;
-      const asked = client.call(CHANGE, { op: 'increment', id, age, budget: BUDGET_MS }, counter.key);
-      const answer = await asked;
+      const client = clients[(sequence + tries) % clients.length]!;
+      const body = { op: 'increment', budget: BUDGET_MS, ...(isOpen ? retry : first) };
+      const answer = await client.call(CHANGE, body, counter.key);
+      if (answer.kind === 'result' && answer.body.refused === true) {
+        if (isOpen) counter.unknown++;
+        return;
+      }
       if (answer.kind === 'result') {
         if (isOpen) repeated++;
         counter.sums.push(Number(answer.body.value));
@@ -67,7 +71,8 @@ t.test('every increment takes effect once, whichever node is killed', async (t) 
     const clients = cluster.addresses.map(
       (address) => new FrameClient(new SystemClock(), new TcpNetwork(), address),
     );
-    for (let i = number; !end.signal.aborted; i++) await increment(clients, counters[i % COUNTERS]!, i);
+    for (let i = number + 1; !end.signal.aborted; i++)
+      await increment(clients, counters[i % COUNTERS]!, number + 1, i);
     for (const client of clients) client.close();
   };
   const running = Promise.all(Array.from({ length: CLIENTS }, (_, number) => run(number)));

@@ -2,7 +2,6 @@
 
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { CHECKED_ID_BYTES } from '../../src/legacy-retries/attempt-table.js';
 import { FULL_VOTE_LEVEL } from '../../src/membership/config/feature-level.js';
 import { EMPTY_PLACEMENT } from '../../src/node/placement.js';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
@@ -14,7 +13,6 @@ import type { KeyRef } from '../../src/ring/key-ref.js';
 import { slotOf } from '../../src/ring/slot.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
-import { legacyReplica } from '../legacy-retries/legacy-replica.js';
 import { testStorage } from '../storage/fixtures/test-storage.js';
 import { SAME_HASH } from '../support/colliding-keys.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from './replica-rig.js';
@@ -208,38 +206,6 @@ t.test('old promises are merged into one range that no release removes', async (
     t.equal(await verdict(rig, 12), 'stale passed');
     t.equal(await verdict(rig, 18), 'stale passed', 'the gaps are forgotten');
   }
-});
-
-t.test('a retry with the same legacy id learns that the superseded proposal was accepted', async (t) => {
-  const rig = await replicaRig();
-  const fate = () => rig.replica.acceptor.acceptanceStatusOf(rig.key('k'), 20, 2);
-  await promised(rig, 20);
-  legacyReplica(rig).attempts.record({
-    slot: slotOf(HASH_HI),
-    ballot: { time: 20, node: 2 },
-    requests: [new Uint8Array(CHECKED_ID_BYTES)],
-    replicas: 3,
-  });
-  await applied(rig, 25);
-  t.equal(fate(), 'never');
-  t.equal(await applied(rig, 20), '1 applied');
-  t.equal(fate(), 'taken');
-});
-
-t.test('a legacy ballot that may have been denied to a later proposer stays denied', async (t) => {
-  const rig = await replicaRig();
-  await promised(rig, 20);
-  const calls = [new Uint8Array(CHECKED_ID_BYTES)];
-  legacyReplica(rig).attempts.record({
-    slot: slotOf(HASH_HI),
-    ballot: { time: 20, node: 2 },
-    requests: calls,
-    replicas: 3,
-  });
-  await applied(rig, 25);
-  await promised(rig, 30);
-  t.equal(rig.replica.acceptor.acceptanceStatusOf(rig.key('k'), 20, 2), 'never');
-  t.equal(await verdict(rig, 20), 'stale passed');
 });
 
 t.test('an abandoned promise that blocks a write is reported', async (t) => {

@@ -1,7 +1,6 @@
 /** A replica and its storage on a virtual clock and disk, with a client that records the replies. */
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
-import { TransferableAttemptTable } from '../../src/legacy-retries/legacy-retries.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { FlushFences } from '../../src/replication/coordinator/flush-fences.js';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
@@ -145,7 +144,6 @@ export async function replicaRig(
     dueIndex,
     promises,
     orderedKeys: new OrderedKeys({ random: new SeededRandom(1), clock, engine, storage, log }),
-    legacyTable: new TransferableAttemptTable(clock, false),
     onCorrupt,
     onAbandoned: (key) => void abandonedKeys.push(new TextDecoder().decode(key.key())),
   });

@@ -28,7 +28,6 @@ t.test('a part counts as voted once that is stored, and its last key is resolved
       slotsWithNonVotingKeys: silentSlots,
       inherit: nothing,
     },
-    replica: { legacyTable: { takeOver: nothing } },
     state: { config: undefined, identity: { name: 'a' } },
     votes: { withholdOnly: nothing, grant: nothing },
     peers: () => [],

@@ -21,7 +21,6 @@ interface Case {
   readonly unsure?: number;
   readonly lost?: number;
   readonly passed?: number;
-  readonly trustsDenials?: boolean;
   /** Replicas that have said that they did not do it. */
   readonly refused?: number;
   readonly expected: WriteDecision;
@@ -46,7 +45,6 @@ function decide(c: Case): WriteDecision {
   quorum.lost = lost;
   quorum.passed = passed;
   for (let i = 0; i < accepted + unsure + lost; i++) quorum.addPossibleHolder(i);
-  quorum.trustsDenials = c.trustsDenials ?? true;
   quorum.outstanding -= accepted + stale + unsure + lost + refused + passed;
   return quorum.decide();
 }
@@ -89,14 +87,6 @@ table('a two-phase write that an atomic operation may have skipped', [
     expected: UNKNOWN,
   },
   { name: 'a majority did not skip it', twoPhase: true, accepted: 1, stale: 1, passed: 1, expected: DONE },
-  {
-    name: 'denials of older releases during a move',
-    twoPhase: true,
-    accepted: 1,
-    passed: 2,
-    trustsDenials: false,
-    expected: UNKNOWN,
-  },
 ]);
 
 table('W=1', [

@@ -6,21 +6,13 @@
  */
 import t, { type Test } from 'tap';
 import type { KvClient } from '../../src/client/kv-client.js';
-import type { NodeOptions } from '../../src/node/options.js';
 import { CLIENT, KEY, outcomeOf, RetryRig } from './retry-rig.js';
 
 interface Schedule {
   readonly name: string;
   readonly nodeCount?: number;
-  /** Without receipts, nodes assume that an attempt is not delayed for this long. */
-  readonly needsReceipts?: boolean;
-  readonly run: (t: Test, rig: RetryRig, hasReceipts: boolean) => Promise<void>;
+  readonly run: (t: Test, rig: RetryRig) => Promise<void>;
 }
-
-const CLUSTERS: readonly { name: string; hasReceipts: boolean; options: object }[] = [
-  { name: 'with receipts', hasReceipts: true, options: {} },
-  { name: 'with the feature level held', hasReceipts: false, options: { holdFeatureLevel: true } },
-];
 
 /** Long enough for a node to rejoin between two attempts. */
 const PATIENT = { timeoutMs: 10_000 };
@@ -107,7 +99,7 @@ const SCHEDULES: readonly Schedule[] = [
   },
   {
     name: 'an append is applied once when two attempts reach only their own nodes and another append builds on the first',
-    async run(t, rig, hasReceipts) {
+    async run(t, rig) {
       const { cluster, a, b, c } = rig;
       const token = '<retried>';
       const outcome = outcomeOf(rig.kv.append(KEY, token, PATIENT));
@@ -126,9 +118,7 @@ const SCHEDULES: readonly Schedule[] = [
       await cluster.linked();
       cluster.heal();
       const reply = await cluster.until(outcome);
-      // Without receipts no majority accepted the first attempt itself, so the replicas cannot tell whether it took effect.
-      if (hasReceipts || typeof reply !== 'string') t.equal(reply, token.length);
-      else t.matchStrict(reply, /^unknown: /);
+      t.equal(reply, token.length);
       t.equal(await rig.finalValue(), `${token}<other>`);
     },
   },
@@ -158,7 +148,6 @@ const SCHEDULES: readonly Schedule[] = [
   },
   {
     name: 'an append is applied once when its first attempt is held for 2.5 s while another replica restarts',
-    needsReceipts: true,
     async run(t, rig) {
       const { cluster, a, b } = rig;
       cluster.network.cutOneWay(CLIENT, a);
@@ -175,7 +164,6 @@ const SCHEDULES: readonly Schedule[] = [
   },
   {
     name: 'an append is applied once when its first attempt is held for 12 s',
-    needsReceipts: true,
     async run(t, rig) {
       rig.cluster.network.cutOneWay(CLIENT, rig.a);
       t.equal(await rig.outcome(rig.kv.append(KEY, 'X')), 1);
@@ -185,8 +173,5 @@ const SCHEDULES: readonly Schedule[] = [
   },
 ];
 
-for (const { name, hasReceipts, options } of CLUSTERS)
-  for (const schedule of SCHEDULES.filter(({ needsReceipts }) => hasReceipts || !needsReceipts))
-    t.test(`${name}: ${schedule.name}`, async (t) =>
-      schedule.run(t, await RetryRig.start(options as Partial<NodeOptions>, schedule.nodeCount), hasReceipts),
-    );
+for (const { name, nodeCount, run } of SCHEDULES)
+  t.test(name, async (t) => run(t, await RetryRig.start({}, nodeCount)));

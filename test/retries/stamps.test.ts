@@ -76,11 +76,3 @@ t.test('a stamp far ahead does not move the clock', async (t) => {
   t.matchStrict(await send(true), { kind: 'error', code: 'CLOCK_NOT_READY', definite: true });
   t.ok((await cluster.until(kv.set(KEY, 'v'))).time < stamp);
 });
-
-t.test('request ids are refused below their feature level', async (t) => {
-  const { cluster, a } = await RetryRig.start({ holdFeatureLevel: true });
-  const reply = await cluster.until(
-    cluster.client(a).call(CHANGE, { op: 'increment', request: [1, 1, 1, 1, false] }, KEY),
-  );
-  t.matchStrict(reply, { kind: 'error', code: 'CONFIG_CHANGING', definite: true });
-});

@@ -5,8 +5,6 @@ import { definite, indefinite, type KvError } from '../../src/base/errors.js';
 import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { encodeValue } from '../../src/collections/collection.js';
-import { LegacyRetries } from '../../src/legacy-retries/legacy-retries.js';
-import { BASE_LEVEL, RECEIPTS_LEVEL } from '../../src/membership/config/feature-level.js';
 import type { KeyState } from '../../src/ops/key-view.js';
 import type { Operation } from '../../src/ops/table.js';
 import type { AtomicOperation } from '../../src/replication/atomic/operation.js';
@@ -31,7 +29,6 @@ import { callOver, serveRpc } from '../support/peer-rpcs.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const KEY = new TextEncoder().encode('n');
-const ID = new Uint8Array(16);
 const COUNT = { op: 'increment', by: '1' } as const;
 const NO_REPLY = indefinite('TIMEOUT', 'no reply');
 const VERSION = { time: 7, node: 2 };
@@ -47,10 +44,7 @@ interface Node {
 }
 
 /** @param better how the forwarding target replies; undefined: there is no target. */
-async function node(
-  better?: (body: Body) => Promise<Body>,
-  { featureLevel = RECEIPTS_LEVEL, isRefusing = false } = {},
-): Promise<Node> {
+async function node(better?: (body: Body) => Promise<Body>, { isRefusing = false } = {}): Promise<Node> {
   const clock = new VirtualClock();
   const operations: AtomicOperation[] = [];
   let held: KeyState = { value: undefined, expiryMs: 0 };
@@ -65,7 +59,6 @@ async function node(
     hasContendedKeys: better !== undefined,
     forwardingTargetOf: () => place,
     roundTrips: new RoundTrips(),
-    placement: { featureLevel },
     stampClock: () => ({ physical: 0, logical: 99_999 }),
     meter: new RequestMeter(clock),
     executeAtomic(_key: KeyRef, operation: AtomicOperation) {
@@ -77,7 +70,6 @@ async function node(
   } as unknown as Coordinator;
   const executor = new Executor(clock, await loadKeyHasher(), coordinator);
   const random = new SeededRandom(1);
-  const legacy = new LegacyRetries(clock, false, () => 'never').forwarder(executor, random);
   const members = new Members({
     name: 'b',
     clock,
@@ -86,7 +78,7 @@ async function node(
     isSlow: () => false,
   });
   const forwarder = new ReceiptForwarder(executor, random, new Inquiries(clock, random, members));
-  const forwarding = new Forwarding(executor, forwarder, legacy);
+  const forwarding = new Forwarding(executor, forwarder);
   const write: Node['write'] = async (operation = COUNT, execution = {}) =>
     (await forwarding.write(KEY, operation, { terms: NODE_TERMS, timeoutMs: 0, ...execution })).result;
   return {
@@ -105,24 +97,9 @@ const failing =
     throw error;
   };
 
-t.test('a batch with a legacy id runs only with a recent ticket', async (t) => {
-  const { clock, forwarding, value } = await node();
-  const ask = (stamp: unknown) =>
-    serveRpc(forwarding, CHANGES.type, { key: KEY, id: ID, changes: [COUNT], stamp });
-  const first = await ask(null);
-  t.strictSame(Object.keys(first), ['stamp'], 'the first one gets a ticket');
-  const second = await ask(first.stamp);
-  t.matchStrict(second, { answers: [{ value: '1', version: [7, 2] }] });
-  clock.advance(2999);
-  t.matchStrict(await ask(second.stamp), { answers: [{ value: '2' }] });
-  clock.advance(1);
-  t.strictSame(Object.keys(await ask(second.stamp)), ['stamp'], 'too old');
-  const [run, atMs] = second.stamp as [number, number];
-  t.strictSame(Object.keys(await ask([run + 1, atMs + 3000])), ['stamp'], 'from another process');
-  t.equal(value(), '2');
-  await t.rejects(serveRpc(forwarding, CHANGES.type, { key: KEY, id: ID, changes: [null] }), {
-    code: 'BAD_REQUEST',
-  });
+t.test('a batch with a malformed operation is refused', async (t) => {
+  const { forwarding } = await node();
+  await t.rejects(serveRpc(forwarding, CHANGES.type, { key: KEY, changes: [null] }), { code: 'BAD_REQUEST' });
 });
 
 t.test('each forwarded operation has its own result or error', async (t) => {
@@ -167,28 +144,17 @@ t.test(
   },
 );
 
-for (const featureLevel of [BASE_LEVEL, RECEIPTS_LEVEL])
-  t.test(`level ${featureLevel}: after a definite failure the batch runs here without an id`, async (t) => {
-    const { write, operations } = await node(failing(definite('UNKNOWN_TYPE', 'no such type')), {
-      featureLevel,
-    });
-    t.matchStrict(await write(), { value: '1' });
-    t.strictSame([operations[0]!.request, operations[0]!.legacyId], [undefined, undefined]);
-  });
+t.test('after a definite failure the batch runs here without an id', async (t) => {
+  const { write, operations } = await node(failing(definite('BUSY', 'overloaded')));
+  t.matchStrict(await write(), { value: '1' });
+  t.equal(operations[0]!.request, undefined);
+});
 
 t.test('without a reply the batch is retried here under the same request id', async (t) => {
   const bodies: Body[] = [];
   const { write, operations } = await node(failing(NO_REPLY, bodies));
   t.matchStrict(await write(), { value: '1' });
   t.strictSame(operations[0]!.request, { ...parse(requestIdSchema, bodies[0]!.request), isRetry: true });
-});
-
-t.test('at level 1 it is retried under the same legacy id', async (t) => {
-  const bodies: Body[] = [];
-  const { clock, write, operations } = await node(failing(NO_REPLY, bodies), { featureLevel: BASE_LEVEL });
-  t.matchStrict(await write(), { value: '1' });
-  const { bytes, sentMs, isRetry: isRepeated } = operations[0]!.legacyId!;
-  t.strictSame([sentMs, isRepeated, bytes.slice(0, 16)], [clock.monotonicMs(), true, bodies[0]!.id]);
 });
 
 t.test('a refused retry is reported as an unknown outcome', async (t) => {
@@ -214,37 +180,29 @@ t.test('without a forwarding target the write runs here', async (t) => {
 });
 
 /** Two nodes, of which the first forwards to the second. */
-async function pair(featureLevel = RECEIPTS_LEVEL) {
+async function pair() {
   const target = await node();
   const sizes: number[] = [];
-  const sender = await node(
-    (body) => {
-      sizes.push((body.changes as Body[]).length);
-      return serveRpc(target.forwarding, CHANGES.type, decodeBody(encodeBody(body))!);
-    },
-    { featureLevel },
-  );
+  const sender = await node((body) => {
+    sizes.push((body.changes as Body[]).length);
+    return serveRpc(target.forwarding, CHANGES.type, decodeBody(encodeBody(body))!);
+  });
   return { sender, target, sizes };
 }
 
 const EXPIRE = { op: 'expire', expiry: EXPIRY_MS_MAX } as const;
-for (const [title, operation, featureLevel, isForwarded] of [
-  ['an increment', COUNT, BASE_LEVEL, true],
-  ['an increment that returns the previous value', { ...COUNT, get: true }, BASE_LEVEL, false],
-  ['an expiry', EXPIRE, BASE_LEVEL, false],
-  ['an expiry', EXPIRE, RECEIPTS_LEVEL, true],
-  ['a transaction', { op: 'sequence', operations: [COUNT] }, BASE_LEVEL, false],
-  ['a transaction', { op: 'sequence', operations: [COUNT, EXPIRE] }, RECEIPTS_LEVEL, true],
-  ['a large append', { op: 'append', value: new Uint8Array(5000) }, RECEIPTS_LEVEL, false],
+for (const [title, operation, isForwarded] of [
+  ['an increment', COUNT, true],
+  ['an increment that returns the previous value', { ...COUNT, get: true }, true],
+  ['an expiry', EXPIRE, true],
+  ['a transaction', { op: 'sequence', operations: [COUNT, EXPIRE] }, true],
+  ['a large append', { op: 'append', value: new Uint8Array(5000) }, false],
 ] as const)
-  t.test(
-    `at level ${featureLevel}, ${title} is ${isForwarded ? 'forwarded' : 'not forwarded'}`,
-    async (t) => {
-      const { sender, target } = await pair(featureLevel);
-      await sender.write(operation);
-      t.strictSame([target.operations.length, sender.operations.length], isForwarded ? [1, 0] : [0, 1]);
-    },
-  );
+  t.test(`${title} is ${isForwarded ? 'forwarded' : 'not forwarded'}`, async (t) => {
+    const { sender, target } = await pair();
+    await sender.write(operation);
+    t.strictSame([target.operations.length, sender.operations.length], isForwarded ? [1, 0] : [0, 1]);
+  });
 
 t.test(
   'a sequence that may end early is cut to the operations and answers that can be forwarded',
@@ -256,8 +214,7 @@ t.test(
     const append = { op: 'append', value: new Uint8Array(1200) } as const;
     t.equal(await answersTo([append, append, append, append]), 3);
     t.equal(await answersTo(new Array(10).fill({ op: 'get' })), 4);
-    t.equal(await answersTo([append, { op: 'setCollection', value: new Uint8Array(1) }]), 1, 'a later level');
-    t.strictSame([target.value().length, sender.operations.length], [4800, 0]);
+    t.strictSame([target.value().length, sender.operations.length], [3600, 0]);
     t.equal(await answersTo([{ op: 'append', value: new Uint8Array(5000) }, append]), 2);
     t.equal(sender.operations.length, 1, 'it runs here if its first operation would');
   },

@@ -5,7 +5,9 @@
 
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { majority } from '../../src/membership/config/cluster-config.js';
-import { NO_VERSION } from '../../src/version/version.js';
+import { NO_VERSION, packTime } from '../../src/version/version.js';
+import { parseClock, requestIdField } from '../../src/wire/request-id.js';
+import { RequestIssuer, stampAbove } from '../../src/wire/request-issuer.js';
 import { markOf } from '../support/appends.js';
 import type { Cluster } from '../support/cluster.js';
 import { type Answer, type AskOptions, brief, type SetOptions } from '../support/frame-client.js';
@@ -49,7 +51,7 @@ type Kind = (typeof KINDS)[number]['kind'];
 /** Most requests that a client has in flight at once. */
 export const BATCH_MAX = 8;
 const TRIES_MAX = 5;
-/** A call is not sent again after so long. */
+/** How long an append is retried. */
 const CALL_MS_MAX = 4500;
 const TTL_MS_MAX = 4000;
 
@@ -64,6 +66,9 @@ export class Client {
   readonly #random: SeededRandom;
   readonly #values: Values;
   #port!: Port;
+  #issuer: RequestIssuer | undefined;
+  /** The hybrid clock in the latest refusal of a request id. */
+  #nodeTime = 0;
   #deletes = 0;
 
   constructor(number: number, context: WorkloadContext, values: Values) {
@@ -197,17 +202,26 @@ export class Client {
 
   /** Sends it again, under one id, until its outcome is known: it must not take place twice. */
   async #appendOnce(key: string, mark: string): Promise<Answer> {
-    const id = new Uint8Array(16).map(() => this.#random.below(256));
+    const { clock } = this.#context.cluster;
+    this.#issuer ??= new RequestIssuer(clock, this.#random);
+    const stamp = stampAbove({ physical: packTime(clock.wallMs()), logical: this.#nodeTime });
+    const open = this.#issuer.open(Buffer.from(key), stamp);
     const calledAt = this.#now;
-    let isOpen = false;
+    let isInDoubt = false;
     for (let tries = 1; ; tries++) {
-      const age = tries === 1 ? 0 : 1 + Math.ceil(this.#now - calledAt);
-      const answer = await this.#port.append!(key, mark, { budgetMs: this.#budget(), id, age });
-      if (answer.kind !== 'error') return answer;
-      if (!answer.definite) isOpen = true;
-      if (!isOpen || tries === TRIES_MAX || this.#now - calledAt > CALL_MS_MAX)
-        return { ...answer, definite: !isOpen };
-      await this.#pause(this.#random.below(200));
+      const request = requestIdField(this.#issuer.attempt(open, isInDoubt));
+      const answer = await this.#port.append!(key, mark, { budgetMs: this.#budget(), request });
+      const isFailed = answer.kind === 'error';
+      if (isFailed && !answer.definite) isInDoubt = true;
+      if (isFailed && isInDoubt && tries < TRIES_MAX && this.#now - calledAt <= CALL_MS_MAX) {
+        await this.#pause(this.#random.below(200));
+        continue;
+      }
+      this.#issuer.close(open);
+      if (isFailed) return { ...answer, definite: !isInDoubt };
+      if (answer.kind !== 'result') return answer;
+      this.#nodeTime = parseClock(answer.body)!.logical;
+      return { kind: 'error', code: 'QUORUM_CONTESTED', message: 'the id was refused', definite: !isInDoubt };
     }
   }
 

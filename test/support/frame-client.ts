@@ -10,6 +10,7 @@ import type { Frame } from '../../src/wire/frame.js';
 import { FrameConnection } from '../../src/wire/frame-connection.js';
 import { ABSENT, CHANGE, DONE, ERROR, FLAG_EXISTED, RESULT, VALUE } from '../../src/wire/message-type.js';
 import { Flusher, type Outbox } from '../../src/wire/outbox.js';
+import type { requestIdField } from '../../src/wire/request-id.js';
 import { decodeRecord } from './decoded-record.js';
 import { spelledIn } from './spelled-values.js';
 
@@ -21,11 +22,9 @@ export type Answer =
   | { readonly kind: 'result'; readonly body: Body }
   | { readonly kind: 'error'; readonly code: string; readonly message: string; readonly definite: boolean };
 
-/** With an id, it may be sent again, and takes effect once. */
+/** With a request id, it may be sent again, and takes effect once. A refusal is returned as a `result`. */
 export interface AppendOptions extends AskOptions {
-  readonly id?: Uint8Array;
-  /** How long ago it was sent first, in milliseconds. */
-  readonly age?: number;
+  readonly request?: ReturnType<typeof requestIdField>;
 }
 
 export interface AskOptions {
@@ -114,7 +113,7 @@ export class FrameClient {
   async append(key: string, mark: string, { budgetMs = 0, ...call }: AppendOptions = {}): Promise<Answer> {
     const body = { op: 'append', value: encoder.encode(mark), get: true, budget: budgetMs, ...call };
     const answer = await this.call(CHANGE, body, key);
-    if (answer.kind !== 'result') return answer;
+    if (answer.kind !== 'result' || answer.body.refused === true) return answer;
     const before = answer.body.before as { value: Uint8Array; expiry: number } | null;
     if (before === null) return { kind: 'absent' };
     const [time, node] = answer.body.version as [number, number];

@@ -31,7 +31,6 @@ const LAYERS: Readonly<Record<string, number>> = {
   transactions: 5,
   service: 5,
   gateway: 6,
-  'legacy-retries': 6,
   node: 7,
   server: 8,
 };

@@ -129,7 +129,6 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
     [{}, { length: 3 }, 'length'],
     [{}, { done: false, exists: true }, 'renewal'],
   ],
-  LEGACY_CHANGE: [[{ budget: 9 }]],
   COMMAND_RPC: [command],
   BLOCK_RPC: [command],
   EVAL_RPC: [

@@ -4,7 +4,6 @@
  */
 import { pageName } from '../../src/collections/tree/refs.js';
 import { CLIENT_END, CLIENT_KILL, CLIENT_LIST } from '../../src/gateway/redis/clients/cluster-clients.js';
-import { CALL_FATE, CALL_NOTE } from '../../src/legacy-retries/rpcs.js';
 import {
   CONFIG_ACCEPT,
   CONFIG_PREPARE,
@@ -136,7 +135,6 @@ const VERSION = { time: TIME, node: NODE };
 /** Of an atomic operation. */
 const ATOMIC_BALLOT = { time: CLOCK + 1, node: NODE };
 /** What a client calls an operation by, with its checksum. */
-const CALL = Uint8Array.from({ length: 20 }, (_, i) => i);
 const HORIZON = 884736000000000;
 const DIGEST = Uint8Array.of(0, 17, 34, 51, 68, 85, 102, 119);
 const EXPIRY_MS = VIRTUAL_START_MS + 60_000;
@@ -419,8 +417,6 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     collected: [TIME],
     promising: [615],
     promisingBefore: [615],
-    callsKnownFor: 10_000,
-    calls: [[615, TIME, NODE, [CALL], [null], 3]],
     promises: [[615, KEY, TIME, NODE]],
   }),
   COLLECT_PROMISE: map(COLLECT_PROMISE.type, { epoch: EPOCH, slots: [615], horizon: HORIZON }),
@@ -465,35 +461,19 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   'RESULT (to COUNT_KEYS)': map(type.RESULT, {
     counts: Uint8Array.of(0, 0, 0, 2, 0, 0, 0, 1, 255, 255, 255, 255, 255, 255, 255, 255),
   }),
-  CALL_NOTE: map(CALL_NOTE.type, { ballot: [TIME, NODE], calls: [CALL], slot: 615, replicas: 3 }),
-  'RESULT (to CALL_NOTE)': map(type.RESULT, { knownFor: 10_000, tries: [[[TIME, NODE, null, false, 3]]] }),
   CHANGES: map(CHANGES.type, {
     key: text('n'),
-    id: CALL.slice(0, 16),
     changes: [{ op: 'increment' }, { op: 'append', value: Uint8Array.of(33) }],
-    stamp: [7, 1000],
+    request: [9, 1, 1, TIME, false],
   }),
   'RESULT (to CHANGES)': map(type.RESULT, {
-    stamp: [7, 1500],
+    version: [TIME, NODE],
     answers: [
       { value: '12', version: [TIME, NODE] },
       { length: 3, version: [TIME, NODE] },
     ],
   }),
-  'RESULT (to CHANGES, not done)': map(type.RESULT, { stamp: [7, 1500] }),
-  CALL_FATE: map(CALL_FATE.type, {
-    ballot: [TIME, NODE],
-    calls: [CALL],
-    version: [TIME, NODE],
-    slot: 615,
-    key: Uint8Array.of(107),
-    hash: [1, 2],
-  }),
-  'RESULT (to CALL_FATE)': map(type.RESULT, {
-    knownFor: 10_000,
-    tries: [[[TIME, NODE, Uint8Array.of(0x80), false, 3]]],
-    fate: 'taken',
-  }),
+  'RESULT (to CHANGES, refused)': map(type.RESULT, { refused: true, clock: [TIME, TIME] }),
   REMEMBER: map(REMEMBER.type, { run: '5e1f', step: 41 }),
   REPLICA_READ: (outbox) => writeReplicaRead(outbox, ID, PREFIX, KEY, KEY.length, TIME, NODE, false),
   REPLICA_APPLY: (outbox) =>

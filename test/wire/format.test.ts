@@ -144,8 +144,6 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   MISSED: 0xad,
   MONITOR_INTEREST: 0xb8,
   MONITOR_LINES: 0xb9,
-  CALL_NOTE: 0x6c,
-  CALL_FATE: 0x6d,
   CHANGES: 0x6e,
   TREE_LEASE: 0x57,
   BACKUP_HOLD: 0x70,
@@ -174,6 +172,9 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   LOOKED_UP: 0x7a,
 };
 
+/** Types that no node sends any more. Their numbers are never given out again. */
+const RESERVED: readonly number[] = [0x6c, 0x6d];
+
 const CONSTANTS: Readonly<Record<string, unknown>> = {
   ...messageType,
   ...Object.fromEntries(declaredRpcs().map(({ name, type }) => [name, type])),
@@ -190,9 +191,10 @@ const bytesOf = (example: Example) => concat(example.fields.map((field) => field
 const typeOf = (title: string) => title.split(' ')[0]!;
 const rowOf = (example: Example) => TYPES.find((row) => row.Name === typeOf(example.title))!;
 
-t.test('no message type is ever changed or removed', async (t) => {
+t.test('no message type is ever changed or reused', async (t) => {
   for (const [name, number] of Object.entries(GIVEN_OUT)) t.equal(CONSTANTS[name], number, name);
   t.strictSame([...CODE_TYPES].sort(), Object.keys(GIVEN_OUT).sort(), 'add new types to this test');
+  for (const number of RESERVED) t.notOk(Object.values(GIVEN_OUT).includes(number), `${number} is reserved`);
 });
 
 t.test('the table lists exactly the types of the code, in order', async (t) => {

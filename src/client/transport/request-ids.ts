@@ -1,12 +1,10 @@
 /**
- * Assigns the ids that make atomic operations safe to retry: a request id if the node supports them, otherwise a legacy
- * id. See `docs/atomic-operations.md`.
+ * Assigns the ids that make atomic operations safe to retry. See `docs/atomic-operations.md`.
  *
  * An id is kept exactly as long as some attempt has an indeterminate outcome. Once every attempt has definitely failed or
  * been refused, the next attempt starts a new request.
  */
 import { definite } from '../../base/errors.js';
-import { LEGACY_REQUEST_MS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { Body } from '../../wire/body.js';
@@ -14,17 +12,20 @@ import { BOUNDED_FEATURE } from '../../wire/client-messages.js';
 import { COMMAND, SET, TRANSACT } from '../../wire/message-type.js';
 import { parseClock, replyTime, requestIdField } from '../../wire/request-id.js';
 import { REFUSALS_MAX, RequestIssuer } from '../../wire/request-issuer.js';
-import { isFallback, legacyIdFields, newLegacyId } from './legacy-id.js';
 import { NodeClock } from './node-clock.js';
 import type { NodeConnection } from './node-connection.js';
 import type { Request } from './request.js';
 
+/**
+ * A node of 0.8.0 sends no clock in WELCOME until it is a member. A stamp that is too low is safe: at worst the node refuses it, and
+ * the refusal brings the clock.
+ */
+const STAMP_WITHOUT_CLOCK = 1;
+
 export class RequestIds {
-  readonly #random: Random;
   readonly #issuer: RequestIssuer;
 
   constructor(clock: Clock, random: Random) {
-    this.#random = random;
     this.#issuer = new RequestIssuer(clock, random);
   }
 
@@ -32,20 +33,18 @@ export class RequestIds {
   attempt(request: Request, connection: NodeConnection, nowMs: number): Body | undefined {
     const isRetry = request.isInDoubt;
     if (!isRetry) this.#renew(request, connection, nowMs);
-    const { requestId, legacyId, trace } = request;
+    const { requestId, trace } = request;
     let id = requestId && this.#issuer.attempt(requestId, isRetry);
     if (id !== undefined && trace?.retryStampMin !== undefined)
       id = { ...id, isRetry: true, stamp: Math.max(id.stamp, trace.retryStampMin) };
     if (trace !== undefined) trace.id = id;
-    if (id !== undefined) return { request: requestIdField(id) };
-    return legacyId && legacyIdFields(legacyId, isRetry, nowMs);
+    return id && { request: requestIdField(id) };
   }
 
   #renew(request: Request, { nodeClock }: NodeConnection, nowMs: number): void {
     this.close(request);
     if (request.refusals >= REFUSALS_MAX) return;
-    if (nodeClock === undefined) request.legacyId = newLegacyId(this.#random, nowMs);
-    else request.requestId = this.#issuer.open(request.key, nodeClock.stamp(nowMs));
+    request.requestId = this.#issuer.open(request.key, nodeClock?.stamp(nowMs) ?? STAMP_WITHOUT_CLOCK);
   }
 
   /** Handles the reply to the latest attempt: a result or a refusal. */
@@ -54,11 +53,6 @@ export class RequestIds {
     if (reading !== undefined) connection.nodeClock = new NodeClock(reading, connection.lastReceivedMs);
     else connection.nodeClock?.observe(replyTime(reply));
     this.close(request, reply);
-  }
-
-  /** A node has answered the latest attempt with an indeterminate error, so it had admitted the attempt. */
-  onIndeterminateReply(request: Request): void {
-    if (isFallback(request)) request.legacyId!.isNeeded = true;
   }
 
   /** A plain write of this client has replaced the key's record, which raises the key's horizons to `time`. */
@@ -71,7 +65,6 @@ export class RequestIds {
   close(request: Request, reply?: Body): void {
     if (request.requestId !== undefined) this.#issuer.close(request.requestId, reply);
     request.requestId = undefined;
-    request.legacyId = undefined;
   }
 }
 
@@ -87,21 +80,10 @@ export function assignBound({ type, trace }: Request, connection: NodeConnection
 }
 
 /**
- * The latest time (monotonic) at which a request may be resent. Nodes remember legacy ids only for a limited time. A
- * transaction has no id, so an attempt with little time left would risk turning a definite error into an unknown outcome.
+ * The latest time (monotonic) at which a request may be resent. A transaction has no id, so an attempt with little time left
+ * would risk turning a definite error into an unknown outcome.
  */
-export function lastAttemptMs({
-  type,
-  isReadOnly,
-  isLongWrite,
-  isInDoubt,
-  legacyId,
-  deadlineMs,
-  timeoutMs,
-}: Request): number {
-  if (type === TRANSACT || isLongWrite || (type === COMMAND && !isReadOnly))
-    return deadlineMs - timeoutMs / 2;
-  return isInDoubt && legacyId !== undefined
-    ? Math.min(deadlineMs, legacyId.sinceMs + LEGACY_REQUEST_MS_MAX)
-    : deadlineMs;
+export function lastAttemptMs({ type, isReadOnly, isLongWrite, deadlineMs, timeoutMs }: Request): number {
+  const isTransaction = type === TRANSACT || isLongWrite || (type === COMMAND && !isReadOnly);
+  return isTransaction ? deadlineMs - timeoutMs / 2 : deadlineMs;
 }

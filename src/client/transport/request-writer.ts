@@ -1,19 +1,8 @@
 /** Writes a request's frame into a connection's outbox. */
 import { type Body, writeBody } from '../../wire/body.js';
 import { writeDelete, writeGet, writeSet } from '../../wire/client-messages.js';
-import {
-  BLOCK,
-  CHANGE,
-  COMMAND,
-  DELETE,
-  EVAL,
-  FLAG_FALLBACK,
-  GET,
-  SET,
-  TRANSACT,
-} from '../../wire/message-type.js';
+import { BLOCK, CHANGE, COMMAND, DELETE, EVAL, GET, SET, TRANSACT } from '../../wire/message-type.js';
 import type { Outbox } from '../../wire/outbox.js';
-import { isFallback } from './legacy-id.js';
 import type { Request } from './request.js';
 
 /**
@@ -75,7 +64,7 @@ export function writeRequest(
           ...idFields,
         },
         request.key,
-        isFallback(request) ? FLAG_FALLBACK : flags,
+        flags,
       );
       break;
     case COMMAND:

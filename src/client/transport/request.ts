@@ -26,7 +26,6 @@ import {
 import type { RequestId } from '../../wire/request-id.js';
 import type { OpenRequest } from '../../wire/request-issuer.js';
 import type { ClientConnection, ClientNode } from './client-node.js';
-import type { LegacyId } from './legacy-id.js';
 
 export type RequestState = 'new' | 'waiting' | 'parked' | 'paused' | 'sent' | 'done';
 
@@ -112,18 +111,17 @@ export class Request {
   /** If set, the request may be sent only to this node. */
   pinned: ClientNode | undefined = undefined;
   /**
-   * CHANGE: the id by which nodes deduplicate retries. With neither id, an attempt with an indeterminate outcome is not
+   * CHANGE: the id by which nodes deduplicate retries. Without it, an attempt with an indeterminate outcome is not
    * retried.
    */
   requestId: OpenRequest | undefined = undefined;
-  legacyId: LegacyId | undefined = undefined;
   trace: IdTrace | undefined = undefined;
   /** CHANGE: how many times its request id was refused. */
   refusals = 0;
   /** CHANGE: reads the result from the map that `readReply` returns. */
   parseResult: ResultParser<unknown> | undefined = undefined;
-  /** How many failed attempts may have taken effect, or still may. */
-  attemptsInDoubt = 0;
+  /** A failed attempt may have taken effect, or still may. */
+  isInDoubt = false;
   /** The dispatcher never retries it: its caller does, or a second request would be rejected while the first still runs. */
   isSingleAttempt = false;
   /** It continues an operation, so a closing client still sends it. An `expendable` one fails if its node falls silent and another is ready. */
@@ -180,17 +178,12 @@ export class Request {
 
   /** Safe to resend even if the outcome of an earlier attempt is unknown. */
   get isRepeatable(): boolean {
-    return this.isRead || this.requestId !== undefined || this.legacyId !== undefined;
+    return this.isRead || this.requestId !== undefined;
   }
 
   /** A CHANGE that runs as a transaction, and so has no id. */
   get isLongWrite(): boolean {
     return this.type === CHANGE && this.body?.long === true;
-  }
-
-  /** An earlier attempt may have taken effect. */
-  get isInDoubt(): boolean {
-    return this.attemptsInDoubt > 0;
   }
 
   /** When the request was started (monotonic). */

@@ -204,11 +204,11 @@ function isPlain({ type, bodyLength }: Frame): boolean {
   return (type === GET || type === SET || type === DELETE) && bodyLength >= REQUEST_BODY_BYTES;
 }
 
-/** Undefined if the request is malformed, or must not wait because a lease, a reservation or a legacy id would expire meanwhile. */
+/** Undefined if the request is malformed, or must not wait because a lease or a reservation would expire meanwhile. */
 function timeoutOf(frame: Frame): number | undefined {
   if (isPlain(frame)) return readTimeoutField(frame);
   const body = frameBody(frame);
   if (body === undefined) return undefined;
-  const isUrgent = body.op === 'renew' || (body.reservation ?? body.id) !== undefined;
+  const isUrgent = body.op === 'renew' || body.reservation !== undefined;
   return isUrgent ? undefined : parse(timeout, body.budget ?? 0);
 }

@@ -5,7 +5,7 @@ import { definite } from '../../base/errors.js';
 import { type OperationName, unknownOperation } from '../../ops/table.js';
 import { isPartCursor } from '../../service/backup/backup-trees.js';
 import type { ClientClaims } from '../../service/client-claims.js';
-import { type RetryIdentity, replyOf } from '../../service/execution/executor.js';
+import { replyOf } from '../../service/execution/executor.js';
 import type { RequestTrace } from '../../service/load/request-trace.js';
 import { isCursor } from '../../service/scan/cursor.js';
 import { type Body, frameBody } from '../../wire/body.js';
@@ -14,7 +14,6 @@ import {
   BACKUP,
   CHANGE,
   CHANGE_CLUSTER,
-  FLAG_FALLBACK,
   PARTS,
   RESTORE,
   TRANSACT,
@@ -32,7 +31,7 @@ import {
   TOP_RPC,
 } from '../../wire/requests/admin.js';
 import { BACKUP_RPC } from '../../wire/requests/backup.js';
-import { CHANGE_RPC, LEGACY_CHANGE } from '../../wire/requests/change.js';
+import { CHANGE_RPC } from '../../wire/requests/change.js';
 import {
   type ClientRequest,
   type ClientRpc,
@@ -57,28 +56,13 @@ import { traceBody } from './request-trace.js';
 import { scan } from './scan.js';
 import { transact } from './transact.js';
 
-export interface NativeHost extends RedisHost {
-  /**
-   * Parses the `id` that released clients send, and returns it with the timeout that it allows.
-   * @throws KvError
-   */
-  parseLegacyId(
-    body: Body,
-    key: Uint8Array,
-    arrivedMs: number,
-    budgetMs: number,
-  ): Required<Pick<RetryIdentity, 'legacyId'>> & { timeoutMs: number };
-}
-
 export interface NativeRequest extends NativeCall {
-  readonly host: NativeHost;
+  readonly host: RedisHost;
   readonly claims: ClientClaims;
   /** Valid only until the handler first awaits. */
   readonly frame: Frame;
   /** Filled in when the handler reads the body. */
   readonly trace: RequestTrace;
-  /** Monotonic arrival time. If the connection was paused, the earliest time at which the frame may have arrived. */
-  readonly arrivedMs: number;
   /** What a wait for admission has left of the `budget` in the body. */
   readonly budgetMs?: number | undefined;
   readonly knows: ClientFeatures;
@@ -193,37 +177,28 @@ async function status({ overview }: RequestOf<typeof STATUS_RPC>, { store }: Nat
 }
 
 async function change(call: NativeRequest): Promise<Body> {
-  const { host, store, context, frame, arrivedMs, knows } = call;
+  const { host, store, context, frame, knows } = call;
   const [key, body] = [frame.key(), tracedBody(call)];
   if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
   const operation = operationFrom(host, body);
-  const hasLegacyId = body.id !== undefined;
-  const fields: RequestOf<typeof CHANGE_RPC> = readClientRequest(
-    hasLegacyId ? LEGACY_CHANGE : CHANGE_RPC,
-    body,
-  );
-  const { budget = 0, request, redirect, long } = fields;
-  const mayBeLong =
-    knows.longWrites && operation.op === 'changeCollection' && !hasLegacyId && store.hasLargeTransactions;
+  // The library of 0.8.0 sends an `id` on a connection that has brought it no clock. No node deduplicates by that field, so a
+  // retry would take effect twice. The refusal's clock makes the library switch to request ids.
+  if (body.id !== undefined) return host.service.refusal();
+  const { budget = 0, request, redirect, long } = readClientRequest(CHANGE_RPC, body);
+  const mayBeLong = knows.longWrites && operation.op === 'changeCollection' && store.hasLargeTransactions;
   if (mayBeLong && long === true && request === undefined)
     return longWrite(call, { key: copyBytes(key), operation }, budget);
-  const legacy = hasLegacyId ? host.parseLegacyId(body, key, arrivedMs, budget) : undefined;
-  const isFallback = (frame.flags & FLAG_FALLBACK) !== 0;
   const mayRedirect = redirect === true && request?.isRetry === false;
-  const identity = legacy
-    ? { legacyId: { ...legacy.legacyId, isFallback }, answerBytesMax: RESULT_BYTES_MAX }
-    : request && { request, mayRedirect, answerBytesMax: RESULT_BYTES_MAX };
+  const identity = request && { request, mayRedirect, answerBytesMax: RESULT_BYTES_MAX };
   const options = {
     context,
-    timeoutMs: legacy?.timeoutMs ?? budget,
+    timeoutMs: budget,
     wantsVersion: operation.op === 'set' || operation.op === 'setCollection' || operation.op === 'setLeased',
     identity,
     givesUp: mayBeLong ? whenToGiveUp(context, operation) : undefined,
   };
   try {
-    const reply = replyOf(await store.execute(key, operation, options), identity);
-    // The clock field signals to the client that it can switch to request ids.
-    return legacy === undefined ? reply : { ...reply, ...host.service.clockField() };
+    return replyOf(await store.execute(key, operation, options), identity);
   } catch (error) {
     if (mayBeLong && needsTransaction(error, request?.isRetry === true)) return { tooLong: true };
     return host.service.refusalOf(error);

@@ -65,6 +65,7 @@ import {
 import { BLOCK_RPC } from '../../wire/requests/commands.js';
 import { parse } from '../../wire/schema.js';
 import { ConnectionMemory } from '../connection-memory.js';
+import type { RedisHost } from '../redis/host.js';
 import { getAnyType, respond } from './any-type-get.js';
 import type { NativeCall } from './call.js';
 import { block, command } from './command.js';
@@ -74,7 +75,7 @@ import { type ClientFeatures, streamRefusal } from './older-clients.js';
 import { ParkedFrames, type Release } from './parked-frames.js';
 import { PlainCall } from './plain-call.js';
 import { newTrace } from './request-trace.js';
-import { NATIVE_REQUESTS, type NativeHost, tracedRequest } from './requests.js';
+import { NATIVE_REQUESTS, tracedRequest } from './requests.js';
 import { NativeSubscriptions } from './subscriptions.js';
 import { WaitingNotices } from './waiting-notices.js';
 import { NativeWaits } from './waits.js';
@@ -97,7 +98,7 @@ export class NativeSession implements FrameConsumer, Results {
   readonly waits = new NativeWaits();
   readonly channel: FrameConnection;
   readonly memory: ConnectionMemory;
-  readonly #host: NativeHost;
+  readonly #host: RedisHost;
   readonly #clock: Clock;
   readonly #store: ServiceSession;
   readonly #claims: ClientClaims;
@@ -116,11 +117,10 @@ export class NativeSession implements FrameConsumer, Results {
   #hasEnded = false;
   #isShuttingDown = false;
   #knows: ClientFeatures = {};
-  #heldSinceMs = Number.POSITIVE_INFINITY;
   /** How long the input that is being parsed has waited for its turn. */
   #waitedMs = 0;
 
-  constructor(channel: FrameConnection, host: NativeHost, faults: FaultBoundary, onOtherFrame: OtherFrames) {
+  constructor(channel: FrameConnection, host: RedisHost, faults: FaultBoundary, onOtherFrame: OtherFrames) {
     this.channel = channel;
     this.#host = host;
     this.#store = host.service.open(host.service.newCaller(FROM_FRAME, channel.connection.remote), faults);
@@ -183,11 +183,6 @@ export class NativeSession implements FrameConsumer, Results {
     this.#endIfDone();
   }
 
-  /** The client's input is being held back. It may have been sent as early as `sinceMs` (monotonic). */
-  onHeld(sinceMs: number): void {
-    this.#heldSinceMs = sinceMs;
-  }
-
   /** The input that was held back follows. */
   onReleased(waitedMs: number): void {
     this.#waitedMs = waitedMs;
@@ -195,7 +190,6 @@ export class NativeSession implements FrameConsumer, Results {
 
   /** All input that was held back has been processed. */
   onCaughtUp(): void {
-    this.#heldSinceMs = Number.POSITIVE_INFINITY;
     this.#waitedMs = 0;
   }
 
@@ -287,7 +281,6 @@ export class NativeSession implements FrameConsumer, Results {
     const mayTransact = frame.type === TRANSACT || frame.type === EVAL || frame.type === COMMAND;
     const problem = mayTransact ? this.#host.service.admission.transactionProblem() : undefined;
     if (problem !== undefined) return this.refuse(frame, problem.code, problem.message);
-    const arrivedMs = Math.min(this.#heldSinceMs, this.#host.clock.monotonicMs());
     this.respond(frame, (trace) =>
       handle({
         host: this.#host,
@@ -296,7 +289,6 @@ export class NativeSession implements FrameConsumer, Results {
         claims: this.#claims,
         frame,
         trace,
-        arrivedMs,
         budgetMs,
         knows: this.#knows,
       }),

@@ -9,7 +9,7 @@ import type { BackgroundTask } from './background-task.js';
 
 const INTERVAL_MS = 5000;
 
-export function abandonedPromises({ promises, coordinator, replica }: NodeParts): BackgroundTask {
+export function abandonedPromises({ promises, coordinator }: NodeParts): BackgroundTask {
   let nextMs = 0;
   return {
     onTick(nowMs) {
@@ -18,7 +18,6 @@ export function abandonedPromises({ promises, coordinator, replica }: NodeParts)
       nextMs = nowMs + INTERVAL_MS;
       for (const key of promises.overdueKeys()) coordinator.rewrite(key);
       promises.evictEnded();
-      replica.legacyTable.forgetOld();
     },
   };
 }

@@ -4,9 +4,9 @@ import { ClientScheduler } from '../../gateway/client-scheduler.js';
 import { ConnectionLimit } from '../../gateway/connection-limit.js';
 import type { HttpHost } from '../../gateway/http/context.js';
 import { InboundConnection } from '../../gateway/inbound-connection.js';
-import type { NativeHost } from '../../gateway/native/requests.js';
 import { Clients } from '../../gateway/redis/clients/clients.js';
 import { ClusterClients } from '../../gateway/redis/clients/cluster-clients.js';
+import type { RedisHost } from '../../gateway/redis/host.js';
 import { PrefixScans } from '../../gateway/redis/prefix-scans.js';
 import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
 import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.js';
@@ -45,7 +45,7 @@ export class Inbound {
   readonly #membershipFrames: MembershipFrames;
   readonly #mover: ClientMover;
   /** The node's interface to the gateways of all protocols. */
-  readonly host: NativeHost & HttpHost;
+  readonly host: RedisHost & HttpHost;
 
   constructor(options: InboundOptions) {
     this.#options = options;
@@ -146,7 +146,7 @@ export class Inbound {
     for (const connection of this.#connections) connection.destroy();
   }
 
-  #gatewayHost(service: Service): NativeHost & HttpHost {
+  #gatewayHost(service: Service): RedisHost & HttpHost {
     const { options, ports, parts, address } = this.#options;
     const { clock, random, log, hasher, usage } = ports;
     const { name, software, fsync, storage, cacheBytes } = options;
@@ -170,7 +170,6 @@ export class Inbound {
       memoryLimit: () => parts.memory.limitBytes,
       startedMs: this.#options.startedMs,
       connectionLimit: new ConnectionLimit(log, () => options.clientsMax ?? parts.descriptors.connectionsMax),
-      parseLegacyId: parts.legacy.parseId,
       hasPublicMetrics: options.publicMetrics,
       scripts: this.#options.scripts,
       prefixScans: new PrefixScans(clock),

@@ -279,11 +279,6 @@ export class AtomicBatch implements Responder {
     return this.#waiting;
   }
 
-  /** Whether the last run executed this operation without an error. */
-  hasExecuted(operation: AtomicOperation): boolean {
-    return this.#otherReplies?.has(operation) !== true;
-  }
-
   /** Takes an operation out, for the caller to answer. @returns false if it has been answered already. */
   remove(operation: AtomicOperation): boolean {
     const before = this.#waiting.length;

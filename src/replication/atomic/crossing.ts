@@ -13,12 +13,10 @@ export function decideCrossing(
   accept: AcceptRound,
   { clock, placement }: RequestContext,
   slot: Slot,
-  hasLegacyIds: boolean,
 ): 'restart' | 'wait' | 'resume' | 'indeterminate' {
   const { isNowhere, outstanding } = accept.quorum;
   if (isNowhere) return 'restart';
   if (outstanding > 0 && !accept.isCrossingOver(clock.monotonicMs())) return 'wait';
-  if (hasLegacyIds) return 'indeterminate';
   const acceptedBy = accept.acceptedBy();
   if (holders(placement, slot).some((peer) => acceptedBy.includes(peer))) return 'resume';
   return outstanding === 0 ? 'indeterminate' : 'wait';

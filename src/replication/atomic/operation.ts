@@ -9,13 +9,11 @@ import type { RequestTerms } from '../../scheduling/request-terms.js';
 import type { GiveUp } from '../../scheduling/work-budget.js';
 import type { Version } from '../../version/version.js';
 import type { RequestId } from '../../wire/request-id.js';
-import type { LegacyId } from '../legacy-hooks.js';
 
 export interface AtomicOperation {
   readonly terms: RequestTerms;
-  /** Makes the operation safe to retry. An operation with either kind of id implements the three methods below. */
+  /** Makes the operation safe to retry. An operation with an id implements the three methods below. */
   readonly request?: RequestId | undefined;
-  readonly legacyId?: LegacyId | undefined;
   /** The reply of the last call of {@link apply}, to keep for a retry; undefined if it is too large. */
   replyBytes?(): Uint8Array | undefined;
   /** Another attempt has taken effect, with this reply. */

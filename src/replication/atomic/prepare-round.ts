@@ -27,7 +27,6 @@ import {
   type RequestContext,
   resetArray,
 } from '../coordinator/request.js';
-import type { LegacyCheck } from '../legacy-hooks.js';
 import type { Reply } from '../reply.js';
 import { COMPUTE, type PromiseDecision, PromiseQuorum } from './promise-quorum.js';
 
@@ -51,7 +50,6 @@ export class PrepareRound {
   readonly #known = new OwnRecord();
   /** Its version, if the requests name it. */
   #knownVersion: Version | undefined;
-  #legacy: LegacyCheck | undefined;
   #isReleased = false;
   /** A replica holds or has promised another version that is in the way. */
   #hasConflict = false;
@@ -80,11 +78,9 @@ export class PrepareRound {
   }
 
   /** Asks every live replica. The local replica may reply during the call. */
-  start(ballot: Version, legacy: LegacyCheck | undefined): void {
-    legacy?.onBallot(this.#request.key, ballot, this.#request.owners);
+  start(ballot: Version): void {
     this.ballot = ballot;
     this.fence = 0;
-    this.#legacy = legacy;
     this.#isReleased = false;
     this.#askAll(NO_VERSION);
   }
@@ -103,7 +99,6 @@ export class PrepareRound {
   /** Ends the round and keeps the promises. Later replies are ignored. */
   close(): void {
     resetArray(this.#states, this.#states.length, IDLE);
-    this.#legacy = undefined;
   }
 
   releaseMemory(): void {
@@ -173,29 +168,13 @@ export class PrepareRound {
   }
 
   /**
-   * Answers the operations whose legacy ids show that they must not run.
-   * @param isDefinite no earlier proposal of the batch can have been seen.
-   * @returns false until the replicas have reported on the earlier attempts with those ids.
-   */
-  checkEarlierAttempts(isDefinite: boolean): boolean {
-    return (
-      this.#legacy?.resolve((i) => this.#states[i] === GRANTED, this.outstanding === 0, isDefinite) ?? true
-    );
-  }
-
-  /**
    * Whether a reply that changes nothing, including a receipt or a refusal, needs no write. That takes a committed base, and
    * owners that have caught up after a move. A new owner may have copied the base, and so make it look committed, while an
    * unreachable previous owner holds a higher proposal that was computed without it. See `key-promises.ts`. The
    * same holds for a replica that is non-voting on the key after a resync or a recovery.
    */
   get canReplyFromBase(): boolean {
-    return (
-      this.quorum.isBaseCommitted &&
-      !this.#hasNonVoter &&
-      this.#legacy?.mustWrite !== true &&
-      !this.#request.isCatchingUp
-    );
+    return this.quorum.isBaseCommitted && !this.#hasNonVoter && !this.#request.isCatchingUp;
   }
 
   /** Replicas that may still promise this ballot. */
@@ -291,7 +270,6 @@ export class PrepareRound {
   }
 
   #ask(replica: number): void {
-    this.#legacy?.beforePrepare(replica);
     const request = this.#request;
     const { key, id } = request;
     const peer = request.owners[replica]!;

@@ -24,7 +24,7 @@
  * taken effect.
  *
  * The main path comes first below; then void runs (`batch-pages.ts`), lost attempts ({@link Attempts}), slot moves ({@link decideCrossing}) and timeouts.
- * The batch deduplicates requests by the record's receipts, and a {@link LegacyCheck} those of older clients.
+ * The batch deduplicates requests by the record's receipts.
  */
 import { latin1 } from '../../base/bytes.js';
 import type { ErrorCode } from '../../base/errors.js';
@@ -38,7 +38,6 @@ import type { FlushFences } from '../coordinator/flush-fences.js';
 import { Objections } from '../coordinator/objections.js';
 import { Request, type RequestContext } from '../coordinator/request.js';
 import { DONE, FAILED, RESEND, WAIT } from '../coordinator/write-quorum.js';
-import type { LegacyCheck } from '../legacy-hooks.js';
 import { isMoving } from '../peer.js';
 import type { Reply } from '../reply.js';
 import { Attempts } from './attempts.js';
@@ -54,17 +53,10 @@ import { afterFlush, Proposal } from './proposal.js';
 const EXTRA_WAIT_MS_MAX = 250;
 const EXTRA_WAIT_ROUND_TRIPS = 2;
 
-/**
- * Creates the check of a batch's legacy ids, or returns undefined if it has none.
- * @param onReply called when a replica has replied to the check.
- */
-export type LegacyCheckFactory = (batch: AtomicBatch, onReply: () => void) => LegacyCheck | undefined;
-
 /** What the proposers of one coordinator share, besides the {@link RequestContext}. */
 export interface ProposerContext {
   readonly fastPath: FastPath;
   readonly flushFences: FlushFences;
-  readonly legacyCheck: LegacyCheckFactory | undefined;
 }
 
 export class Proposer extends Request {
@@ -80,13 +72,8 @@ export class Proposer extends Request {
   #phase: 'new' | 'prepare' | 'accept' = 'new';
   /** When a sweep first found the proposal committed (monotonic). */
   #committedAtMs: number | undefined;
-  /** Undefined unless the batch has operations with legacy ids. */
-  #legacy: LegacyCheck | undefined;
   /** The run whose pages are being loaded. The phase and its promises stand meanwhile. */
   #loading: VoidRun | undefined;
-  readonly #onLegacyReply = () => {
-    if (this.isActive && this.#phase === 'prepare') this.proceed();
-  };
 
   constructor(context: RequestContext, shared: ProposerContext) {
     super(context);
@@ -108,7 +95,6 @@ export class Proposer extends Request {
     // The key may have become contended while the operations were queued.
     this.#attempts.reroute(batch);
     if (batch.isEmpty) return this.#abandon();
-    this.#legacy = this.#shared.legacyCheck?.(batch, this.#onLegacyReply);
     this.#startOver();
   }
 
@@ -147,7 +133,7 @@ export class Proposer extends Request {
     if (time === 0) return this.onClockNotReady();
     this.#phase = 'prepare';
     context.counters.atomicRounds++;
-    this.#prepare.start({ time, node: this.#shared.fastPath.node ?? context.versionNode }, this.#legacy);
+    this.#prepare.start({ time, node: this.#shared.fastPath.node ?? context.versionNode });
   }
 
   #afterPrepare(): void {
@@ -172,7 +158,6 @@ export class Proposer extends Request {
       prepare.release();
       return this.#retry();
     }
-    if (!prepare.checkEarlierAttempts(this.#isDefinite())) return;
     if (this.#batch.isEmpty) return this.#abandon();
     this.#attempts.onBase(base);
     const onBase = this.#proposal.stepOn(prepare.base, base, prepare.ballot, watermark);
@@ -199,8 +184,6 @@ export class Proposer extends Request {
    * @returns false if the batch needs a prepare round.
    */
   #tryFastPath(): boolean {
-    // Read repair could spread the record to replicas that never saw the batch's legacy ids.
-    if (this.#legacy !== undefined) return false;
     const { replica, placement } = this.context;
     const { fastPath } = this.#shared;
     const base = fastPath.baseOf(this.key, this.epoch);
@@ -228,7 +211,6 @@ export class Proposer extends Request {
     const pages = this.#proposal.build(this.#accept.record, state, step);
     this.#accept.pages = pages;
     this.#trackSize(this.#accept.record.length + (pages?.bytes ?? 0));
-    this.#legacy?.beforePropose();
     this.#prepare.close();
     context.renew(this);
     this.#phase = 'accept';
@@ -308,7 +290,6 @@ export class Proposer extends Request {
     // The proposal stays dead only if it is never resent: a replica that denied it because of another ballot may accept
     // a second copy once that ballot is released. It could then become a base, and its batch would take effect twice.
     this.#accept.close();
-    this.#legacy?.onDead();
     this.#phase = 'new';
     this.context.hybridClock.observe(this.#objections.highestTime);
     this.#attempts.onLost(this.#batch);
@@ -328,7 +309,7 @@ export class Proposer extends Request {
   }
 
   #afterCrossing(): void {
-    switch (decideCrossing(this.#accept, this.context, this.slot, this.#legacy !== undefined)) {
+    switch (decideCrossing(this.#accept, this.context, this.slot)) {
       case 'restart':
         return this.#restartOnNewReplicas();
       case 'resume':
@@ -349,7 +330,6 @@ export class Proposer extends Request {
       this.#prepare.release();
     }
     this.#accept.close();
-    this.#legacy?.onDead();
     this.context.renew(this);
     this.lookUpReplicas();
     this.#objections.refusal = undefined;
@@ -434,8 +414,6 @@ export class Proposer extends Request {
     this.#proposal.close();
     this.#prepare.close();
     this.#prepare.releaseMemory();
-    this.#legacy?.close();
-    this.#legacy = undefined;
     super.finish();
   }
 

@@ -323,17 +323,12 @@ function extendDeadline(entry: Entry, { progressMs }: Queue, { requestTimeoutMs 
   if (entry.followsProgress) entry.deadlineMs = Math.max(entry.deadlineMs, progressMs + requestTimeoutMs);
 }
 
-/** How many operations from the head of the queue form the next batch. Two attempts with one legacy id cannot share one. */
+/** How many operations from the head of the queue form the next batch. */
 function batchLength(waiting: readonly WaitingOperation[]): number {
   if (waiting.length <= 1) return waiting.length;
-  const ids = new Set<string>();
   for (const [i, { operation }] of waiting.entries()) {
-    const { legacyId, wantsVersion, wantsFoundVersion } = operation;
+    const { wantsVersion, wantsFoundVersion } = operation;
     if (wantsFoundVersion === true && i > 0) return i;
-    if (legacyId !== undefined) {
-      if (ids.has(legacyId.text)) return i;
-      ids.add(legacyId.text);
-    }
     if (wantsVersion === true || i + 1 === BATCH_MAX) return i + 1;
   }
   return waiting.length;

@@ -11,11 +11,7 @@ export function admitRequestId(
   operation: AtomicOperation,
   { placement, hybridClock }: RequestContext,
 ): boolean {
-  const { request, legacyId } = operation;
-  if (legacyId?.isFallback === true && placement.featureLevel >= RECEIPTS_LEVEL) {
-    operation.onRefused!();
-    return false;
-  }
+  const { request } = operation;
   if (request === undefined) return true;
   if (placement.featureLevel < RECEIPTS_LEVEL) operation.onError('CONFIG_CHANGING', LEVEL_TOO_LOW, true);
   else if (hybridClock.admitsStamp(request.stamp)) return true;

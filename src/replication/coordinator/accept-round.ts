@@ -8,7 +8,6 @@
 
 import { assert, unreachable } from '../../base/errors.js';
 import { FLOAT_ZERO } from '../../base/float-zero.js';
-import { RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
 import { slotOf } from '../../ring/slot.js';
 import { recordNode } from '../../version/record.js';
 import { isInChain } from '../../version/version.js';
@@ -309,9 +308,6 @@ export class AcceptRound {
     this.#isOpen = true;
     this.#failed = 0;
     this.quorum.reset(replicas, needed, 0, this.#firstRound === 'query', hasCrossed);
-    if (this.#firstRound === 'query')
-      this.quorum.trustsDenials =
-        !this.#request.isCatchingUp || this.#context.placement.featureLevel >= RECEIPTS_LEVEL;
     resetArray(this.#states, replicas, IDLE);
   }
 

@@ -9,7 +9,7 @@ import { copyBytes } from '../../base/bytes.js';
 import { asKvError, definite, type ErrorCode, type KvError } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { KeyRef } from '../../ring/key-ref.js';
-import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.js';
+import type { RequestTerms } from '../../scheduling/request-terms.js';
 import { recordValue } from '../../version/record.js';
 import type { RecordBytes } from '../../version/record-ref.js';
 import type { AtomicOperation } from '../atomic/operation.js';
@@ -125,9 +125,7 @@ export class BlockedRequests {
       this.#restarted.set(standIn, done);
       this.#options.execute(own, standIn, timeoutMs);
     };
-    // Replicas remember a legacy id only for a few seconds.
-    const terms = operation.legacyId === undefined ? operation.terms : NODE_TERMS;
-    this.#serve(own, intent, deadlineMs, terms, restart, (error) =>
+    this.#serve(own, intent, deadlineMs, operation.terms, restart, (error) =>
       operation.onError(error.code, error.message, true),
     );
   }
@@ -211,7 +209,6 @@ function operationStandIn(operation: AtomicOperation, done: () => void): AtomicO
     };
   return {
     request: operation.request,
-    legacyId: operation.legacyId,
     wantsVersion: operation.wantsVersion === true,
     wantsFoundVersion: operation.wantsFoundVersion === true,
     terms: operation.terms.resumed(),

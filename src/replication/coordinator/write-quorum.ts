@@ -60,8 +60,6 @@ export class WriteQuorum {
   blocked = 0;
   /** Replicas that may or may not have accepted the version, because their link or log failed. */
   lost = 0;
-  /** False if a replica may deny a two-phase write that it copied during a move, as releases before feature level 2 do. */
-  trustsDenials = true;
 
   reset(replicas: number, needed: number, sent: number, isTwoPhase: boolean, hasCrossed = false): void {
     this.#hasCrossed = hasCrossed;
@@ -125,7 +123,7 @@ export class WriteQuorum {
     if (this.isNowhere && this.passed + this.blocked > 0) return true;
     const spare = this.#replicas - Math.min(this.#needed, majority(this.#replicas));
     if (this.#hasCrossed) return false;
-    if (this.#isTwoPhase) return this.trustsDenials && this.passed > 0 && this.stale + this.passed > spare;
+    if (this.#isTwoPhase) return this.passed > 0 && this.stale + this.passed > spare;
     // The second case needs a small W and few live replicas: none has the version, and W of them hold a higher one.
     return this.stale + this.passed > spare || (this.isNowhere && this.stale >= this.#needed);
   }

@@ -52,13 +52,11 @@ import { ASK_AGAIN_MS, RecoveryQuorum, resetsCollected } from '../recovery/recov
 import { requestReports } from '../recovery/recovery-reports.js';
 import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
 import type { Parts } from '../replica/local-parts.js';
-import type { Replica } from '../replica/replica.js';
 import { CopyPace } from './copy-pace.js';
 import { CopyRate } from './copy-rate.js';
 
 export interface SlotIntakeOptions
   extends Parts<'clock' | 'engine' | 'storage' | 'gcWatermarks' | 'promises' | 'trees' | 'votes'> {
-  readonly replica: Pick<Replica, 'legacyTable'>;
   readonly space: Pick<Space, 'refusesCopies'>;
   readonly state: ClusterState;
   readonly peers: () => Iterable<RemotePeer>;
@@ -100,8 +98,6 @@ export class SlotIntake {
   readonly #quorums = new Map<Slot, RecoveryQuorum>();
   /** Their outstanding promises. */
   readonly #promises = new Map<Slot, readonly TransferredPromise[]>();
-  /** The monotonic time since which their legacy deduplication tables are complete. */
-  readonly #dedupSinceMs = new Map<Slot, number>();
   /** The slots copied for the target layout `#copiedFor`. */
   readonly #copied = new Set<Slot>();
   #copiedFor: Layout | undefined;
@@ -138,7 +134,7 @@ export class SlotIntake {
    * first request.
    */
   enter(placement: Placement): void {
-    const { votes, clock, state, replica } = this.#options;
+    const { votes, clock, state } = this.#options;
     const before = this.#placement;
     this.#placement = placement;
     // The copies of a suspended move are purged.
@@ -167,13 +163,11 @@ export class SlotIntake {
     this.#gained = gained;
     const incoming = [...gained, ...this.#coming].filter((slot) => !this.#wasOwner(slot));
     votes.withholdOnly('incoming', isForceRemoved ? ALL_SLOTS : incoming);
-    for (const slot of incoming) replica.legacyTable.takeOver(slot, Number.POSITIVE_INFINITY);
   }
 
   #clearReports(slot: Slot): void {
     this.#quorums.delete(slot);
     this.#promises.delete(slot);
-    this.#dedupSinceMs.delete(slot);
   }
 
   /** Resumes pending work. Called on every configuration change and tick. */
@@ -297,14 +291,13 @@ export class SlotIntake {
   }
 
   async #catchUpFrom(peer: RemotePeer, all: readonly Slot[]): Promise<boolean> {
-    const { state, gcWatermarks, compare, replica } = this.#options;
+    const { state, gcWatermarks, compare } = this.#options;
     const placement = this.#placement!;
     const { generation } = this.#options.storage;
     const isFirst = !this.#comparedSinceCutover.has(peer.name);
     const slots = isFirst ? all : all.slice(0, CATCH_UP_SLOTS_MAX);
     const answer = await requestReports(peer, state.epoch, slots, { calls: true });
-    const { reports, hasUnlistedPromises, promisesOn, reply } = answer;
-    const dedupSinceMs = replica.legacyTable.import(reply);
+    const { reports, hasUnlistedPromises, promisesOn } = answer;
     const kept = new Set(slots.filter((slot) => this.#wasOwner(slot)));
     const deadUpTo = (slot: Slot, { collected }: SlotReport): number => (kept.has(slot) ? 0 : collected);
     const vouched = { reports, deadUpTo };
@@ -329,8 +322,6 @@ export class SlotIntake {
           newReports++;
         const promised = promisesOn(slot);
         if (promised.length > 0) this.#promises.set(slot, [...(this.#promises.get(slot) ?? []), ...promised]);
-        const sinceMs = this.#dedupSinceMs.get(slot) ?? Number.NEGATIVE_INFINITY;
-        this.#dedupSinceMs.set(slot, Math.max(sinceMs, dedupSinceMs));
         gcWatermarks.collect(slot, deadUpTo(slot, report));
         gcWatermarks.inherit(slot, answer.watermarkOf(slot), answer.exclusionOf(slot));
       }
@@ -369,17 +360,15 @@ export class SlotIntake {
   }
 
   #vote(voted: ReadonlySet<Slot>): void {
-    const { clock, votes, promises, replica } = this.#options;
+    const { votes, promises } = this.#options;
     const taken = new Set([...voted].filter((slot) => !this.#wasOwner(slot)));
     for (const slot of voted)
       assert(hasSelf(this.#placement!.owners(slot)), 'a node votes only on slots that it owns');
     for (const slot of taken) for (const promise of this.#promises.get(slot) ?? []) promises.inherit(promise);
     votes.grant('incoming', [...taken]);
     for (const slot of voted) {
-      const dedupSinceMs = this.#dedupSinceMs.get(slot) ?? clock.monotonicMs();
       this.#gained.delete(slot);
       this.#clearReports(slot);
-      if (taken.has(slot)) replica.legacyTable.takeOver(slot, dedupSinceMs);
     }
     this.#hasUnstoredVotes = true;
   }

@@ -2,7 +2,6 @@
 
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import { type Exclusion, NO_EXCLUSION } from '../../storage/due/slot-watermarks.js';
-import type { Body } from '../../wire/body.js';
 import { senderEpoch } from '../../wire/epoch.js';
 import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
@@ -36,9 +35,6 @@ export const BARRIER = peerRpc('BARRIER', 0x67, {
     hasOldRecords: s.flag,
     /** Missing if the list is too long, or from an older release. */
     promises: s.lenient(s.array(promiseSchema)),
-    /** Read by `legacy-retries/attempt-transfer.ts`. */
-    callsKnownFor: s.opaque,
-    calls: s.opaque,
   }),
 });
 
@@ -61,13 +57,11 @@ export interface RecoveryReports {
   /** The peer's highest GC watermark ever, which is valid even in a weak report; 0 if it has none. */
   watermarkOf(slot: Slot): number;
   exclusionOf(slot: Slot): Exclusion;
-  /** The whole reply. */
-  readonly reply: Body;
 }
 
 /**
  * @param epoch of this node's configuration. A peer with an older one refuses, because it might still accept old-epoch writes.
- * @param more `calls: true` also requests outstanding promises and legacy request ids.
+ * @param more `calls: true` also requests outstanding promises.
  */
 export async function requestReports(
   peer: RemotePeer,
@@ -106,6 +100,5 @@ function detailsOf(response: ReplyOf<typeof BARRIER>): Omit<RecoveryReports, 're
     promisesOn: (slot) => promises?.get(slot) ?? [],
     watermarkOf: (slot) => watermarks.get(slot) ?? 0,
     exclusionOf: (slot) => exclusions.get(slot) ?? NO_EXCLUSION,
-    reply: response,
   };
 }

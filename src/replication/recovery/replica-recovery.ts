@@ -32,7 +32,6 @@ import type { SlotReport } from '../anti-entropy/vouching.js';
 import { isReplicaOf, type RemotePeer } from '../peer.js';
 import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
 import type { Parts } from '../replica/local-parts.js';
-import type { Replica } from '../replica/replica.js';
 import { ROLLBACK_MESSAGE } from './log-history.js';
 import { hasSameReplicas, RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.js';
 import { ASK_AGAIN_MS, type Loss, type LostSlots } from './recovery-quorum.js';
@@ -53,7 +52,6 @@ export interface ReplicaRecoveryOptions
     Parts<'clock' | 'storage' | 'engine' | 'hasher' | 'log'> {
   /** This node's name. */
   readonly name: string;
-  readonly replica: Pick<Replica, 'legacyTable'>;
   readonly space: Pick<Space, 'refusesCopies'>;
   readonly peers: () => Iterable<RemotePeer & { readonly handshakeEpoch: number }>;
   readonly pull: PullSlots;
@@ -414,10 +412,6 @@ export class ReplicaRecovery {
     const { promises, coordinator } = this.#options;
     for (const key of promises.abandonedIn(new Set(report.promising))) coordinator.rewrite(key);
     if (request.calls !== true) return report;
-    return {
-      ...report,
-      ...this.#options.replica.legacyTable.export(slots),
-      promises: promisesToTransfer(promises, slots),
-    };
+    return { ...report, promises: promisesToTransfer(promises, slots) };
   }
 }

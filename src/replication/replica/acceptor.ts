@@ -18,9 +18,6 @@ import type { ReplicaClient } from './replica-client.js';
 import type { ReplicaOptions } from './replica-options.js';
 import type { Replier } from './replier.js';
 
-/** Whether a replica has ever accepted a version. The values are sent in CALL_FATE replies. */
-export type AcceptanceStatus = 'taken' | 'never' | 'unsure';
-
 /** A record competes with a ballot that is less than this many round trips later. */
 const COMPETING_ROUND_TRIPS = 3;
 
@@ -197,9 +194,7 @@ export class Acceptor {
   /** Nothing was proposed under this ballot, and nothing will be. */
   release(key: KeyRef, ballotTime: number, ballotNode: number): void {
     this.#parts.promises.release(key, ballotTime, ballotNode);
-    const ballot = { time: ballotTime, node: ballotNode };
-    this.#parts.legacyTable.release(ballot);
-    this.#waiting.cancel(key, ballot);
+    this.#waiting.cancel(key, { time: ballotTime, node: ballotNode });
     this.resumeWaiting(key);
   }
 
@@ -219,18 +214,5 @@ export class Acceptor {
     return records.compareToHeld(time, node) === 0 && time > gcWatermarks.proposed(slotOf(key.hashHi))
       ? store
       : undefined;
-  }
-
-  /** The acceptance status of a version that is below a later promise. */
-  acceptanceStatusOf(key: KeyRef, time: number, node: number): AcceptanceStatus {
-    const { recentRepairs, promises } = this.#parts;
-    const records = this.#records;
-    if (!records.canVote(key) || records.find(key) === CORRUPT) return 'unsure';
-    if (records.compareToHeld(time, node) === 0 || records.wasAccepted(key, time, node)) return 'taken';
-    const isUnsure =
-      recentRepairs.mayHaveForgotten(key.hashHi, time) ||
-      recentRepairs.wasUsedAsBase(key.hashHi, key.hashLo, time, node) ||
-      promises.isRecentlyAcquired(slotOf(key.hashHi));
-    return isUnsure ? 'unsure' : 'never';
   }
 }

@@ -82,14 +82,7 @@ export class IncomingRecord implements AcceptFacts {
   }
 
   get spanStatus(): SpanStatus {
-    const { promises, legacyTable } = this.#parts;
-    const { time, node } = this;
-    const status = promises.statusOf(this.#key, time, node);
-    // A later proposer may be a retry with the same legacy id, and this replica may have reported to it that the ballot
-    // was never accepted.
-    const mayBeDenied =
-      status === 'own' && legacyTable.isBallot(time, node) && !promises.isLatest(this.#key, time, node);
-    return mayBeDenied ? 'skippable' : status;
+    return this.#parts.promises.statusOf(this.#key, this.time, this.node);
   }
 
   get wasUsedAsBase(): boolean {

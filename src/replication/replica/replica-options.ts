@@ -11,7 +11,6 @@ import type { RecordStore } from '../../storage/records/record-store.js';
 import type { Space } from '../../storage/space/space.js';
 import type { Storage } from '../../storage/storage.js';
 import type { SlotTrees } from '../../storage/trees/slot-trees.js';
-import type { LegacyTable } from '../legacy-hooks.js';
 import type { AcceptedBound } from './accepted-bound.js';
 import type { KeyPromises } from './acceptor/key-promises.js';
 import type { BacklogLimits } from './disk-backlog.js';
@@ -58,7 +57,6 @@ export interface ReplicaOptions extends ReplicaParts {
   /** Whether coordinators let an atomic operation add this key, or bytes to it. */
   readonly hasMajorityWithRoom: (key: KeyRef, growth: 'key' | 'bytes') => boolean;
   readonly recentRepairs: RecentRepairs;
-  readonly legacyTable: LegacyTable;
   /**
    * Starts recovery of a corrupt record from the peers. Copy the key to keep it.
    * @param bound the highest version time that the record can have.

@@ -58,7 +58,6 @@ import {
   FLAG_WITH_WATERMARK,
   FLAG_WITHOUT_VOTE,
 } from '../../wire/message-type.js';
-import type { LegacyTable } from '../legacy-hooks.js';
 import { type AcceptVerdict, decideAccept } from './accept-rule.js';
 import { Acceptor } from './acceptor.js';
 import { ColdReads } from './cold-reads.js';
@@ -79,7 +78,6 @@ export class Replica {
   readonly replier: Replier;
   readonly maintenance: Maintenance;
   readonly pageGate: PageGate;
-  readonly legacyTable: LegacyTable;
   readonly space: Space;
   /** Reads and writes since the node started, not counting repairs. */
   requests = 0;
@@ -109,7 +107,6 @@ export class Replica {
       coldReads: this.#coldReads,
     });
     this.maintenance = new Maintenance(parts, this.#records, this.pageGate);
-    this.legacyTable = parts.legacyTable;
     parts.storage.mirror({ forgetMemory: () => this.forgetHistory() });
   }
 
@@ -289,15 +286,11 @@ export class Replica {
     const heldNode = isHeld ? records.heldNode : 0;
     const seq = records.put(key, record);
     if (seq === 0) return replier.refuse(client, id, 'failed');
-    // Remember the version if its coordinator may still send it (a repair), or if it carries the request of an older
-    // client, whose retry asks replicas whether they accepted it (`legacyTable`). A slot that is being taken over needs
-    // no memory of repairs: the replica denies no version there. Nor does the expired form of the version held, whose
-    // own arrival was remembered if necessary.
+    // Remember a repair, because its coordinator may still send the version. A slot that is being taken over needs no such
+    // memory: the replica denies no version there. Nor does the expired form of the version held, whose own arrival was
+    // remembered if necessary.
     const isExpiry = time === heldTime && node === (heldNode | EXPIRED_BIT) >>> 0;
-    if (
-      (isRepair && !isExpiry && !incomingSlots.has(slotOf(hashHi))) ||
-      this.legacyTable.isBallot(time, node)
-    )
+    if (isRepair && !isExpiry && !incomingSlots.has(slotOf(hashHi)))
       recentRepairs.remember(hashHi, hashLo, time, node);
     const receiver = this.#receiverOf(key, client);
     // A non-voting replica's acceptance must not count towards a majority. A delete reports the version that it replaced, from which
@@ -321,7 +314,7 @@ export class Replica {
     client: ReplicaClient,
     id: number,
   ): void {
-    const { promises, recentRepairs, onAbandoned } = this.#parts;
+    const { promises, onAbandoned } = this.#parts;
     const { state, time, node } = this.#incoming;
     const replier = this.replier;
     const { reply } = replier;
@@ -329,8 +322,7 @@ export class Replica {
       case 'accepted-as-promised':
         // The replica promised this ballot, and a newer record arrived before the proposal did. No other proposer was
         // promised a higher ballot on an older base, so no result ignores the proposal: it counts as accepted and
-        // overwritten at once. It is remembered because an older client's retry asks whether it was accepted.
-        if (this.legacyTable.isBallot(time, node)) recentRepairs.remember(key.hashHi, key.hashLo, time, node);
+        // overwritten at once.
         return replier.whenDurable(state, client, id, reply.applied(false));
       case 'accepted':
         return replier.whenDurable(state, client, id, reply.applied(false));
@@ -392,11 +384,10 @@ export class Replica {
   }
 
   /**
-   * Drops the memory of repairs and legacy request ids. For the lifetime of a request, the replica then replies
+   * Drops the memory of repairs. For the lifetime of a request, the replica then replies
    * `unsure` instead of `stale`.
    */
   forgetHistory(): void {
-    this.legacyTable.forget();
     this.#parts.recentRepairs.forgetAll();
   }
 }

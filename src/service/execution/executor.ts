@@ -17,7 +17,6 @@ import type { Log } from '../../ports/log.js';
 import { type AtomicOperation, GAVE_UP } from '../../replication/atomic/operation.js';
 import type { RequestMeter } from '../../replication/coordinator/request-meter.js';
 import type { Coordinator } from '../../replication/coordinator.js';
-import type { LegacyId } from '../../replication/legacy-hooks.js';
 import { bytesOfPages } from '../../replication/pages/batches.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
@@ -42,8 +41,7 @@ export interface Executed<Result = Body> {
 
 /** Makes a write safe to retry. */
 export interface RetryIdentity {
-  readonly request?: RequestId;
-  readonly legacyId?: LegacyId;
+  readonly request: RequestId;
   /** A larger result is not kept, so a retry cannot learn it. */
   readonly answerBytesMax: number;
   /** The client chose this node for being near, and can go to the first replica instead. Never set on a retry. */
@@ -146,8 +144,8 @@ export class Executor {
     reroute?: Reroute,
   ): Promise<Executed<ResultOf<O>>> {
     const { terms, reservesNothing = terms.account === undefined, timeoutMs, identity, order } = execution;
-    // A wait would falsify the age in a legacy id, and a retry's failure would be stored in its receipt.
-    const mustNotWait = identity?.legacyId !== undefined || identity?.request?.isRetry === true;
+    // A retry's failure would be stored in its receipt.
+    const mustNotWait = identity?.request.isRetry === true;
     const isSmall = hasSmallResult(operation);
     if (reservesNothing || mustNotWait || (isSmall && order?.isIdle !== false))
       return this.#write(key, operation, execution, reroute);
@@ -200,24 +198,28 @@ export class Executor {
     };
   }
 
-  /** The `clock` field of a reply; empty while the node accepts no request ids. */
+  /** The `clock` field of WELCOME and of a refusal. */
   clockField(): Body {
-    const reading = this.coordinator.stampClock();
-    return reading === undefined ? {} : { clock: clockField(reading) };
+    return { clock: clockField(this.coordinator.stampClock()) };
+  }
+
+  /** The reply to an attempt that did not run because of its id. The sender starts over with a stamp from this clock. */
+  refusal(): Body {
+    return { refused: true, ...this.clockField() };
   }
 
   /** The reply to a CHANGE or CHANGES that was refused or redirected. Rethrows any other error. */
   refusalOf(error: unknown): Body {
     if (error instanceof RequestRedirected) return { redirected: true };
     if (!(error instanceof RequestRefused)) throw error;
-    return { refused: true, ...this.clockField() };
+    return this.refusal();
   }
 }
 
 /** The reply to a CHANGE or CHANGES that has taken effect. */
 export function replyOf({ result, version, isFast }: Executed, identity: RetryIdentity | undefined): Body {
   const pair = [version.time, version.node];
-  return isFast === true && identity?.request !== undefined
+  return isFast === true && identity !== undefined
     ? { version: pair, fast: true, ...result }
     : { version: pair, ...result };
 }
@@ -263,7 +265,6 @@ class AtomicStep implements AtomicOperation {
   givesUp: GiveUp | undefined;
   readonly wantsVersion: boolean;
   readonly request: RequestId | undefined;
-  readonly legacyId: LegacyId | undefined;
   readonly #operation: Operation;
   readonly #execution: Execution;
   #callbacks: StepCallbacks;
@@ -277,7 +278,6 @@ class AtomicStep implements AtomicOperation {
   constructor(operation: Operation, execution: Execution, callbacks: StepCallbacks) {
     this.wantsVersion = execution.wantsVersion === true;
     this.request = execution.identity?.request;
-    this.legacyId = execution.identity?.legacyId;
     this.#operation = operation;
     this.#execution = execution;
     this.#callbacks = callbacks;

@@ -28,9 +28,6 @@ export const CHANGES = peerRpc('CHANGES', 0x6e, {
     wantsVersion: s.flag,
     request: s.optional(requestIdSchema),
     ticket: s.optional(ticketSchema),
-    /** Instead of `request` at feature level 1; read by `legacy-retries/legacy-forwarder.ts`. */
-    id: s.opaque,
-    stamp: s.opaque,
   }),
   /** The reply to a client's CHANGE, which the sender reads as a client does. */
   reply: s.opaqueMap,
@@ -45,19 +42,6 @@ export interface ForwardedBatch {
   readonly answerBytesMax?: number;
   /** On the sender: the terms of a retry there, if they are not the node's own. */
   readonly retryTerms?: RequestTerms | undefined;
-}
-
-/** Both ends of CHANGES. Replies have `answers`, each with its `version`. */
-export interface Forwarder {
-  /**
-   * @param timeoutMs for the target's reply.
-   * @param deadlineMs for the retry on this node, should that reply not arrive (monotonic).
-   * @returns the reply, or undefined if the batch has definitely not run.
-   * @throws KvError
-   */
-  forward(batch: ForwardedBatch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined>;
-  /** Executes a batch that a peer has forwarded. */
-  onChanges(body: RequestOf<typeof CHANGES>, sender: string): Promise<Body>;
 }
 
 /** The node that operations on this key should be forwarded to, if any. */

@@ -8,22 +8,21 @@
 
 import { copyBytes, latin1 } from '../../base/bytes.js';
 import { definite, type ErrorCode, indefinite } from '../../base/errors.js';
-import { RECEIPTS_LEVEL } from '../../membership/config/feature-level.js';
 import { isVersionPair } from '../../ops/keys.js';
 import { areMaps, encodedBytesMax } from '../../ops/sequence.js';
 import type { Operation, ResultOf } from '../../ops/table.js';
 import { NODE_TERMS } from '../../scheduling/request-terms.js';
 import { arrayField, type Body } from '../../wire/body.js';
-import { handle, type RequestOf } from '../../wire/peer-rpc.js';
+import { handle } from '../../wire/peer-rpc.js';
 import { type Executed, type Execution, type Executor, RequestRedirected } from './executor.js';
 import {
   ANSWER_BYTES_MAX,
   CHANGES,
-  type Forwarder,
   forwardingTarget,
   forwardTimeoutMs,
   treeTarget,
 } from './forwarded-batch.js';
+import type { ReceiptForwarder } from './receipt-forwarder.js';
 
 interface Waiting {
   readonly operation: Operation;
@@ -53,21 +52,18 @@ const OVERDUE = 'the forwarded atomic operation timed out';
 const RETRY_TERMS = NODE_TERMS.with({ timeout: 'retry' });
 
 export class Forwarding {
-  readonly handlers = [handle(CHANGES, (request, { name }) => this.onChanges(request, name))];
+  readonly handlers = [handle(CHANGES, (request, { name }) => this.#forwarder.onChanges(request, name))];
   readonly #executor: Executor;
-  readonly #forwarder: Forwarder;
-  readonly #legacyForwarder: Forwarder;
+  readonly #forwarder: ReceiptForwarder;
   /** By key, the writes that wait for the batch in flight. */
   readonly #queues = new Map<string, Waiting[]>();
   /** All writes that have not been answered. */
   readonly #unanswered = new Set<Waiting>();
   #willSweep = false;
 
-  /** @param legacyForwarder for feature level 1. */
-  constructor(executor: Executor, forwarder: Forwarder, legacyForwarder: Forwarder) {
+  constructor(executor: Executor, forwarder: ReceiptForwarder) {
     this.#executor = executor;
     this.#forwarder = forwarder;
-    this.#legacyForwarder = legacyForwarder;
   }
 
   /** Executes a write on this node, or on the key's forwarding target. */
@@ -91,19 +87,10 @@ export class Forwarding {
     );
   }
 
-  /** CHANGES from a peer. Its kind of id decides, not the feature level, so all attempts meet the same mechanism while the level rises. */
-  onChanges(body: RequestOf<typeof CHANGES>, sender: string): Promise<Body> {
-    return (body.id === undefined ? this.#forwarder : this.#legacyForwarder).onChanges(body, sender);
-  }
-
   /** @param timeoutMs 0 for the default. */
   #deadlineIn(timeoutMs: number): number {
     const { clock, coordinator } = this.#executor;
     return clock.monotonicMs() + (timeoutMs || coordinator.roundTrips.requestTimeoutMs);
-  }
-
-  #featureLevel(): number {
-    return this.#executor.coordinator.placement.featureLevel;
   }
 
   /** Undefined if the write should run here. */
@@ -119,13 +106,7 @@ export class Forwarding {
     if (deadlineMs - this.#executor.clock.monotonicMs() < TIME_LEFT_MS_MIN) return undefined;
     const operation = partToForward(whole);
     if (encodedBytesMax(operation) > OPERATION_BYTES_MAX) return undefined;
-    // A released node returns every result, however large.
-    if (operation.get === true && this.#featureLevel() < RECEIPTS_LEVEL) return undefined;
-    // Nodes remember a legacy id only for a fixed time.
-    const followsProgress =
-      execution.timeoutMs === 0 &&
-      !execution.terms.counts('slow replicas') &&
-      this.#featureLevel() >= RECEIPTS_LEVEL;
+    const followsProgress = execution.timeoutMs === 0 && !execution.terms.counts('slow replicas');
     return new Promise((resolve, reject) => {
       const waiting = { operation, execution, deadlineMs, followsProgress, resolve, reject, isSent: false };
       this.#unanswered.add(waiting);
@@ -179,8 +160,7 @@ export class Forwarding {
   async #send(key: Uint8Array, batch: readonly Waiting[], nowMs: number): Promise<readonly Waiting[]> {
     for (const waiting of batch) waiting.isSent = true;
     const deadlinesMs = batch.map(({ deadlineMs }) => deadlineMs);
-    const forwarder = this.#featureLevel() >= RECEIPTS_LEVEL ? this.#forwarder : this.#legacyForwarder;
-    const reply = await forwarder.forward(
+    const reply = await this.#forwarder.forward(
       {
         key,
         changes: batch.map(({ operation }) => operation),

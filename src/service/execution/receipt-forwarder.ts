@@ -1,4 +1,4 @@
-/** Both ends of CHANGES from feature level 2 on. The sender acts as a client: it gives each batch a request id, and follows the same rules. */
+/** Both ends of CHANGES. The sender acts as a client: it gives each batch a request id, and follows the same rules. */
 
 import { indefinite, KvError } from '../../base/errors.js';
 import { within } from '../../ports/pause.js';
@@ -17,7 +17,6 @@ import {
   CHANGES,
   executeBatch,
   type ForwardedBatch,
-  type Forwarder,
   forwardingTarget,
   retryBatch,
   treeTarget,
@@ -28,7 +27,7 @@ const ENVELOPE_BYTES = 32;
 /** How often the target is checked within the timeout. The first check sends a probe, and a later one finds it unanswered. */
 const CHECKS = 4;
 
-export class ReceiptForwarder implements Forwarder {
+export class ReceiptForwarder {
   readonly #executor: Executor;
   readonly #issuer: RequestIssuer;
   readonly #inquiries: Inquiries;
@@ -39,6 +38,12 @@ export class ReceiptForwarder implements Forwarder {
     this.#inquiries = inquiries;
   }
 
+  /**
+   * @param timeoutMs for the target's reply.
+   * @param deadlineMs for the retry on this node, should that reply not arrive (monotonic).
+   * @returns the reply, whose `answers` each have a `version`; undefined if the batch has definitely not run.
+   * @throws KvError
+   */
   async forward(batch: ForwardedBatch, timeoutMs: number, deadlineMs: number): Promise<Body | undefined> {
     const { key, changes, wantsVersion } = batch;
     const executor = this.#executor;
@@ -106,6 +111,7 @@ export class ReceiptForwarder implements Forwarder {
     }
   }
 
+  /** Executes a batch that a peer has forwarded. */
   onChanges(body: RequestOf<typeof CHANGES>, sender: string): Promise<Body> {
     return this.#inquiries.serve(sender, CHANGES, body.ticket, () => this.#execute(body));
   }

@@ -21,6 +21,3 @@ export const CHANGE_RPC = {
     renewal: s.map({ done: s.boolean, exists: s.boolean }),
   },
 };
-
-/** A CHANGE with an `id`, whose `request` is ignored. `legacy-retries/legacy-id.ts` reads the id, and sums the body as it was sent. */
-export const LEGACY_CHANGE = { type: CHANGE, request: s.map({ budget }) };

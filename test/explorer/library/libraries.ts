@@ -10,8 +10,6 @@ import type { Attempt, ProxyHost, Reply } from './proxy.js';
 
 /** With less, the library would give up before it retries. */
 const TIMEOUT_MS_MIN = 2000;
-/** Without receipts, nodes assume that an attempt reaches them within this time. */
-const DELAY_MS_MAX_WITHOUT_RECEIPTS = 2000;
 /** Rounds of delivering everything, after which every operation has returned. */
 const DRAIN_ROUNDS_MAX = 1000;
 const DRAIN_ROUND_MS = 20;
@@ -19,8 +17,6 @@ const DRAIN_ROUND_MS = 20;
 export class Libraries {
   readonly byName = new Map<string, ExploredLibrary>();
   readonly #world: World;
-  /** Changes whenever a node may have forgotten requests; see `#dropWhatIsTooLate`. */
-  #memories = '';
   /** By what an append adds: the first result that any of its attempts got. */
   readonly #appendResults = new Map<string, string>();
 
@@ -80,7 +76,6 @@ export class Libraries {
   work(): boolean {
     let hasWorked = false;
     for (const library of this.byName.values()) if (library.work()) hasWorked = true;
-    if (this.#world.options.isLevelHeld && this.byName.size > 0) this.#dropWhatIsTooLate();
     return hasWorked;
   }
 
@@ -104,20 +99,6 @@ export class Libraries {
       await world.breathe();
       await world.pass(DRAIN_ROUND_MS);
     }
-  }
-
-  /**
-   * Below the feature level of receipts, nodes remember requests in memory and judge an attempt by when it arrives. That is documented to
-   * need a bounded delay, during which no replica forgets. So an attempt that outlasts either is lost here. With receipts none is.
-   */
-  #dropWhatIsTooLate(): void {
-    const { sites, ownership, time } = this.#world;
-    const states = [...sites.values()].map(({ isServing, disk }) => `${isServing} ${disk.failure}`);
-    const memories = [ownership.config.epoch, ...states].join();
-    const oldestMs = memories === this.#memories ? time.nowMs - DELAY_MS_MAX_WITHOUT_RECEIPTS : time.nowMs;
-    this.#memories = memories;
-    for (const { proxy } of this.byName.values())
-      proxy.attempts = proxy.attempts.filter(({ sentAtMs }) => sentAtMs >= oldestMs);
   }
 
   /** An append always changes its key, so every attempt that succeeds must report the same execution, with the same version. */

@@ -2,7 +2,6 @@
 
 import { KvError } from '../../../src/base/errors.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { TransferableAttemptTable } from '../../../src/legacy-retries/legacy-retries.js';
 import {
   type ExchangeOptions,
   type ExchangePeer,
@@ -126,7 +125,6 @@ export class Side implements ExchangePeer {
       recentRepairs: writtenBack,
       accepted,
       promises,
-      legacyTable: new TransferableAttemptTable(clock, false),
       onCorrupt,
       onAbandoned() {},
     });

@@ -74,7 +74,7 @@ const NATIVE: Record<string, [need: Need, hasKey: boolean, ...sends: Send[]]> = 
     change('set', { value }),
     change('delete'),
     change('increment'),
-    change('increment', { id: new Uint8Array(16) }),
+    change('increment', { request: [1, 1, 1, 1, false] }),
     change('add', { by: '1' }),
     change('append', { value }),
     change('overwrite', { value, offset: 0 }),

@@ -1,8 +1,5 @@
 /** Rules of atomic operations, one left out at a time. */
 
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.js';
-import { AttemptCheck } from '../../../src/legacy-retries/attempt-check.js';
-import { AttemptTable } from '../../../src/legacy-retries/attempt-table.js';
 import { FastPath } from '../../../src/replication/atomic/fast-path.js';
 import { COMPUTE, PromiseQuorum, WRITE_BACK } from '../../../src/replication/atomic/promise-quorum.js';
 import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
@@ -17,8 +14,6 @@ import type { WorkloadOptions } from '../../support/workload.js';
 import { appendThatOnlyOneHas } from '../scenarios/append-that-only-one-has.js';
 import { appendToAnUncommittedWrite } from '../scenarios/append-to-an-uncommitted-write.js';
 import { evictionRacesAnIncrement } from '../scenarios/eviction-races-an-increment.js';
-import { firstAttemptArrivesLast } from '../scenarios/first-attempt-arrives-last.js';
-import { incrementSentAgain } from '../scenarios/increment-sent-again.js';
 import { lostDiskBesideADeadCoordinator } from '../scenarios/lost-disk-beside-a-dead-coordinator.js';
 import { ownerDiesWithAnOutstandingPromise } from '../scenarios/owner-dies-with-an-outstanding-promise.js';
 import { promiseAfterARestart } from '../scenarios/promise-after-a-restart.js';
@@ -28,7 +23,7 @@ import { twoPhaseWriteRacesAnAppend } from '../scenarios/two-phase-write-races-a
 import { explored, playing, workload } from './finders.js';
 import { type PlantedBug, patch } from './planted-bug.js';
 import * as schedules from './schedules.js';
-import { EXECUTED_TWICE, NOT_LINEARIZABLE } from './violations.js';
+import { NOT_LINEARIZABLE } from './violations.js';
 
 /** One key that every client appends to, over slow links. */
 const CROWDED: Partial<WorkloadOptions> = {
@@ -175,23 +170,6 @@ const promiseHeardOnce: PlantedBug = {
   },
 };
 
-const callsNotChecked: PlantedBug = {
-  name: 'a retried increment executes twice',
-  run: playing(incrementSentAgain),
-  violation: /^sent again to b: expected 1, found 2$/,
-  plant: () =>
-    patch(AttemptCheck.prototype, {
-      judge: (_promised, _isLast, calls) => calls.map(() => ({ kind: 'run' })),
-    }),
-};
-
-const triesForgotten: PlantedBug = {
-  name: 'a replica forgets an increment once it is overwritten',
-  run: playing(incrementSentAgain),
-  violation: /while others count: .* found .*QUORUM_CONTESTED/,
-  plant: () => patch(AttemptTable.prototype, { isBallot: () => false }),
-};
-
 const notAdjacent: PlantedBug = {
   name: 'the fast path leaves a gap after the previous version',
   run: schedules.writeBetweenAppends,
@@ -224,27 +202,6 @@ const followedTwice: PlantedBug = {
   plant: () => patch(FastPath.prototype, { consume: () => undefined }),
 };
 
-const firstTryBelieved: PlantedBug = {
-  name: 'a late first attempt of an increment executes after its retry',
-  run: playing(firstAttemptArrivesLast),
-  violation: /^the first try, at a: expected 2 in 1 rounds, found 4 in 2 rounds$/,
-  plant: () => patch(AttemptTable.prototype, { attemptsOf: () => [] }),
-};
-
-const allIsKnown: PlantedBug = {
-  name: 'a restarted replica claims that its deduplication table is complete',
-  run: explored({ strategy: 'sent again, then forgotten', isAtomic: true, isLevelHeld: true }),
-  violation: EXECUTED_TWICE,
-  plant: () => patch(AttemptTable.prototype, { coverageMs: () => REQUEST_TIMEOUT_MS_MAX }),
-};
-
-const newOwnerNotTold: PlantedBug = {
-  name: 'a new owner does not copy the deduplication tables of the previous owners',
-  run: explored({ strategy: 'sent again, then moved', isAtomic: true, isLevelHeld: true }),
-  violation: EXECUTED_TWICE,
-  plant: () => patch(AttemptTable.prototype, { batchesIn: () => [][Symbol.iterator]() as never }),
-};
-
 export const ATOMIC_BUGS: readonly PlantedBug[] = [
   nothingBarred,
   baseNotSettled,
@@ -259,13 +216,8 @@ export const ATOMIC_BUGS: readonly PlantedBug[] = [
   movesIgnorePromises,
   heldBelowAPromiseCounts,
   promiseHeardOnce,
-  callsNotChecked,
-  triesForgotten,
   notAdjacent,
   expiredIsFollowed,
   baseExpiresEarly,
   followedTwice,
-  firstTryBelieved,
-  allIsKnown,
-  newOwnerNotTold,
 ];

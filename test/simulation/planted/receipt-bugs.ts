@@ -295,7 +295,7 @@ const startsOverInDoubt: PlantedBug = {
     const { onReply } = RequestIds.prototype;
     return patch(RequestIds.prototype, {
       onReply(request, connection, reply) {
-        if (reply.refused === true) request.attemptsInDoubt = 0;
+        if (reply.refused === true) request.isInDoubt = false;
         onReply.call(this, request, connection, reply);
       },
     });

@@ -1,0 +1,15 @@
+/** Request ids for tests that send each attempt of a CHANGE themselves. */
+import { packTime } from '../../src/version/version.js';
+import type { Body } from '../../src/wire/body.js';
+import { requestIdField } from '../../src/wire/request-id.js';
+import { stampAbove } from '../../src/wire/request-issuer.js';
+
+/** The id fields of the attempts of one request, which begins at `wallMs`. It acknowledges the client's earlier requests. */
+export function attemptsOf(client: number, sequence: number, wallMs: number): { first: Body; retry: Body } {
+  const stamp = stampAbove({ physical: packTime(wallMs), logical: 0 });
+  const id = { client, sequence, acknowledged: sequence, stamp };
+  return {
+    first: { request: requestIdField({ ...id, isRetry: false }) },
+    retry: { request: requestIdField({ ...id, isRetry: true }) },
+  };
+}
