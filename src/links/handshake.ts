@@ -5,12 +5,7 @@
 
 import type { ClusterState } from '../membership/cluster-state.js';
 import { addressProblem, type Member, memberNamed } from '../membership/config/cluster-config.js';
-import {
-  featureLevelOf,
-  type LevelSupport,
-  parseSupport,
-  supportProblem,
-} from '../membership/config/feature-level.js';
+import { type LevelSupport, parseSupport, peerProblem } from '../membership/config/feature-level.js';
 import { forkName } from '../membership/config/fork.js';
 import type { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
 import type { Body } from '../wire/body.js';
@@ -128,13 +123,13 @@ export class Handshake {
       return `${member.address} uses a different protocol version`;
     if (body.node !== member.name) return `${member.address} is not ${member.name}`;
     if (body.identity !== member.identity) return identityMismatch(member.name);
-    return this.levelProblem(member, body);
+    return this.levelProblem(member.name, body);
   }
 
-  /** Why the member that sent this HELLO or WELCOME cannot take part at the cluster's feature level, or undefined if it can. */
-  levelProblem({ name }: Member, body: Body): string | undefined {
+  /** Why the sender of this HELLO or WELCOME cannot take part at the cluster's feature level, or undefined if it can. */
+  levelProblem(name: string, body: Body): string | undefined {
     const { config } = this.#options.state;
-    return supportProblem(name, parseSupport(body).featureLevelMax, featureLevelOf(config));
+    return config && peerProblem(name, parseSupport(body), config);
   }
 }
 

@@ -5,7 +5,6 @@ import type { PeerLink } from '../links/peer-link.js';
 import { requestOnce } from '../links/request-once.js';
 import type { Member } from '../membership/config/cluster-config.js';
 import { ownSupport } from '../membership/config/feature-level.js';
-import { JOIN } from '../membership/rpcs.js';
 import { Forming, type FormingOptions } from '../membership/startup/forming.js';
 import { founderListProblem } from '../membership/startup/founders.js';
 import { JOIN_TIMEOUT_MS, joinOnce } from '../membership/startup/joining.js';
@@ -53,7 +52,7 @@ export function composeForming({
   const joiner = {
     member,
     support: ownSupport(options),
-    ask: (address: string, body: Body) => request(address, JOIN.type, body, JOIN_TIMEOUT_MS),
+    ask: (address: string, type: number, body: Body) => request(address, type, body, JOIN_TIMEOUT_MS),
   };
   const sender = { member: { name: member.name, identity: member.identity } };
   return new Forming({

@@ -7,7 +7,6 @@ import { requestOnce } from '../links/request-once.js';
 import { type ClusterConfig, type Member, memberNamed } from '../membership/config/cluster-config.js';
 import { ownSupport, ZERO_FILLED_LOGS_LEVEL } from '../membership/config/feature-level.js';
 import { SlotOwners } from '../membership/config/slot-owners.js';
-import { JOIN } from '../membership/rpcs.js';
 import type { Forming } from '../membership/startup/forming.js';
 import { firstConfig } from '../membership/startup/founders.js';
 import { JOIN_TIMEOUT_MS, join } from '../membership/startup/joining.js';
@@ -241,8 +240,8 @@ export class OwnMembership {
       seeds,
       member,
       support: ownSupport(options),
-      ask: (address, body) =>
-        requestOnce(this.#parts.links, { address, type: JOIN.type, body }, JOIN_TIMEOUT_MS, (cancel) => {
+      ask: (address, type, body) =>
+        requestOnce(this.#parts.links, { address, type, body }, JOIN_TIMEOUT_MS, (cancel) => {
           stopSignal.interrupt = cancel;
         }),
       pause: (milliseconds) => stopSignal.sleep(milliseconds),

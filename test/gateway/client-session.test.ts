@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
+import { ownSupport } from '../../src/membership/config/feature-level.js';
 import { JOIN } from '../../src/membership/rpcs.js';
 import { HELLO, PING, SCAN, STATUS } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
@@ -32,7 +33,15 @@ t.test('malformed requests are answered one by one, and the connection goes on',
 t.test('a peer HELLO from a non-member is refused', async (t) => {
   const cluster = await Cluster.formed();
   const { clusterId } = await cluster.status('a');
-  const hello = { protocol: 1, role: 'peer', name: 'b', identity: 'x', clusterId, epoch: 3 };
+  const hello = {
+    protocol: 1,
+    role: 'peer',
+    name: 'b',
+    identity: 'x',
+    clusterId,
+    epoch: 3,
+    ...ownSupport({}),
+  };
   const cases = [
     [hello, /another identity/],
     [{ ...hello, name: 'z' }, /z is not a member/],

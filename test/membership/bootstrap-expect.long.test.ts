@@ -1,6 +1,6 @@
 /** `--bootstrap-expect` on virtual clusters: what a node waits for, and what it does after disks are lost. */
 import t from 'tap';
-import { BASE_LEVEL, featureLevelOf } from '../../src/membership/config/feature-level.js';
+import { FLOOR_LEVEL, storedLevelOf } from '../../src/membership/config/feature-level.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { addressOf, Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
@@ -41,7 +41,7 @@ t.test('the founders start with their own weights and zones, at the level that a
     ({ name, number, weight, zone }) => `${number} ${name} ${weight} ${zone}`,
   );
   t.strictSame(shares, ['1 a 1 ', '2 b 1 ', '3 c 2 z']);
-  t.strictSame([config!.epoch, featureLevelOf(config)], [1, BASE_LEVEL]);
+  t.strictSame([config!.epoch, storedLevelOf(config)], [1, FLOOR_LEVEL]);
 });
 
 t.test('two founders and an unlisted node wait for the third, and refuse writes', async (t) => {

@@ -3,7 +3,7 @@ import t from 'tap';
 import { ClusterState } from '../../src/membership/cluster-state.js';
 import { type ClusterConfig, nameProblem } from '../../src/membership/config/cluster-config.js';
 import { withAcceptors } from '../../src/membership/config/config-acceptors.js';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
+import { FEATURE_LEVEL_MAX, FLOOR_LEVEL } from '../../src/membership/config/feature-level.js';
 import { loadIdentity, readGuard, type StateStorage, storeIdentity } from '../../src/membership/identity.js';
 import { decodeBody, encodeBody } from '../../src/wire/body.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
@@ -126,7 +126,7 @@ t.test('an identity is made once, and belongs to one name', async (t) => {
   t.equal(await codeOf(loadIdentity(storage, 'b', () => 'third')), 'NOT_A_MEMBER');
 });
 
-const RAISED = { ...config(4), featureLevel: 2 };
+const RAISED = withAcceptors({ ...config(4), featureLevel: FEATURE_LEVEL_MAX });
 const STORES_LEVEL: Record<string, (state: ClusterState) => Promise<unknown>> = {
   configuration: (state) => state.adopt(RAISED),
   vote: (state) => state.recordVote(BALLOT, { ballot: BALLOT, config: RAISED }),
@@ -137,7 +137,7 @@ for (const [what, store] of Object.entries(STORES_LEVEL)) {
     const { storage, state } = await stateAt(3);
     storage.stored.clear();
     await Promise.all([store(state), storage.finish()]);
-    t.equal(readGuard(storage), 2);
+    t.equal(readGuard(storage), FEATURE_LEVEL_MAX);
     t.strictSame([...storage.stored.keys()], ['identity', 'cluster']);
   });
 }
@@ -146,25 +146,25 @@ t.test(
   'storing the state again after damage keeps the guard, even one that is still in flight',
   async (t) => {
     const { storage, state } = await stateAt(3);
-    const work = Promise.all([state.guard(2), state.storeAgain()]);
+    const work = Promise.all([state.guard(FEATURE_LEVEL_MAX), state.storeAgain()]);
     await storage.finish();
     await work;
-    t.equal(readGuard(storage), 2);
+    t.equal(readGuard(storage), FEATURE_LEVEL_MAX);
     storage.stored.clear();
     const again = state.storeAgain();
     await storage.finish();
     await again;
-    t.equal(readGuard(storage), 2);
+    t.equal(readGuard(storage), FEATURE_LEVEL_MAX);
   },
 );
 
 t.test('a guard that could not be stored does not count', async (t) => {
   const { storage, state } = await stateAt(3);
   storage.failure = new Error('no space');
-  const failing = codeOf(state.guard(2));
+  const failing = codeOf(state.guard(FEATURE_LEVEL_MAX));
   await storage.finish();
   t.equal(await failing, 'STORAGE_FAILED');
-  t.equal(state.guardedLevel, 1);
+  t.equal(state.guardedLevel, FLOOR_LEVEL);
 });
 
 t.test('the stored name is valid for older versions at level 1 only', async (t) => {

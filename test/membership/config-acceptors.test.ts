@@ -2,6 +2,7 @@
 import t from 'tap';
 import { type ClusterConfig, type Member, parseConfig } from '../../src/membership/config/cluster-config.js';
 import { acceptorsOf, criticalZones, withAcceptors } from '../../src/membership/config/config-acceptors.js';
+import { FLOOR_LEVEL } from '../../src/membership/config/feature-level.js';
 import { firstConfig } from '../../src/membership/startup/founders.js';
 import { fc } from '../support/fast-check.js';
 import { level3Acceptors } from './acceptors/level3-agreement.js';
@@ -100,9 +101,8 @@ t.test('below level 4 the acceptors are those of older versions, and are not sto
 
 t.test('the first configuration of several founders has spread acceptors', async (t) => {
   const { members, ...settings } = configOf('a1 a2 b1 c1');
-  const founders = members.map((member) => ({ ...settings, member, count: 4, featureLevel: 4 }));
+  const founders = members.map((member) => ({ ...settings, member, count: 4, featureLevel: FLOOR_LEVEL }));
   t.strictSame(firstConfig(founders, 'one').acceptors, ['a1', 'b1', 'c1']);
-  t.equal(firstConfig(founders.with(1, { ...founders[1]!, featureLevel: 3 }), 'one').acceptors, undefined);
 });
 
 t.test('a node uses the stored acceptors, even if it would have chosen others', async (t) => {

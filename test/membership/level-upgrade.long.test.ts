@@ -1,7 +1,11 @@
-/** The feature level in virtual clusters. A node with `featureLevelMax: 1` stands for a version that predates feature levels. */
+/** The feature level in virtual clusters. A node that supports only the floor stands for the last release. */
 import t from 'tap';
 import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { featureLevelOf, FEATURE_LEVEL_MAX as MAX } from '../../src/membership/config/feature-level.js';
+import {
+  FLOOR_LEVEL as FLOOR,
+  FEATURE_LEVEL_MAX as MAX,
+  storedLevelOf,
+} from '../../src/membership/config/feature-level.js';
 import { CONFIG_ACCEPT, LEVEL_PREPARE } from '../../src/membership/rpcs.js';
 import type { NodeOptions } from '../../src/node/options.js';
 import { CLUSTER_KEY, IDENTITY_KEY } from '../../src/storage/keyspace.js';
@@ -11,7 +15,7 @@ import { Cluster, type ClusterOptions } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { impostor } from '../support/impostor.js';
 
-const OLD = { featureLevelMax: 1, holdFeatureLevel: false };
+const OLD = { featureLevelMax: FLOOR, holdFeatureLevel: false };
 const NEW = { featureLevelMax: MAX, holdFeatureLevel: false };
 const HELD = { featureLevelMax: MAX, holdFeatureLevel: true };
 /** Much longer than a rise takes. */
@@ -26,9 +30,9 @@ function storedIdentity(cluster: Cluster, name: string): Body {
   return decodeBody(cluster.disk(name).get(IDENTITY_KEY)!)!;
 }
 
-/** An older version opens a directory only if the stored name is its own. */
+/** Whether the last release would refuse the directory. */
 function isGuarded(cluster: Cluster, name: string): boolean {
-  return storedIdentity(cluster, name).name !== name;
+  return storedIdentity(cluster, name).featureLevel === MAX;
 }
 
 function guarded(cluster: Cluster): string[] {
@@ -36,7 +40,7 @@ function guarded(cluster: Cluster): string[] {
 }
 
 function levels(cluster: Cluster, names = cluster.names): number[] {
-  return names.map((name) => featureLevelOf(storedConfig(cluster, name)));
+  return names.map((name) => storedLevelOf(storedConfig(cluster, name)));
 }
 
 function risen(cluster: Cluster, names = cluster.names): Promise<void> {
@@ -53,7 +57,7 @@ function restartAs(cluster: Cluster, name: string, version: Partial<NodeOptions>
   return cluster.restart(name);
 }
 
-/** A cluster at level 1 that only the version of `c` keeps from rising. */
+/** A cluster at the floor that only the version of `c` keeps from rising. */
 async function heldBackByC(version: Partial<NodeOptions>, options: ClusterOptions = {}): Promise<Cluster> {
   const cluster = await Cluster.joined({ ...options, options: version });
   for (const name of ['a', 'b']) await restartAs(cluster, name, NEW);
@@ -82,7 +86,7 @@ t.test('a new cluster starts at the highest level, and every member guards its s
 t.test('the level rises after the last upgrade, and rules out a rollback', async (t) => {
   const cluster = await heldBackByC(OLD);
   await cluster.run(LONG_MS);
-  t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], []]);
+  t.strictSame([levels(cluster), guarded(cluster)], [[FLOOR, FLOOR, FLOOR], []]);
   t.strictSame(await heldBackBy(cluster, 'a'), [{ name: 'c', reason: 'older-version' }]);
   const before = storedConfig(cluster, 'a')!;
   await restartAs(cluster, 'c', NEW);
@@ -92,7 +96,7 @@ t.test('the level rises after the last upgrade, and rules out a rollback', async
   t.strictSame(guarded(cluster), ['a', 'b', 'c']);
   await t.rejects(
     restartAs(cluster, 'b', OLD),
-    new RegExp(`feature level ${MAX}.*only level 1.*newer version of kvd`),
+    new RegExp(`feature level ${MAX}.*only level ${FLOOR}.*newer version of kvd`),
   );
   await restartAs(cluster, 'b', NEW);
   await cluster.linked();
@@ -103,9 +107,9 @@ t.test('no request fails while the level rises', async (t) => {
   await restartAs(cluster, 'c', NEW);
   const clients = cluster.names.map((name) => cluster.client(name));
   const answers = new Set<string>();
-  t.strictSame(levels(cluster), [1, 1, 1]);
+  t.strictSame(levels(cluster), [FLOOR, FLOOR, FLOOR]);
   await runUntil(cluster, () => isGuarded(cluster, 'c'));
-  for (let i = 0; i < 20 || levels(cluster).includes(1); i++) {
+  for (let i = 0; i < 20 || levels(cluster).includes(FLOOR); i++) {
     const written = await cluster.until(
       Promise.all(clients.map((client, at) => client.set(`${at}-${i}`, 'v'))),
     );
@@ -117,7 +121,7 @@ t.test('no request fails while the level rises', async (t) => {
 t.test('one held member keeps the level down, and every member can be rolled back', async (t) => {
   const cluster = await heldBackByC(HELD);
   await cluster.run(LONG_MS);
-  t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], []]);
+  t.strictSame([levels(cluster), guarded(cluster)], [[FLOOR, FLOOR, FLOOR], []]);
   for (const name of ['a', 'c'])
     t.strictSame(await heldBackBy(cluster, name), [{ name: 'c', reason: 'held' }]);
   for (const name of cluster.names) await restartAs(cluster, name, OLD);
@@ -135,14 +139,14 @@ t.test('a member guards its storage at LEVEL_PREPARE, unless it is held or lacks
   t.equal(await prepare('two'), 'BAD_REQUEST!');
   t.strictSame(guarded(cluster), []);
   await prepare(MAX);
-  t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], ['a']]);
+  t.strictSame([levels(cluster), guarded(cluster)], [[FLOOR, FLOOR, FLOOR], ['a']]);
 });
 
 t.test('a member that is down holds the level back until it is removed', async (t) => {
   const cluster = await heldBackByC(HELD);
   cluster.crash('c');
   await cluster.run(LONG_MS);
-  t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], []]);
+  t.strictSame([levels(cluster), guarded(cluster)], [[FLOOR, FLOOR, FLOOR], []]);
   t.strictSame(await heldBackBy(cluster, 'b'), [{ name: 'c', reason: 'unreachable' }]);
   t.equal(await cluster.change('a', 'remove', { name: 'c', force: true }), 'done');
   await risen(cluster, ['a', 'b']);
@@ -153,7 +157,7 @@ t.test('after a crash between the two phases the guards hold, and the level rise
   await restartAs(cluster, 'c', NEW);
   await runUntil(cluster, () => cluster.names.every((name) => isGuarded(cluster, name)));
   for (const name of cluster.names) cluster.crash(name);
-  t.strictSame(levels(cluster), [1, 1, 1]);
+  t.strictSame(levels(cluster), [FLOOR, FLOOR, FLOOR]);
   await t.rejects(restartAs(cluster, 'a', OLD), /newer version of kvd/);
   await restartAs(cluster, 'a', HELD);
   t.ok(cluster.log.some((line) => line.startsWith('a warn --hold-feature-level came too late')));
@@ -186,8 +190,8 @@ t.test('an older node that joins during the rise is either refused or keeps the 
   }
   t.strictSame([...outcomes].sort(), [
     `JOIN_REFUSED, level ${MAX}, guarded`,
-    'joined, level 1, guarded',
-    'joined, level 1, unguarded',
+    `joined, level ${FLOOR}, guarded`,
+    `joined, level ${FLOOR}, unguarded`,
   ]);
 });
 
@@ -196,7 +200,7 @@ t.test('a replaced disk is refused with an older version, and guarded with this 
   cluster.loseDisk('c');
   await t.rejects(restartAs(cluster, 'c', OLD), {
     code: 'JOIN_REFUSED',
-    message: `the cluster is at feature level ${MAX}, but c supports only level 1: upgrade kvd on c`,
+    message: `the cluster is at feature level ${MAX}, but c supports only level ${FLOOR}: upgrade kvd on c`,
   });
   t.notOk(isGuarded(cluster, 'c'));
   await restartAs(cluster, 'c', HELD);
@@ -222,7 +226,7 @@ t.test('an older version on a backup from before the rise gets no link in either
   await restartAs(cluster, 'b', OLD);
   await cluster.run(LONG_MS);
   const links = cluster.log.slice(sinceLine).filter((line) => /^[ac] info peer connected/.test(line));
-  t.strictSame([links, levels(cluster)], [[], [MAX, 1, MAX]]);
+  t.strictSame([links, levels(cluster)], [[], [MAX, FLOOR, MAX]]);
   const hello = {
     protocol: 1,
     role: 'peer',
@@ -248,12 +252,12 @@ t.test('a node that finds its configuration without the guard writes the guard a
   t.ok(isGuarded(cluster, 'b'));
 });
 
-t.test('a founder that lost its disk and returns to a cluster at level 1 can be rolled back', async (t) => {
+t.test('a founder that lost its disk and returns to a cluster at the floor can be rolled back', async (t) => {
   const cluster = await heldBackByC(OLD);
   cluster.loseDisk('a');
   await restartAs(cluster, 'a', { join: [] });
   await cluster.eventually(() => storedConfig(cluster, 'a')?.members.length === 3);
-  t.strictSame([levels(cluster), guarded(cluster)], [[1, 1, 1], []]);
+  t.strictSame([levels(cluster), guarded(cluster)], [[FLOOR, FLOOR, FLOOR], []]);
 });
 
 t.test('an acceptor refuses a configuration that drops the level or the acceptors', async (t) => {

@@ -1,25 +1,21 @@
-/** A replica votes only with a stored grant, which an existing data directory gets without a recovery. */
+/** A replica votes only with a stored grant. */
 import t from 'tap';
-import { WITNESS_LEVEL } from '../../src/membership/config/feature-level.js';
 import { CLUSTER_KEY, UNSYNCED_KEY } from '../../src/storage/keyspace.js';
 import { Cluster } from '../support/cluster.js';
 import type { LogDisk } from '../support/log-disk.js';
 
 const dropGrant = (disk: LogDisk) => disk.edit(UNSYNCED_KEY, undefined);
 
-const CASES: readonly [name: string, level: number, change: (disk: LogDisk) => void, state: string][] = [
-  ['an untouched directory votes', WITNESS_LEVEL, () => {}, 'serving'],
-  ['a directory of an earlier release votes', WITNESS_LEVEL - 1, dropGrant, 'serving'],
-  ['a directory without its grant recovers', WITNESS_LEVEL, dropGrant, 'syncing'],
+const CASES: readonly [name: string, change: (disk: LogDisk) => void, state: string][] = [
+  ['an untouched directory votes', () => {}, 'serving'],
+  ['a directory without its grant recovers', dropGrant, 'syncing'],
   [
     'a directory with a malformed grant recovers',
-    WITNESS_LEVEL - 1,
     (disk) => disk.edit(UNSYNCED_KEY, Uint8Array.of(0, 0)),
     'syncing',
   ],
   [
     'a directory from before its first configuration recovers',
-    WITNESS_LEVEL - 1,
     (disk) => {
       dropGrant(disk);
       disk.edit(CLUSTER_KEY, undefined);
@@ -28,9 +24,9 @@ const CASES: readonly [name: string, level: number, change: (disk: LogDisk) => v
   ],
 ];
 
-for (const [name, featureLevelMax, change, state] of CASES) {
+for (const [name, change, state] of CASES) {
   t.test(name, async (t) => {
-    const cluster = await Cluster.joined({ nodes: ['a', 'b'], options: { featureLevelMax } });
+    const cluster = await Cluster.joined({ nodes: ['a', 'b'] });
     await cluster.stop('b');
     change(cluster.disk('b'));
     await cluster.restart('b');

@@ -6,6 +6,7 @@
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { KvClient } from '../../src/client/index.js';
+import { ownSupport } from '../../src/membership/config/feature-level.js';
 import { CONFIG_PUSH, JOIN } from '../../src/membership/rpcs.js';
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { encodeBody } from '../../src/wire/body.js';
@@ -138,7 +139,11 @@ t.test('hostile clients', async (t) => {
     const peer = await open(t);
     const { clusterId } = await cluster.status('n1');
     const hello = { protocol: 1, role: 'peer', name: 'n2', identity: 'made up', clusterId, epoch: 3 };
-    peer.frame({ type: HELLO, id: 1, body: encodeBody({ ...hello, software: 'stranger/1' }) });
+    peer.frame({
+      type: HELLO,
+      id: 1,
+      body: encodeBody({ ...hello, ...ownSupport({}), software: 'stranger/1' }),
+    });
     await peer.closed();
     t.matchStrict(
       peer.refusals,

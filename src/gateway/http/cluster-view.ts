@@ -12,8 +12,8 @@ import { hostNameOf } from './cross-site.js';
  * @throws KvError `NOT_A_MEMBER`.
  */
 export async function clusterView(monitor: Monitor, reached?: Address): Promise<Body> {
-  // Those two fields are for other nodes.
-  const { run: _run, running: _running, failed: _failed, ...ring } = await monitor.ring();
+  // These fields are for other nodes.
+  const { floor: _floor, run: _run, running: _running, failed: _failed, ...ring } = await monitor.ring();
   const status = monitor.status();
   const shares = new Map(status.members?.map(({ name, share }) => [name, share]));
   const replicas = status.effectiveReplicas ?? 0;

@@ -14,7 +14,7 @@ import { type Agreement, changeRejected, type MemberRpc } from '../agreement.js'
 import type { ClusterState } from '../cluster-state.js';
 import { type ClusterConfig, type Member, memberNamed } from '../config/cluster-config.js';
 import { join, replaceLost, replicaShortage } from '../config/config-changes.js';
-import { featureLevelOf, supportProblem } from '../config/feature-level.js';
+import { type LevelSupport, peerProblem } from '../config/feature-level.js';
 import { CONFIG_PULL, CONFIG_PUSH, JOIN } from '../rpcs.js';
 import { type ChangeRequest, parseChangeRequest, plannedJoin } from './change-request.js';
 
@@ -53,8 +53,8 @@ export class Admission {
   async onJoin(request: RequestOf<typeof JOIN>): Promise<ReplyOf<typeof JOIN>> {
     const { state, agreement } = this.#options;
     if (state.config === undefined) throw changeRejected('this node is still joining its cluster');
-    const { member, featureLevelMax } = request;
-    requireLevel(state.config, member, featureLevelMax);
+    const { member } = request;
+    requireLevel(state.config, member, request);
     const known = memberNamed(state.config, member.name);
     // Fix the identity to replace now. By the time the change is chosen, another node may have taken over the name.
     const replaces = request.replaces ?? known?.identity ?? '';
@@ -66,7 +66,7 @@ export class Admission {
     if (known?.address !== member.address) await this.#requireReachable(member);
     const admit = (config: ClusterConfig): ClusterConfig => {
       // The level may have risen since the check above.
-      requireLevel(config, member, featureLevelMax);
+      requireLevel(config, member, request);
       return admitted(config, member, replaces);
     };
     return { config: await agreement.change(admit, this.#lostMembers(state.config)) };
@@ -199,8 +199,8 @@ export class Admission {
 }
 
 /** @throws KvError `JOIN_REFUSED` when the joining node does not support the cluster's feature level. */
-function requireLevel(config: ClusterConfig, { name }: Member, featureLevelMax: number): void {
-  const problem = supportProblem(name, featureLevelMax, featureLevelOf(config));
+function requireLevel(config: ClusterConfig, { name }: Member, support: LevelSupport): void {
+  const problem = peerProblem(name, support, config);
   if (problem !== undefined) throw definite('JOIN_REFUSED', problem);
 }
 

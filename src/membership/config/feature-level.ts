@@ -76,17 +76,20 @@ const LEVEL_NUMBER_MAX = 0xffff;
 
 export const levelSchema = s.integer(BASE_LEVEL, LEVEL_NUMBER_MAX);
 
-/** The fields of a {@link LevelSupport}. Versions that predate feature levels send none. */
+/** The fields of a {@link LevelSupport}. The defaults describe the releases that omit them, so that those can be refused. */
 export const supportFields = {
+  floor: s.fallback(levelSchema, BASE_LEVEL),
   featureLevelMax: s.fallback(levelSchema, BASE_LEVEL),
   holdFeatureLevel: s.fallback(s.boolean, false),
 };
 
 /** The level support that a node advertises in JOIN, HELLO and WELCOME. */
 export interface LevelSupport {
+  /** The lowest level at which its software behaves. */
+  readonly floor: number;
   /** The highest level that its software supports. */
   readonly featureLevelMax: number;
-  /** It was started with `--hold-feature-level`, and blocks any rise of the cluster's level. */
+  /** It was started with `--hold-feature-level`, and blocks any rise of the cluster's level beyond the floor. */
   readonly holdFeatureLevel: boolean;
 }
 
@@ -115,7 +118,7 @@ export function featureLevelOf(config: { readonly featureLevel?: number } | unde
 /** The support that a node with these options advertises. */
 export function ownSupport(options: Partial<LevelSupport>): LevelSupport {
   const { featureLevelMax = FEATURE_LEVEL_MAX, holdFeatureLevel = false } = options;
-  return { featureLevelMax, holdFeatureLevel };
+  return { floor: FLOOR_LEVEL, featureLevelMax, holdFeatureLevel };
 }
 
 /** The support advertised in a HELLO or WELCOME. */
@@ -123,10 +126,10 @@ export function parseSupport(body: Body): LevelSupport {
   return s.parse(s.map(supportFields), body)!;
 }
 
-/** The highest level that a node agrees to enter from the `current` one. */
+/** The highest level that a node agrees to enter from the `current` one. A hold below its floor would keep nothing back. */
 export function willingLevel(current: number, support: LevelSupport | undefined): number {
-  if (support === undefined || support.holdFeatureLevel) return current;
-  return Math.max(current, support.featureLevelMax);
+  if (support === undefined) return current;
+  return Math.max(current, support.holdFeatureLevel ? support.floor : support.featureLevelMax);
 }
 
 /** The highest level that all members agree to enter; `current` when any of them blocks the next one. */
@@ -148,4 +151,25 @@ export function supportProblem(name: string, featureLevelMax: number, level: num
   if (featureLevelMax >= level) return undefined;
   const cause = `the cluster is at feature level ${level}, but ${name} supports only level ${featureLevelMax}`;
   return `${cause}: upgrade kvd on ${name}`;
+}
+
+/** Why the node `name` cannot take part in the cluster of `config`, or undefined if it can. */
+export function peerProblem(
+  name: string,
+  { floor, featureLevelMax }: LevelSupport,
+  config: { readonly featureLevel?: number },
+): string | undefined {
+  const level = storedLevelOf(config);
+  if (level >= FLOOR_LEVEL) return supportProblem(name, featureLevelMax, level);
+  if (floor >= FLOOR_LEVEL) return undefined;
+  const cause = `${name} would run at feature level ${level}, but other members already run at level ${FLOOR_LEVEL}`;
+  return `${cause}: upgrade kvd on ${name} to 0.9.0 or later`;
+}
+
+const RING_LEVELS = s.map({ floor: supportFields.floor, featureLevel: s.fallback(levelSchema, BASE_LEVEL) });
+
+/** Whether the member that sent this reply to RING behaves as a level below the floor. */
+export function isBelowFloor(ring: Body): boolean {
+  const { floor, featureLevel } = s.parse(RING_LEVELS, ring)!;
+  return Math.max(floor, featureLevel) < FLOOR_LEVEL;
 }

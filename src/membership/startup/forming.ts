@@ -14,7 +14,7 @@
  * that does not reply blocks the round.
  */
 
-import { definite, KvError, messageOf } from '../../base/errors.js';
+import { definite, messageOf } from '../../base/errors.js';
 import { type JoinWait, joinWaitsOf } from '../../base/join-waits.js';
 import type { Log } from '../../ports/log.js';
 import { type Body, stringField } from '../../wire/body.js';
@@ -51,8 +51,6 @@ export interface FormingOptions {
 export type Finding = { readonly address: string } & (
   | { readonly kind: 'founder'; readonly founder: Founder; readonly proposal: string | undefined }
   | { readonly kind: 'member'; readonly clusterId: string }
-  /** A version without FORM, which may be a member. */
-  | { readonly kind: 'older' }
   | { readonly kind: 'unknown'; readonly reason: string }
 );
 export type FounderFinding = Extract<Finding, { kind: 'founder' }>;
@@ -120,7 +118,6 @@ export class Forming {
       if (finding.kind === 'founder') await this.#requireReachable(finding);
       return finding;
     } catch (error) {
-      if (error instanceof KvError && error.code === 'UNKNOWN_TYPE') return { address, kind: 'older' };
       return { address, kind: 'unknown', reason: messageOf(error) };
     }
   }
@@ -146,17 +143,16 @@ export class Forming {
     const clusterIds = new Set(findings.flatMap((each) => (each.kind === 'member' ? [each.clusterId] : [])));
     for (const finding of findings) {
       const { address, kind } = finding;
-      if ((kind !== 'member' && kind !== 'older') || isStopped()) continue;
+      if (kind !== 'member' || isStopped()) continue;
       this.#proposal = undefined;
-      if (kind === 'member' && clusterIds.size > 1) {
+      if (clusterIds.size > 1) {
         const cause = `it is in cluster ${finding.clusterId}, but another listed node is in a different one`;
         this.#waitFor(address, `${cause}: stop the node that is in the wrong cluster, or correct --join`);
         continue;
       }
       const outcome = await join(address);
       if (typeof outcome !== 'string') return outcome;
-      const version = kind === 'older' ? 'its version can admit a node but not form a cluster, and ' : '';
-      this.#waitFor(address, `${version}joining through it failed: ${outcome}`);
+      this.#waitFor(address, `joining through it failed: ${outcome}`);
     }
     return undefined;
   }

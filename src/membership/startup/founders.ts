@@ -6,7 +6,7 @@
 import * as s from '../../wire/schema.js';
 import { type ClusterConfig, type Member, memberSchema, quorumFields } from '../config/cluster-config.js';
 import { withAcceptors } from '../config/config-acceptors.js';
-import { BASE_LEVEL, levelSchema, REDIS_BEHAVIOR_LEVEL } from '../config/feature-level.js';
+import { FLOOR_LEVEL, levelSchema } from '../config/feature-level.js';
 
 /** The options that all founders must share. */
 export interface FounderSettings extends Pick<ClusterConfig, 'replicas' | 'readQuorum' | 'writeQuorum'> {
@@ -39,9 +39,7 @@ export function firstConfig(founders: readonly Founder[], clusterId: string): Cl
     .map((member, i) => ({ ...member, number: i + 1 }));
   const config = { clusterId, epoch: 1, replicas, readQuorum, writeQuorum, members, numbers: members.length };
   const featureLevel = Math.min(...founders.map((founder) => founder.featureLevel));
-  if (featureLevel === BASE_LEVEL) return config;
-  const behavior = featureLevel >= REDIS_BEHAVIOR_LEVEL && ({ redisBehavior: '7.4' } as const);
-  return withAcceptors({ ...config, featureLevel, ...behavior });
+  return withAcceptors({ ...config, featureLevel, redisBehavior: '7.4' });
 }
 
 /** Everything that {@link firstConfig} depends on, as text that does not depend on the order of the founders. */
@@ -82,6 +80,10 @@ export function founderListProblem(count: number, addresses: readonly string[]):
 
 /** How the settings of another founder differ from this node's; undefined if they do not. */
 export function settingsProblem(own: FounderSettings, other: Founder): string | undefined {
+  if (other.featureLevel < FLOOR_LEVEL) {
+    const cause = `${other.member.name} would start the cluster at feature level ${other.featureLevel}`;
+    return `${cause}, but this node needs level ${FLOOR_LEVEL}: start all nodes with the same release`;
+  }
   const key = (Object.keys(FLAGS) as (keyof FounderSettings)[]).find((each) => own[each] !== other[each]);
   if (key === undefined) return undefined;
   const cause = `${other.member.name} has ${FLAGS[key]} ${other[key]}, but this node has ${own[key]}`;

@@ -1,17 +1,18 @@
 /** The joining node's side of JOIN: it tries the seed addresses in turn until a member admits or rejects it. */
 import { definite, type ErrorCode, KvError, messageOf } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
+import { RING } from '../../wire/message-type.js';
 import { type RequestOf, readResult } from '../../wire/peer-rpc.js';
 import { type ClusterConfig, type Member, memberNamed } from '../config/cluster-config.js';
-import type { LevelSupport } from '../config/feature-level.js';
+import { FLOOR_LEVEL, isBelowFloor, type LevelSupport } from '../config/feature-level.js';
 import { JOIN } from '../rpcs.js';
 
 export interface JoiningOptions {
   readonly seeds: readonly string[];
   readonly member: Member;
   readonly support: LevelSupport;
-  /** Sends JOIN to an address and resolves with the RESULT. */
-  readonly ask: (address: string, body: Body) => Promise<Body>;
+  /** Sends a request to an address and resolves with the RESULT. */
+  readonly ask: (address: string, type: number, body: Body) => Promise<Body>;
   readonly pause: (milliseconds: number) => Promise<void>;
   /** Called with the reason for each failed attempt that will be retried. */
   readonly onRetry: (address: string, reason: string) => void;
@@ -48,7 +49,8 @@ export async function joinOnce(
   address: string,
 ): Promise<ClusterConfig | string> {
   try {
-    const reply = await ask(address, { member, ...support } satisfies RequestOf<typeof JOIN>);
+    await requireFloor(ask, address);
+    const reply = await ask(address, JOIN.type, { member, ...support } satisfies RequestOf<typeof JOIN>);
     const { config } = readResult(JOIN, reply, address);
     if (config !== undefined && memberNamed(config, member.name) !== undefined) return config;
     return 'the reply has no configuration that includes this node';
@@ -56,6 +58,19 @@ export async function joinOnce(
     if (isFinal(error)) throw error;
     return messageOf(error);
   }
+}
+
+/** A member below the floor would admit this node, and could then never link to it. @throws KvError `JOIN_REFUSED` */
+async function requireFloor(ask: JoiningOptions['ask'], address: string): Promise<void> {
+  const ring = await ask(address, RING, {}).catch((error: unknown) => {
+    // Such a seed refuses JOIN too, with advice that is meant for a node.
+    if (error instanceof KvError && ['NOT_A_MEMBER', 'AUTH_REQUIRED'].includes(error.code)) return undefined;
+    throw error;
+  });
+  if (ring === undefined || !isBelowFloor(ring)) return;
+  const cause = `${address} runs an older release, in a cluster below feature level ${FLOOR_LEVEL}`;
+  const remedy = `join with the release of that cluster, or first upgrade its nodes to 0.8.0 without --hold-feature-level`;
+  throw definite('JOIN_REFUSED', `${cause}: ${remedy}`);
 }
 
 function isFinal(error: unknown): boolean {

@@ -90,14 +90,18 @@ export class MembershipFrames {
     // First, because even a HELLO that is rejected below can make this node fetch a configuration or rejoin.
     if (!this.#logins.admits(session, frame, body)) return;
     const hello = parse(PEER_HELLO, body)!;
-    const { handshake, peers, links } = this.#options.parts;
+    const { handshake, peers, links, state } = this.#options.parts;
     const member = handshake.findMember(hello);
+    const isOwnCluster = hello.clusterId === state.config?.clusterId;
+    const tooOld = isOwnCluster ? handshake.levelProblem(hello.name, body) : undefined;
     const link = typeof member === 'string' ? undefined : peers.get(member.name);
-    if (link === undefined) {
+    if (link === undefined || tooOld !== undefined) {
       const seed = handshake.rejoinAddress(this.#options.options.name, hello);
       if (seed !== undefined) this.#options.onFormerPeer(seed);
       const source = handshake.newerConfigAddress(hello);
       if (source !== undefined) links.onNewerConfig(source, hello.name);
+      // Not NOT_A_MEMBER: an older release would then fetch the configuration, and store it without the fields that it lacks.
+      if (tooOld !== undefined) return session.channel.refuse(frame.id, definite('PROTOCOL', tooOld));
       const reason = typeof member === 'string' ? member : 'a node cannot connect to itself';
       return session.channel.refuse(frame.id, definite('NOT_A_MEMBER', reason));
     }
@@ -108,9 +112,6 @@ export class MembershipFrames {
     const rival = link.rivalProblem(hello.address);
     // On NOT_A_MEMBER the sender fetches the configuration, which tells it where the other process runs.
     if (rival !== undefined) return session.channel.refuse(frame.id, definite('NOT_A_MEMBER', rival));
-    const tooOld = handshake.levelProblem(link.member, body);
-    // Not NOT_A_MEMBER: an older version would then fetch the configuration, and store it without its level.
-    if (tooOld !== undefined) return session.channel.refuse(frame.id, definite('PROTOCOL', tooOld));
     if (link.keepsOwnConnection)
       return session.channel.refuse(
         frame.id,

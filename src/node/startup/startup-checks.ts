@@ -3,7 +3,7 @@
  * different cluster, and that its address is reachable. Nodes that do not respond never block the start.
  */
 import { definite } from '../../base/errors.js';
-import { type OneShotPorts, requestOnce } from '../../links/request-once.js';
+import { type OneShotPorts, type OneShotRequest, requestOnce } from '../../links/request-once.js';
 import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/config/cluster-config.js';
 import { type Address, isWildcard } from '../../ports/network.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -35,17 +35,13 @@ export async function checkStoredMembership(
 ): Promise<ClusterConfig | undefined> {
   const { name, join, reclaimIdentity } = options;
   const { clusterId } = config;
-  const ringAt = (at: Address, expected = ''): Promise<Body> =>
-    requestOnce(
-      ports,
-      // A node's own name may not resolve until it is up.
-      { address: at, name: expected, type: RING, body: {}, waitsForLookup: at !== address },
-      TIMEOUT_MS,
-    ).catch(() => ({}));
+  // A node's own name may not resolve until it is up.
+  const ask = (at: Address, expected = '') =>
+    ringAt(ports, { address: at, name: expected, waitsForLookup: at !== address });
   if (!reclaimIdentity) requireUnmarked(engine, clusterId, name);
   const me = memberNamed(config, name);
   const before = me?.address ?? address;
-  const holder = before !== address || isIndirect(options) ? await ringAt(before, name) : {};
+  const holder = before !== address || isIndirect(options) ? await ask(before, name) : {};
   const holderConfig =
     holder.self === name && holder.clusterId === clusterId ? parseConfig(holder) : undefined;
   // A replacement has the same name, but another identity.
@@ -57,7 +53,7 @@ export async function checkStoredMembership(
   // A node with peers is in an established cluster. A seed in another cluster has more likely lost its own data.
   if (config.members.length > 1) return undefined;
   const seeds = join.filter((seed) => seed !== address);
-  const responses = await Promise.all(seeds.map((seed) => ringAt(seed)));
+  const responses = await Promise.all(seeds.map((seed) => ask(seed)));
   const known = responses.flatMap((ring) => (ring.clusterId === clusterId ? (parseConfig(ring) ?? []) : []));
   const [latest] = known.sort((a, b) => b.epoch - a.epoch);
   if (latest !== undefined && latest.epoch > config.epoch) return latest;
@@ -76,6 +72,11 @@ export async function checkStoredMembership(
     'JOIN_REFUSED',
     `${message}: use an empty directory to join that cluster, or omit --join to keep this one`,
   );
+}
+
+/** A node's reply to RING; empty if it is silent or refuses. */
+export function ringAt(ports: OneShotPorts, target: Omit<OneShotRequest, 'type' | 'body'>): Promise<Body> {
+  return requestOnce(ports, { ...target, type: RING, body: {} }, TIMEOUT_MS).catch(() => ({}));
 }
 
 /** @throws KvError `BAD_REQUEST` for a wildcard address, which each peer would resolve to its own machine. */

@@ -12,7 +12,6 @@
 import { assert, definite } from '../../base/errors.js';
 import type { ClusterState } from '../../membership/cluster-state.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
-import { WITNESS_LEVEL } from '../../membership/config/feature-level.js';
 import { hasPart, partOf } from '../../membership/config/move.js';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
 import type { CommitWriter } from '../../storage/commit/group-committer.js';
@@ -37,6 +36,9 @@ import type { Skips } from './skippable-members.js';
 /** The flags in the first byte of the stored state. Two bitmaps follow: the non-voting slots and the weak slots. */
 const LOST_TAIL = 1;
 const MAY_LACK_CONFIGS = 2;
+
+/** The stored state of a replica that has lost nothing. */
+export const FULL_GRANT = new Uint8Array(1 + (2 * SLOT_COUNT) / 8);
 
 /** Decisions that take effect once they are on disk. */
 type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
@@ -114,9 +116,7 @@ export class RecoveringSlots {
     this.takeExpected(state.epoch);
     if (stored !== undefined && this.#restore(stored)) return 'known';
     const isReplacement = stored === undefined && memberNamed(state.config!, name)?.mustSync === true;
-    // Earlier releases stored a state only after a loss.
-    if (stored === undefined && !isReplacement && state.guardedLevel < WITNESS_LEVEL) void this.#store();
-    else this.markLost('everything');
+    this.markLost('everything');
     return isReplacement ? 'new here' : 'known';
   }
 

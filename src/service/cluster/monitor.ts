@@ -6,6 +6,7 @@ import type { Histogram } from '../../base/histogram.js';
 import { type MoveStatus, readStatus } from '../../base/node-status.js';
 import type { SlotMap } from '../../base/slot-map.js';
 import { describePendingChanges, moveProgress } from '../../membership/changes/move-progress.js';
+import { FLOOR_LEVEL } from '../../membership/config/feature-level.js';
 import { MOVE_PROGRESS } from '../../membership/rpcs.js';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
 import type { RequestMeter } from '../../replication/coordinator/request-meter.js';
@@ -117,6 +118,7 @@ export class Monitor {
       live,
       ...(failed.length > 0 && { failed }),
       self: name,
+      floor: FLOOR_LEVEL,
       run: this.#options.run,
       running,
       ...(roundTripMs > 0 && { roundTripMs }),

@@ -22,7 +22,7 @@ interface Pending {
   readonly fail: (error: Error) => void;
 }
 
-/** A cluster at feature level 3, in the middle of a rolling upgrade. */
+/** A cluster at feature level 3, of which only some nodes have been stopped and upgraded. */
 export interface Upgrade {
   /** One for each machine. */
   readonly zones: readonly string[];

@@ -3,7 +3,7 @@ import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { type ClusterConfig, memberNamed } from '../../../src/membership/config/cluster-config.js';
 import { acceptorsOf } from '../../../src/membership/config/config-acceptors.js';
 import { raiseLevel } from '../../../src/membership/config/config-changes.js';
-import { STORED_ACCEPTORS_LEVEL } from '../../../src/membership/config/feature-level.js';
+import { FLOOR_LEVEL } from '../../../src/membership/config/feature-level.js';
 import { AcceptorWorld, concerns, type Upgrade } from './acceptor-world.js';
 import type { Machine } from './machine.js';
 import { askedOnBothSides, PLOTS, type Plot } from './plots.js';
@@ -47,7 +47,7 @@ export async function agree(seed: number, plot?: Plot): Promise<readonly string[
   return new Run(new SeededRandom(seed), plot).run();
 }
 
-/** The same for a cluster in three zones, with old and new versions, which goes from feature level 3 to 4. */
+/** The same for a cluster in three zones, which goes from feature level 3 to the floor although some old nodes keep running. */
 export async function agreeDuringUpgrade(seed: number, plot?: Plot): Promise<readonly string[]> {
   const random = new SeededRandom(seed);
   const old = NAMES.filter(() => random.below(3) === 0);
@@ -217,7 +217,7 @@ class Run {
     const { state, agreement } = machine.program!;
     const guarded = this.#world.machines.filter(({ isOld }) => !isOld).map(({ identity }) => identity);
     agreement
-      .change((base) => (base === state.config ? raiseLevel(base, STORED_ACCEPTORS_LEVEL, guarded) : base))
+      .change((base) => (base === state.config ? raiseLevel(base, FLOOR_LEVEL, guarded) : base))
       .catch(() => {});
   }
 

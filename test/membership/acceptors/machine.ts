@@ -50,7 +50,7 @@ export class Machine {
   /** Its disk takes nothing. */
   isFull = false;
   zone = '';
-  /** From its next start on, it runs the release whose highest feature level is 3. */
+  /** From its next start on, it runs the release whose highest feature level is 3. It then has links only to its like. */
   isOld = false;
 
   constructor(name: string, world: AcceptorWorld) {
@@ -150,6 +150,7 @@ export class Machine {
 
   /** It asks a member to let it in. */
   async join(other: Machine): Promise<void> {
+    if (this.isOld !== other.isOld) throw new Error('the releases refuse each other');
     const { admission } = this.program!;
     const asked = other.program!.admission;
     const request = copied({ member: this.member, ...this.#support });
@@ -223,7 +224,7 @@ export class Machine {
       const { handshake, state: its } = other.program!;
       const welcome = { protocol: PROTOCOL_VERSION, node: name, identity: other.identity, ...other.#support };
       const isKnown = typeof handshake.findMember(greeting) !== 'string' && !handshake.isReplaced(greeting);
-      if (isKnown && handshake.welcomeProblem(known, welcome) === undefined)
+      if (isKnown && this.isOld === other.isOld && handshake.welcomeProblem(known, welcome) === undefined)
         return copied(await other.#answer(type, question));
       // A node fetches the configuration when it is refused, or learns of a newer one.
       if (handshake.newerConfigAddress(greeting) !== undefined) its.adopt(config).catch(() => {});

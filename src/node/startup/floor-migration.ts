@@ -1,0 +1,57 @@
+/**
+ * Prepares a data directory whose configuration is below the floor, before its node listens.
+ *
+ * No record is rewritten, because a node reads every stored format. But from now on the node writes the formats of the floor, so
+ * the release that wrote the directory can neither open it again nor run beside it. Each step is idempotent, and a start that
+ * crashed repeats them all.
+ */
+import { definite } from '../../base/errors.js';
+import { memberNamed } from '../../membership/config/cluster-config.js';
+import {
+  FLOOR_LEVEL,
+  isBelowFloor,
+  storedLevelOf,
+  WITNESS_LEVEL,
+} from '../../membership/config/feature-level.js';
+import { FULL_GRANT } from '../../replication/recovery/recovering-slots.js';
+import { UNSYNCED_KEY } from '../../storage/keyspace.js';
+import type { NodeParts } from '../node-parts.js';
+import { ringAt, type StoredMembership } from './startup-checks.js';
+
+/**
+ * The caller writes the guard afterwards.
+ * @throws KvError `JOIN_REFUSED` if a member runs below the floor.
+ */
+export async function prepareForFloor(
+  stored: StoredMembership,
+  { state, links }: Pick<NodeParts, 'state' | 'links'>,
+): Promise<void> {
+  const { options, config, address, engine, storage } = stored;
+  if (storedLevelOf(config) >= FLOOR_LEVEL) return;
+
+  // A silent member does not block the start. If it runs an older release after all, the handshake refuses it.
+  const addresses = new Set([...config.members.map((member) => member.address), ...options.join]);
+  addresses.delete(address);
+  const older = await Promise.all(
+    [...addresses].map(async (at) => {
+      const ring = await ringAt(links, { address: at, waitsForLookup: true });
+      return ring.clusterId === config.clusterId && isBelowFloor(ring) ? [at] : [];
+    }),
+  ).then((found) => found.flat());
+  if (older.length > 0)
+    throw definite('JOIN_REFUSED', mixedProblem(older, storedLevelOf(config), state.guardedLevel));
+
+  // Below the level of grants, a directory without recovery state has lost nothing, unless it replaces another. Once the guard is
+  // higher, the same absence means that the state itself was lost. So the grant must be durable before the guard.
+  const isBeforeGrants = Math.max(state.guardedLevel, storedLevelOf(config)) < WITNESS_LEVEL;
+  const isReplacement = memberNamed(config, options.name)?.mustSync === true;
+  if (isBeforeGrants && !isReplacement && engine.getSync(UNSYNCED_KEY) === undefined)
+    await storage.generation.putDurable(UNSYNCED_KEY, FULL_GRANT);
+}
+
+function mixedProblem(addresses: readonly string[], level: number, guard: number): string {
+  const cause = `the cluster is at feature level ${level}, and an older release still runs at ${addresses.join(', ')}`;
+  const remedy = 'stop all nodes, and then start them with this release';
+  if (guard >= FLOOR_LEVEL) return `${cause}: ${remedy}`;
+  return `${cause}: ${remedy}; or start this node with its earlier release again, and first upgrade node by node to 0.8.0`;
+}
