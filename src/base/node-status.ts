@@ -110,7 +110,7 @@ const STATUS = {
     slowWriteMs: 0,
     slowSyncMs: 0,
     scrub: { passes: 0, percent: NUMBER_OR_NULL, records: 0, damaged: 0, ambiguous: 0 },
-    /** `state` is `off` (below its feature level), `building` or `complete`. `percent` is the progress of a build. */
+    /** `state` is `off` (while the node is no member), `building` or `complete`. `percent` is the progress of a build. */
     orderedKeys: { state: 'off', percent: NUMBER_OR_NULL, builds: 0, memoryBytes: 0 },
     /** The pages of large collections. No garbage is left once `unsweptKeys` and `unlistedSlots` are 0. */
     pages: { written: 0, freed: 0, damaged: 0, cacheBytes: 0, unsweptKeys: 0, unlistedSlots: 0 },

@@ -12,7 +12,6 @@ import { assert, type KvError, overloadedError } from '../base/errors.js';
 import { FROM_FRAME, FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.js';
 import { requireMembership } from '../membership/availability.js';
 import { majority, quorumOf } from '../membership/config/cluster-config.js';
-import { LARGE_TRANSACTIONS_LEVEL } from '../membership/config/feature-level.js';
 import type { FoundKey } from '../ops/key-view.js';
 import { encodedBytesMax } from '../ops/sequence.js';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
@@ -164,11 +163,6 @@ export class ServiceSession extends ClusterSession {
   /** What this caller's programs need of the node. */
   get programNode(): ProgramNode {
     return this.#backend.programNode;
-  }
-
-  /** Whether the cluster's feature level allows large transactions. */
-  get hasLargeTransactions(): boolean {
-    return this.#coordinator.placement.featureLevel >= LARGE_TRANSACTIONS_LEVEL;
   }
 
   /** Whether its R, or else the cluster's, is exactly a majority. */

@@ -1,7 +1,6 @@
 /** The pub/sub service against a peer link that a test controls. */
 import t from 'tap';
 import { definite, indefinite } from '../../src/base/errors.js';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
 import { WorkBudget } from '../../src/scheduling/work-budget.js';
 import { DeliveryQueue } from '../../src/service/pubsub/delivery-queue.js';
 import { MISSED_BYTES_MAX, type Missed } from '../../src/service/pubsub/missed-topics.js';
@@ -58,7 +57,7 @@ function rig() {
     },
     flusher: new Flusher(clock),
     links: () => [link],
-    placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
+    placement: () => ({ epoch: 1 }),
   });
   const publish = async (): Promise<number> =>
     (await Promise.all([pubsub.publish(MESSAGE), clock.settle()]))[0];

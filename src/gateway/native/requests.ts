@@ -185,7 +185,7 @@ async function change(call: NativeRequest): Promise<Body> {
   // retry would take effect twice. The refusal's clock makes the library switch to request ids.
   if (body.id !== undefined) return host.service.refusal();
   const { budget = 0, request, redirect, long } = readClientRequest(CHANGE_RPC, body);
-  const mayBeLong = knows.longWrites && operation.op === 'changeCollection' && store.hasLargeTransactions;
+  const mayBeLong = knows.longWrites && operation.op === 'changeCollection';
   if (mayBeLong && long === true && request === undefined)
     return longWrite(call, { key: copyBytes(key), operation }, budget);
   const mayRedirect = redirect === true && request?.isRetry === false;

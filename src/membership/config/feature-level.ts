@@ -11,26 +11,12 @@ export const RECEIPTS_LEVEL = 2;
 export const STORED_ACCEPTORS_LEVEL = 4;
 /** Records may hold the intents and marks of multi-key transactions, and members exchange scripts. */
 export const TRANSACTIONS_LEVEL = 5;
-/** Records may hold collections, keys may belong to databases 1 to 15, and members exchange watch and pub/sub messages. */
-export const COLLECTIONS_LEVEL = 6;
-/** Marks may outlast expiry, and full replicas store the intents of transactions that need no room. */
-export const LASTING_MARKS_LEVEL = 7;
-/** Members forward contended transactions, and a transaction record may name its round. */
-export const FORWARDED_TRANSACTIONS_LEVEL = 7;
-/** Members store a key index, and list ranges of it. An older release would write past the index. */
-export const ORDERED_KEYS_LEVEL = 7;
 /** A renewal may postpone a key's expiry under the same kept version. Older snapshots and watches would miss that. */
 export const LEASES_LEVEL = 7;
 /** A record may hold the root of a collection whose pages are stored beside it. */
 export const PAGES_LEVEL = 7;
-/** The stored recovery state may say that configurations were lost. An older release would take that for a full loss. */
-export const LOST_CONFIGS_LEVEL = 7;
 /** Members store their peers' log positions, and vote only with a stored grant, which older releases do not always write. */
 export const WITNESS_LEVEL = 8;
-/** The sender of a forwarded request can ask for its outcome through a third member. */
-export const INQUIRIES_LEVEL = 8;
-/** Replicas report their GC watermark to a read, so a transaction need not lock a key that it only reads. */
-export const UNLOCKED_READS_LEVEL = 8;
 /**
  * Members wait for a transaction that holds many keys for long, and its record may be paged. An older release would stall on its
  * intents, and could not read the record.
@@ -38,29 +24,6 @@ export const UNLOCKED_READS_LEVEL = 8;
 export const LARGE_TRANSACTIONS_LEVEL = 8;
 /** Members collect tombstones without an absent one, and expire keys in moving slots. An older release would drop its mark. */
 export const ABSENCE_LEVEL = 9;
-/** A DEL may reply before it has released its keys. An older release would not wait for that before it counts keys. */
-export const LATE_RELEASES_LEVEL = 9;
-/** Heartbeats may carry the pace of cache writes. */
-export const CACHE_PACE_LEVEL = 9;
-/** An acceptor that lost data abstains. An older proposer could not fall back to a unanimous ballot. */
-export const ABSTENTION_LEVEL = 9;
-/** Members handle REPLICA_COMPARE_KEYS. */
-export const COMPARE_KEYS_LEVEL = 9;
-/** An absence mark may list single slots. An older release would drop them, and take the member for resynced there. */
-export const SLOTS_LEFT_LEVEL = 10;
-/**
- * A replica may recover its log tail without an excused member. An older coordinator would go on counting that member's acceptance of a
- * write in flight, and would reply from a record that the replica has only copied.
- */
-export const SKIPPED_MEMBERS_LEVEL = 10;
-/** The configuration may select the behaviour of Redis 7.4. An older release would drop that field. */
-export const REDIS_BEHAVIOR_LEVEL = 10;
-/** Members store the progress of a long scrub. */
-export const SCRUB_PROGRESS_LEVEL = 11;
-/** A large string may be stored as pages. An older release could not read it. */
-export const PAGED_STRINGS_LEVEL = 11;
-/** A prepare request may name a version without carrying its record. An older release would take it for a write-back. */
-export const NAMED_RECORDS_LEVEL = 11;
 /** Members store the full-vote marker. An older release would not delete it before a copy. */
 export const FULL_VOTE_LEVEL = 12;
 /** A log may end with zeros. After a crash, an older release would take them for lost writes. */

@@ -2,7 +2,7 @@
 
 import { BLOCKING_COUNTERS, newCounters } from '../../base/counters.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { type Availability, membershipProblem, requireMembership } from '../../membership/availability.js';
+import { type Membership, membershipProblem, requireMembership } from '../../membership/availability.js';
 import { within } from '../../ports/pause.js';
 import type { Transactions } from '../../transactions/transactions.js';
 import type { RpcHandler } from '../../wire/peer-rpc.js';
@@ -23,7 +23,7 @@ export interface BlockingOptions
     Pick<WaitedKeysParts, 'subscriptions'> {
   readonly transactions: Pick<Transactions, 'run'>;
   readonly collections: Collections;
-  readonly placement: () => Availability;
+  readonly placement: () => Membership;
 }
 
 /** What a waiter counts against the memory budget, besides its lines. */

@@ -11,7 +11,7 @@ import { newCounters, PUBSUB_COUNTERS } from '../../base/counters.js';
 import { definite } from '../../base/errors.js';
 import { VALUE_BYTES_MAX } from '../../base/limits.js';
 import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import { type Availability, requireMembership } from '../../membership/availability.js';
+import { type Membership, requireMembership } from '../../membership/availability.js';
 import type { PublicationId, Reach } from '../../ops/key-events.js';
 import { within } from '../../ports/pause.js';
 import type { RoundTrips } from '../../replication/round-trips.js';
@@ -48,7 +48,7 @@ export interface PubSubOptions extends Omit<RemoteNodePorts, 'eventWaitMs'> {
   /** The failure detector's view of a member. */
   readonly isAlive: (member: string) => boolean;
   readonly links: () => Iterable<Link>;
-  readonly placement: () => { readonly epoch: number; readonly featureLevel: number };
+  readonly placement: () => Membership;
 }
 
 export class PubSub {
@@ -380,7 +380,7 @@ function requireOpen(link: Link): void {
 
 /** @throws KvError */
 export function requirePublishable(
-  placement: Availability,
+  placement: Membership,
   kind: ChannelKind,
   channelBytes: number,
   payloadBytes: number,

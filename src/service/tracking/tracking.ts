@@ -1,12 +1,11 @@
 /** The clients of one node that cache keys, and the two ways in which they learn of changes (`src/docs/tracking.md`). */
-import { requireMembership } from '../../membership/availability.js';
-import type { Placement } from '../../replication/peer.js';
+import { type Membership, requireMembership } from '../../membership/availability.js';
 import { Broadcasts } from './broadcasts.js';
 import { KeyTable } from './key-table.js';
 import type { Cache, OwnWrite, TrackingParts } from './parts.js';
 
 export interface TrackingOptions extends TrackingParts {
-  readonly placement: () => Pick<Placement, 'epoch' | 'featureLevel'>;
+  readonly placement: () => Membership;
   /** Whether a flush is running. Its end resets every cache. */
   readonly isFlushing: () => boolean;
 }

@@ -3,9 +3,8 @@
 import { latin1 } from '../../base/bytes.js';
 import { newCounters, WATCH_COUNTERS } from '../../base/counters.js';
 import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { membershipProblem, requireMembership } from '../../membership/availability.js';
+import { type Membership, membershipProblem, requireMembership } from '../../membership/availability.js';
 import type { Clock } from '../../ports/clock.js';
-import type { Placement } from '../../replication/peer.js';
 import type { Subscriptions } from '../../replication/watch/subscriptions.js';
 import { type Target, targetId } from '../../replication/watch/target-index.js';
 import type { WorkBudget } from '../../scheduling/work-budget.js';
@@ -25,7 +24,7 @@ export interface WatchesOptions
   extends Pick<ListerOptions, 'clock' | 'reads'>,
     Pick<FeedContext, 'transactions' | 'pages'> {
   readonly subscriptions: Pick<Subscriptions, 'add' | 'delete' | 'reportGap' | 'flush'>;
-  readonly placement: () => Pick<Placement, 'epoch' | 'featureLevel'>;
+  readonly placement: () => Membership;
   readonly work: WorkBudget;
   readonly limits?: Partial<WatchLimits> | undefined;
 }
