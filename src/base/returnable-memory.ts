@@ -12,6 +12,7 @@ const MAPPED_BYTES_MIN = 32 * 1024 * 1024;
 const SMALL_BYTES_MAX = 2 * 1024 * 1024;
 
 let mapped: WeakRef<ArrayBuffer>[] = [];
+let resizedBytes = 0;
 
 /** A zeroed buffer of at least `bytes` bytes. Only the pages that are written become resident. */
 export function returnableBuffer(bytes: number): ArrayBuffer {
@@ -21,9 +22,16 @@ export function returnableBuffer(bytes: number): ArrayBuffer {
   return buffer;
 }
 
+/** Resizes a resizable buffer whose owner returns its memory itself, so that its growth calls for no garbage collection. */
+export function resizeMapped(buffer: ArrayBuffer, bytes: number): void {
+  const before = buffer.byteLength;
+  buffer.resize(bytes);
+  resizedBytes += bytes - before;
+}
+
 /** The size of the buffers with a mapping of their own that have not been collected. Much of it is not resident. */
 export function mappedBytes(): number {
-  return mapped.reduce((sum, each) => sum + (each.deref()?.byteLength ?? 0), 0);
+  return mapped.reduce((sum, each) => sum + (each.deref()?.byteLength ?? 0), resizedBytes);
 }
 
 /** `count` zeroed words in a {@link returnableBuffer}. */

@@ -48,7 +48,7 @@ import type { BackgroundTasks } from './background/background-tasks.js';
 import { composePageCopies } from './compose-pages.js';
 import type { NodeParts, RunningPorts } from './node-parts.js';
 import { openStorage } from './node-storage.js';
-import type { NodeOptions } from './options.js';
+import { isInMemory, type NodeOptions } from './options.js';
 import { EMPTY_PLACEMENT } from './placement.js';
 
 /** What the parts need from the node that owns them. */
@@ -80,7 +80,10 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const { unsynced, incoming } = votes;
   const space = new Space(options.name, clock, log);
   promises.isDiskFull = () => space.shortage === 'disk';
-  const descriptors = new Descriptors(options.descriptorsMax ?? Infinity, engine);
+  const descriptors = new Descriptors(
+    options.descriptorsMax ?? Infinity,
+    isInMemory(options) ? undefined : engine,
+  );
   const diskWatch = new DiskWatch({ disk: ports.disk, engine, storage, committer, space, descriptors, log });
   if (ports.disk !== undefined) await diskWatch.measure();
   const held = {
@@ -187,6 +190,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     ...ports,
     ...stored,
     space,
+    holdsStore: isInMemory(options),
     memoryLimit: ports.memoryLimit ?? (() => limitBytes),
     cacheBytes: options.cacheBytes,
     growthBytes: options.cacheGrowthBytes,
@@ -251,6 +255,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
       log,
       hasher,
       roundTrips,
+      holdsStore: isInMemory(options),
       lastBackup: new LastBackup(storage),
       epoch: () => state.epoch,
     }),

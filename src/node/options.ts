@@ -102,7 +102,12 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly memoryLimitBytes?: number;
   /** The budget for the memory held for clients. It follows from `memoryLimitBytes`, unless a test lowers it. */
   readonly clientMemoryBytes?: number | undefined;
-  /** The name of the storage engine, for the status. */
+  /** The name of the storage engine; see {@link isInMemory}. */
   readonly storage: string;
   readonly software: string;
+}
+
+/** Whether the engine's files are in the node's memory, and count against its limit. */
+export function isInMemory({ storage }: Pick<NodeOptions, 'storage'>): boolean {
+  return storage === 'memory';
 }

@@ -19,6 +19,7 @@ import type { BackgroundTasks } from './background/background-tasks.js';
 import type { NodeContext } from './compose.js';
 import { composeForming } from './compose-forming.js';
 import type { NodeParts } from './node-parts.js';
+import { isInMemory } from './options.js';
 import { EMPTY_PLACEMENT, Placements } from './placement.js';
 import { bootstrapProblem, ownFounder, ownMember } from './startup/bootstrap.js';
 import { duplicateProblem, markDuplicate } from './startup/duplicate-mark.js';
@@ -195,7 +196,9 @@ export class OwnMembership {
     });
     const placement = this.#placements.of(config, slots, members);
     ports.engine.mayZeroFill =
-      options.fsync === 'always' && parts.state.guardedLevel >= ZERO_FILLED_LOGS_LEVEL;
+      !isInMemory(options) &&
+      options.fsync === 'always' &&
+      parts.state.guardedLevel >= ZERO_FILLED_LOGS_LEVEL;
     this.#background.intake.enter(placement);
     if (placement.epoch > 0) parts.promises.onPlacement(placement);
     this.#background.memberReturn.enter(placement);

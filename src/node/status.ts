@@ -21,7 +21,7 @@ import type { ClientLoad } from '../service/load/client-load.js';
 import type { BackgroundTasks } from './background/background-tasks.js';
 import { backlogStatus } from './backlog-status.js';
 import type { NodeParts, RunningPorts } from './node-parts.js';
-import type { NodeOptions } from './options.js';
+import { isInMemory, type NodeOptions } from './options.js';
 
 export interface ConnectionCounts {
   readonly clients: number;
@@ -107,7 +107,7 @@ export function statusOf(input: StatusInput): NodeStatus {
       orderedKeys: parts.orderedKeys.status(),
       pages: parts.pages.status(),
       ...parts.committer.latency.status(ports.clock.monotonicMs()),
-      ...ports.engine.use,
+      ...(!isInMemory(options) && ports.engine.use),
     },
     ...(disk && { disk }),
     hints: parts.hints.status(),

@@ -84,7 +84,7 @@ const TABLE = {
     fallback: 65,
     help: 'how long to keep an idle HTTP connection open; must exceed the idle timeout of a proxy',
   }),
-  /** The data directory, created if missing. Unused with the memory engine. */
+  /** The data directory, created if missing. Unused with `--storage memory`. */
   data: option(DIRECTORY, { fallback: undefined, help: 'data directory (default: ./data/NAME)' }),
   /** Seed addresses, tried in turn. If empty, the node may bootstrap a cluster. A member needs them only after its address has changed. */
   join: option(ADDRESSES, {

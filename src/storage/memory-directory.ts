@@ -5,6 +5,7 @@
  * operating system as soon as it is removed and closed, without a garbage collection. Nothing survives the process, so an fsync does nothing.
  */
 import { assert } from '../base/errors.js';
+import { resizeMapped } from '../base/returnable-memory.js';
 import type { Directory, FileCallback, FileStamp, StoredFile } from '../ports/directory.js';
 
 /** The address space that each file reserves: twice the largest data file. */
@@ -77,8 +78,9 @@ class MemoryFile {
   }
 
   resize(size: number): void {
-    if (size < this.size) this.#buffer.resize(size);
-    if (size > this.#buffer.byteLength) this.#buffer.resize(Math.ceil(size / GROWTH_BYTES) * GROWTH_BYTES);
+    if (size < this.size) resizeMapped(this.#buffer, size);
+    if (size > this.#buffer.byteLength)
+      resizeMapped(this.#buffer, Math.ceil(size / GROWTH_BYTES) * GROWTH_BYTES);
     this.size = size;
   }
 

@@ -59,3 +59,19 @@ t.test('a node releases a view that retains the memory that it needs', async (t)
   t.strictSame(await viewsOf(cluster), [1, 1, 0]);
   t.strictSame(await backup.read(), SMALL);
 });
+
+t.test(
+  'a node whose store is in memory releases a view whose files retain the memory that it needs',
+  async (t) => {
+    const cluster = await clusterWith(LARGE, {
+      optionsOf: (name) => (name === 'a' ? { storage: 'memory' } : {}),
+    });
+    t.intercept(RETAINED_BYTES_MAX as Record<Resource, number>, 'memory', { value: RETAINED_BYTES_MAX.disk });
+    const setSpace = spaceSetter(t, cluster);
+    await new BackupClient(cluster, 'b').begin();
+    await writeAll(cluster, LARGE);
+    await cluster.run(15_000);
+    await setSpace('memory', 'short');
+    t.strictSame(await viewsOf(cluster), [0, 1, 1]);
+  },
+);

@@ -29,6 +29,8 @@ import { noView, View } from './view.js';
 export interface BackupViewsOptions
   extends Omit<LocalParts, 'replica' | 'gcWatermarks' | 'trees' | 'dueIndex'>,
     Parts<'hasher' | 'log'> {
+  /** The engine's files are in memory. */
+  readonly holdsStore: boolean;
   readonly lastBackup: LastBackup;
   readonly roundTrips: RoundTrips;
   readonly epoch: () => number;
@@ -170,12 +172,14 @@ export class BackupViews {
    * little stays however full the node is, because releasing it would make no room.
    */
   #mustFree({ view, trees, shortages, writtenBytes }: Lease, resource: Resource): boolean {
-    const { space, committer } = this.#options;
+    const { space, committer, holdsStore } = this.#options;
     const level = space.levelOf(resource);
     if (hasRoom(level) || (level === 'short' && shortages.includes(resource))) return false;
-    const retainedBytes = view.retained[resource] ?? committer.writtenBytes - writtenBytes;
-    const pinnedBytes = trees.bytes * COST_PER_PAGE_BYTE[resource];
-    return retainedBytes + pinnedBytes > RETAINED_BYTES_MAX[resource] / this.#leases.size;
+    const retainedIn = (place: Resource) =>
+      (view.retained[place] ?? committer.writtenBytes - writtenBytes) +
+      trees.bytes * COST_PER_PAGE_BYTE[place];
+    const retainedBytes = retainedIn(resource) + (holdsStore ? retainedIn('disk') : 0);
+    return retainedBytes > RETAINED_BYTES_MAX[resource] / this.#leases.size;
   }
 
   #leaseOf(id: string): Lease | undefined {

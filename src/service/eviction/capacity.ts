@@ -1,7 +1,7 @@
 /**
  * How much live data a node may hold, for one resource.
  *
- * With the log engine, the capacity in memory follows from the memory plan. For the disk and the memory engine, it must be found.
+ * The capacity for keys follows from the memory plan. For the disk, and for a store in memory, it must be found.
  * The measured use cannot say when to stop evicting: a delete first raises it, and lowers it a grace period later, or never if the allocator
  * keeps the memory. So the use only sets a capacity, and the node evicts its live data above that. Live data falls with each delete,
  * whichever replica has made it.

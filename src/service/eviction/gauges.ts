@@ -1,4 +1,5 @@
 /** Measures the pressure on this node's memory and disk, and the live data that causes it (`capacity.ts`). */
+import { KEY_BYTES } from '../../base/memory-plan.js';
 import type { Hints } from '../../replication/hints/hints.js';
 import type { Parts } from '../../replication/replica/local-parts.js';
 import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
@@ -12,7 +13,7 @@ export const LIVE_SHARE = 0.8;
 /** From this share of their own capacity on, a cache counts as full. */
 const NEAR_SHARE = 0.95;
 /**
- * For the memory engine, as shares of the measured use at which a shortage begins. The pressure ends well below its start, because each
+ * For a store in memory, as shares of the measured use at which a shortage begins. The pressure ends well below its start, because each
  * garbage collection would otherwise lift the capacity.
  */
 const MEMORY = { near: 0.72, nearEnds: 0.61, over: 0.94, dataMin: 1 / 32 };
@@ -23,8 +24,6 @@ const DISK = { near: 3, over: 2, dataMin: 1 / 4 };
 /** The least capacity on a disk if the engine does not know its live bytes. */
 const KEYS_MIN = 1000;
 
-/** The memory of an entry in the maps of the memory engine. */
-const HEAP_ENTRY_BYTES = 100;
 /** What a tombstone, promise or hint stores beside its key, at most. Too low a figure would make each eviction call for another. */
 const STUB_BYTES = 56;
 /**
@@ -112,9 +111,9 @@ export class Gauges {
   }
 
   #memory(live: Footprint): Gauge | undefined {
-    const { engine, memory } = this.#parts;
-    if (engine.heapBytes !== undefined) {
-      const sizeOf = ({ entries, bytes }: Footprint) => entries * HEAP_ENTRY_BYTES + bytes;
+    const { memory } = this.#parts;
+    if (memory.holdsStore) {
+      const sizeOf = ({ entries, bytes }: Footprint) => entries * KEY_BYTES + bytes;
       const pressure = this.#pressure('memory', this.#isMemoryNear, this.#memoryShare >= MEMORY.over);
       const sizeMin = memory.load.budgetBytes * MEMORY.dataMin;
       return { resource: 'memory', pressure, size: sizeOf(live), sizeMin, needsCollection: false, sizeOf };
@@ -159,7 +158,7 @@ export class Gauges {
     let unsweptBytes = 0;
     for (const ledger of pages.ledgers.all()) unsweptBytes += ledger.garbageBytes;
     const stubs = tombstones + promises.size + hints.status().hints;
-    const storedBytes = engine.use?.liveBytes ?? engine.heapBytes ?? 0;
+    const storedBytes = engine.use?.liveBytes ?? 0;
     const journalBytes = orderedKeys.index?.storedJournalBytes() ?? 0;
     // The ordered index has the key of a tombstone too.
     const stubBytes = stubs * STUB_BYTES + (stubs + tombstones) * this.#keyBytes;

@@ -31,6 +31,8 @@ const BOTH_CACHES = CACHE_OVERHEAD + PAGE_CACHE_SHARE;
 
 export interface CacheSizerOptions extends Omit<CacheSettings, 'limitBytes'> {
   readonly engine: Pick<StorageEngine, 'use' | 'indexedKeys' | 'pageBytes'>;
+  /** The engine's files are in memory. A read is then cheap, so the cache does not grow, and no versions are kept. */
+  readonly holdsStore: boolean;
   readonly memory: Pick<ProcessMemory, 'machine'>;
   /** If set, `growthBytes` is at most this share of the present limit. */
   readonly growthShare?: number | undefined;
@@ -50,7 +52,9 @@ export class CacheSizer {
   #yieldsUntilMs = 0;
 
   constructor(options: CacheSizerOptions) {
-    this.#options = options;
+    this.#options = options.holdsStore
+      ? { ...options, growthBytes: undefined, versions: undefined }
+      : options;
     this.#cacheBytes = this.#recordBytes = options.cacheBytes;
   }
 

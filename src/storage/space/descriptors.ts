@@ -20,24 +20,27 @@ export class Descriptors {
   /** The inbound connections that are open. */
   connections: () => number = () => 0;
   readonly #limit: number;
-  readonly #engine: Pick<StorageEngine, 'use' | 'fileLimits'>;
+  readonly #engine: Pick<StorageEngine, 'use' | 'fileLimits'> | undefined;
   /** The engine has no figure while it is being reopened, but will need as many again. */
   #files = 0;
 
-  /** @param limit Infinity if it is unknown. */
-  constructor(limit: number, engine: Pick<StorageEngine, 'use' | 'fileLimits'>) {
+  /**
+   * @param limit Infinity if it is unknown.
+   * @param engine undefined if its files are in memory, and take no descriptors.
+   */
+  constructor(limit: number, engine: Pick<StorageEngine, 'use' | 'fileLimits'> | undefined) {
     this.#limit = limit;
     this.#engine = engine;
   }
 
   get files(): number {
-    this.#files = this.#engine.use?.files ?? this.#files;
+    this.#files = this.#engine?.use?.files ?? this.#files;
     return this.#files;
   }
 
-  /** How many data files the store can have; Infinity for an engine that closes its files. */
+  /** How many data files the store can have; Infinity for a store in memory. */
   get filesMax(): number {
-    const { fileLimits } = this.#engine;
+    const fileLimits = this.#engine?.fileLimits;
     if (fileLimits === undefined) return Infinity;
     const left = this.#shared - Math.max(this.connections(), this.#connectionsMin);
     return Math.max(0, Math.min(fileLimits.count, left));

@@ -1,14 +1,15 @@
 /**
  * Keeps a node within its memory limit and V8's heap limit (`src/docs/memory.md`). Clients' new keys are admitted by count, up to the
  * capacity of the memory plan. Measured memory is the backstop for whatever the plan has no room for: the monitor then has the caches
- * yield, collects garbage, and finally reports a shortage.
+ * yield, collects garbage, and finally reports a shortage. A store in memory has no capacity, and only the backstop limits it.
  */
 
-import { type MemoryPlan, planMemory } from '../../base/memory-plan.js';
+import { KEY_BYTES, type MemoryPlan, planMemory } from '../../base/memory-plan.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { MemoryUse, ProcessMemory } from '../../ports/usage.js';
 import type { Commits } from '../commit/group-committer.js';
 import { CacheSizer, type CacheSizerOptions } from '../records/cache-sizer.js';
+import { storeReserveOf, storeRoomOf } from './memory-store-budget.js';
 import { type Space, type SpaceLevel, spaceAdvice } from './space.js';
 
 /** Shares of the capacity. */
@@ -17,8 +18,6 @@ const KEYS = { low: 0.85, resume: 0.99 };
 const MIB = 1024 * 1024;
 /** Left for the garbage that requests make between two checks, even refused ones. The rest of the limit is the budget. */
 const RESERVE_BYTES = 4 * MIB;
-/** No count bounds the values of the memory engine, and clients can add many between two checks. */
-const VALUES_RESERVE = { bytes: 16 * MIB, share: 0.075 };
 
 type Threshold = 'low' | 'resume' | 'short' | 'exhausted';
 /** Shares of the budget, without the caches. */
@@ -38,7 +37,7 @@ export interface MemoryMonitorOptions extends CacheSizerOptions {
   /** 0: none. */
   readonly memoryLimit: () => number;
   readonly memory: ProcessMemory;
-  readonly engine: CacheSizerOptions['engine'] & Pick<StorageEngine, 'heapBytes'>;
+  readonly engine: CacheSizerOptions['engine'] & Pick<StorageEngine, 'onRoom'>;
   readonly committer: Pick<Commits, 'committedSeq' | 'onCommit'>;
   readonly space: Pick<Space, 'levelOf' | 'report' | 'eviction'>;
 }
@@ -50,6 +49,8 @@ export class MemoryMonitor {
   isEvicting = false;
   /** The measured share in use, without the caches, of the budget or else the heap limit. A shortage begins at 1. */
   readonly load = { share: 0, budgetBytes: 0 };
+  /** The engine's files are in memory. */
+  readonly holdsStore: boolean;
   readonly #options: MemoryMonitorOptions;
   readonly #caches: CacheSizer;
   #limitBytes = 0;
@@ -70,10 +71,11 @@ export class MemoryMonitor {
 
   constructor(options: MemoryMonitorOptions) {
     this.#options = options;
+    this.holdsStore = options.holdsStore;
     this.#caches = new CacheSizer(options);
     // A small node could overshoot its capacity by a tenth between two ticks.
     options.committer.onCommit = () => {
-      if (!this.#isFull && this.keys >= this.#plan.capacityKeys) this.#report();
+      if (!this.#isFull && this.keys >= this.capacityKeys) this.#report();
     };
   }
 
@@ -92,17 +94,16 @@ export class MemoryMonitor {
     return this.#options.engine.indexedKeys ?? 0;
   }
 
-  /** Infinity without a limit, or if the engine has no index in memory. */
+  /** Infinity without a limit, for a store in memory, or if the engine has no index in memory. */
   get capacityKeys(): number {
-    return this.#options.engine.indexedKeys === undefined ? Infinity : this.#plan.capacityKeys;
+    return this.holdsStore || this.#options.engine.indexedKeys === undefined
+      ? Infinity
+      : this.#plan.capacityKeys;
   }
 
   get #budgetBytes(): number {
     if (this.#limitBytes === 0) return Infinity;
-    const holdsValues = this.#options.engine.heapBytes !== undefined;
-    const reserveBytes = holdsValues
-      ? VALUES_RESERVE.bytes + this.#limitBytes * VALUES_RESERVE.share
-      : RESERVE_BYTES;
+    const reserveBytes = this.holdsStore ? storeReserveOf(this.#limitBytes) : RESERVE_BYTES;
     return Math.max(1, this.#limitBytes - reserveBytes);
   }
 
@@ -113,9 +114,10 @@ export class MemoryMonitor {
     if (this.#limitBytes > 0) memory.follow(this.#plan);
     // Until the collection has run, a discarded arena would count as other use.
     if (this.#collecting !== undefined) return this.#report();
-    const use = memory.read();
+    const use = this.#read();
     const cachesBytes = this.#caches.bytes;
-    const otherBytes = Math.max(0, use.usedBytes - cachesBytes);
+    const mergeableBytes = this.holdsStore ? this.#boundStoreGarbage(use) : 0;
+    const otherBytes = Math.max(0, use.usedBytes - cachesBytes - mergeableBytes);
     this.#caches.resize(this.#limitBytes, use.usedBytes >= this.#budgetBytes * MEMORY.low);
     const reaches = (threshold: Threshold) =>
       otherBytes >= this.#budgetBytes * MEMORY[threshold] ||
@@ -149,6 +151,26 @@ export class MemoryMonitor {
     if (this.#hasCollected) this.#collecting = this.#collect();
   }
 
+  /** Without a limit, a store in memory counts against the heap limit, so that it cannot take the whole machine. */
+  #read(): MemoryUse {
+    const { memory, engine } = this.#options;
+    const use = memory.read();
+    if (!this.holdsStore || this.#limitBytes > 0) return use;
+    return { ...use, heapBytes: use.heapBytes + (engine.use?.liveBytes ?? 0) + this.keys * KEY_BYTES };
+  }
+
+  /**
+   * Has the engine keep the garbage in its files within the limit.
+   * @returns the size of that garbage, which is therefore no reason to refuse or evict keys.
+   */
+  #boundStoreGarbage({ usedBytes }: MemoryUse): number {
+    const [{ engine }, limitBytes] = [this.#options, this.#limitBytes];
+    const lowBytes = this.#budgetBytes * MEMORY.low;
+    engine.onRoom?.(limitBytes === 0 ? undefined : storeRoomOf(limitBytes, usedBytes, lowBytes));
+    const { diskBytes = 0, liveBytes = 0 } = engine.use ?? {};
+    return diskBytes - liveBytes;
+  }
+
   #report(): void {
     this.#isFull = this.keys >= this.capacityKeys * (this.#isFull ? KEYS.resume : 1);
     this.#options.space.report(
@@ -171,9 +193,9 @@ export class MemoryMonitor {
 
   /** `state` is `ok`, `low` (the early warning) or `full` (new keys are refused). `capacityKeys` is 0 if nothing limits the keys. */
   status() {
-    const { memory, cache, space } = this.#options;
+    const { cache, space } = this.#options;
     const state = space.levelOf('memory') !== 'enough' ? 'full' : this.#isWarning ? 'low' : 'ok';
-    const use = memory.read();
+    const use = this.#read();
     const isHeapLow = use.heapBytes >= use.heapLimitBytes * HEAP.low;
     const capacityKeys = Number.isFinite(this.capacityKeys) ? this.capacityKeys : 0;
     return {

@@ -1,6 +1,7 @@
 /** A virtual cluster on the log engine whose prefix `c:` is a cache, with a Redis client on each node. */
 
 import { LIVE_SHARE } from '../../../src/service/eviction/gauges.js';
+import { MEMORY_STORE_SIZES } from '../../../src/storage/space/memory-store-budget.js';
 import { show } from '../../clients/resp-reply.js';
 import { conditionTexts } from '../../monitoring/condition-texts.js';
 import { setCapacity } from '../../support/capacity.js';
@@ -30,6 +31,24 @@ export class CacheCluster {
     const cluster = new Cluster({ nodes, options });
     if (diskBytes !== undefined)
       for (const name of nodes) cluster.disk(name).limitTo(name === 'a' ? diskBytes : 1024 * MIB);
+    return CacheCluster.#form(cluster);
+  }
+
+  /** One node that takes its files for a store in memory. @param memoryLimitBytes 0 for none. */
+  static inMemory(memoryLimitBytes: number): Promise<CacheCluster> {
+    const options = {
+      tombstoneGraceMs: GRACE_MS,
+      memoryLimitBytes,
+      cacheBytes: 16 * 1024,
+      storage: 'memory',
+    };
+    const cluster = new Cluster({ nodes: ['a'], options });
+    cluster.disk('a').engineOptions = { fileBytesMax: 32 * MIB, ...MEMORY_STORE_SIZES };
+    return CacheCluster.#form(cluster);
+  }
+
+  static async #form(cluster: Cluster): Promise<CacheCluster> {
+    const nodes = cluster.names;
     const founders = nodes.length === 1 ? {} : { join: nodes.map(addressOf), bootstrapExpect: nodes.length };
     await cluster.until(Promise.all(nodes.map((name) => cluster.machine(name).start(founders))));
     await cluster.linked();

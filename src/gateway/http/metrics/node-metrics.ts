@@ -232,7 +232,7 @@ export const NODE_METRICS: readonly Metric[] = [
   {
     name: 'memory_capacity_keys',
     type: 'gauge',
-    help: 'Keys that fit into the memory limit; 0 without a limit, or without the log engine.',
+    help: 'Keys that fit into the memory limit; 0 without a limit, or with --storage memory.',
     read: ({ status }) => status.memory.capacityKeys,
   },
   {
