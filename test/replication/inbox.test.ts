@@ -1,10 +1,8 @@
 /** Writes and prepare requests that wait for their key's record while the files are cold. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
 import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { NO_VERSION } from '../../src/version/version.js';
-import { LogDisk } from '../support/log-disk.js';
 import { keyRef, replicaRig, WordsClient } from './replica-rig.js';
 
 const KEY = keyRef('k');
@@ -16,8 +14,9 @@ function record(time: number, value = `v${time}`): RecordRef {
 
 /** The key has version 10, which is only on the disk. */
 async function coldRig() {
-  const disk = new LogDisk(new SeededRandom(1));
-  const rig = await replicaRig({ disk });
+  const rig = await replicaRig();
+  const { disk } = rig;
+  disk.setPageCacheShare(0);
   rig.replica.apply(KEY, record(10), false, rig.client, 1);
   await rig.settle();
   rig.client.take();

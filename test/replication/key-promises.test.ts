@@ -438,7 +438,7 @@ t.test('a new owner receives the outstanding promises of earlier epochs', async 
 /** The promises that a restart would load. */
 async function restarted(rig: ReplicaRig): Promise<KeyPromises> {
   const promises = new KeyPromises({ ...rig, ...testStorage(rig) });
-  await promises.load();
+  await rig.clock.finish(promises.load());
   return promises;
 }
 

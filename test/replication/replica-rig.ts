@@ -29,9 +29,8 @@ import { YoungHashes } from '../../src/storage/trees/young-hashes.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
 import { testStorage } from '../storage/fixtures/test-storage.js';
 import { decodeRecord } from '../support/decoded-record.js';
-import type { LogDisk } from '../support/log-disk.js';
+import { type LogDisk, steadyDisk } from '../support/log-disk.js';
 import { VirtualClock } from '../support/virtual-clock.js';
-import { VirtualDisk } from '../support/virtual-disk.js';
 
 /** Every key has this hash: one slot, and the seed of the records' checksums. */
 export const HASH_HI = 0;
@@ -65,7 +64,7 @@ function inWords(reply: Reply): string {
 
 export interface ReplicaRig {
   readonly clock: VirtualClock;
-  readonly disk: VirtualDisk | LogDisk;
+  readonly disk: LogDisk;
   readonly engine: StorageEngine;
   readonly cache: RecordCache;
   readonly pages: PageStore;
@@ -97,13 +96,13 @@ export interface ReplicaRig {
 }
 
 export async function replicaRig(
-  options: { hasPast?: boolean; cacheBytes?: number; disk?: LogDisk } = {},
+  options: { hasPast?: boolean; cacheBytes?: number } = {},
 ): Promise<ReplicaRig> {
   const clock = new VirtualClock();
-  const disk = options.disk ?? new VirtualDisk(new SeededRandom(1));
+  const disk = steadyDisk();
   const log = new RecordedLog();
   const engine = disk.engine(clock);
-  await Promise.all([engine.open(), clock.settle()]);
+  await clock.finish(engine.open());
   const writtenBack = new RecentRepairs(clock, options.hasPast ?? false);
   const { storage, committer } = testStorage({ engine, clock, log });
   const hasher = await loadKeyHasher();

@@ -28,7 +28,7 @@ async function read(rig: ReplicaRig): Promise<string> {
 }
 
 function isStored(rig: ReplicaRig): boolean {
-  return rig.disk.content.has(Buffer.from(engineKey(SLOT, rig.key('k').key())).toString('latin1'));
+  return rig.disk.has(engineKey(SLOT, rig.key('k').key()));
 }
 
 t.test('a full replica without a vote takes a delete only for a key that it holds', async (t) => {
@@ -159,7 +159,7 @@ t.test('GC watermarks survive a restart, and only rise', async (t) => {
   rig.gcWatermarks.collect(7 as Slot, 1234);
   await rig.settle();
   const gcWatermarks = new SlotWatermarks(rig.storage);
-  await gcWatermarks.load();
+  await rig.clock.finish(gcWatermarks.load());
   t.strictSame(
     [gcWatermarks.collected(7), gcWatermarks.proposed(7), gcWatermarks.collected(8)],
     [1234, 1234, 0],

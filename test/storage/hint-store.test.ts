@@ -1,7 +1,6 @@
 /** Hints in the engine and in memory: one for each key, kept over restarts and failures, bounded, and never lost while sent. */
 
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
 import { type Slot, slotOf } from '../../src/ring/slot.js';
 import type { GroupCommitter } from '../../src/storage/commit/group-committer.js';
@@ -10,9 +9,9 @@ import { HINT_MEMORY_BYTES, type HintedKey, HintStore } from '../../src/storage/
 import { hintKey, hintPrefix, parseHintKey } from '../../src/storage/keyspace.js';
 import type { Storage } from '../../src/storage/storage.js';
 import { fc } from '../support/fast-check.js';
+import { steadyDisk } from '../support/log-disk.js';
 import { inLong } from '../support/long.js';
 import { VirtualClock } from '../support/virtual-clock.js';
-import { VirtualDisk } from '../support/virtual-disk.js';
 import { testStorage } from './fixtures/test-storage.js';
 
 const hasher: KeyHasher = await loadKeyHasher();
@@ -26,7 +25,7 @@ function keyOf(text: string): HintedKey {
 
 class Rig {
   readonly clock = new VirtualClock();
-  readonly disk = new VirtualDisk(new SeededRandom(1));
+  readonly disk = steadyDisk();
   storage!: Storage;
   committer!: GroupCommitter;
   store!: HintStore;
@@ -45,13 +44,14 @@ class Rig {
   /** A new run of the node on the same disk, with its hints loaded. */
   async restart(): Promise<void> {
     const { clock } = this;
+    this.disk.crash();
     const engine = this.disk.engine(clock);
-    await engine.open();
+    await clock.finish(engine.open());
     const { storage, committer } = testStorage({ engine, clock });
     this.storage = storage;
     this.committer = committer;
     this.store = new HintStore({ storage, hasher, hintsMax: this.#hintsMax });
-    await this.store.load(never);
+    await clock.finish(this.store.load(never));
   }
 
   add(target: string, ...keys: readonly string[]): boolean[] {
@@ -178,7 +178,7 @@ t.test('after a storage failure, only the hints on disk count', async (t) => {
   rig.store.end(before, keyOf('k1'), true);
   rig.disk.failure = undefined;
   while (rig.committer.isFailed) await rig.clock.advanceAsync(100);
-  await rig.store.load(never);
+  await rig.clock.finish(rig.store.load(never));
   t.equal(rig.store.find('b')!.hints, rig.stored('b').length);
   t.ok(rig.stored('b').includes('k1'));
   t.ok(rig.send('b', 'k1'));
@@ -193,7 +193,7 @@ t.test('hints that are added while those of an earlier run are loaded', async (t
   store.add('b', keyOf('k7'));
   store.add('b', keyOf('new'));
   t.notOk(store.isLoaded);
-  await loading;
+  await rig.clock.finish(loading);
   t.strictSame([store.isLoaded, store.count], [true, 2501]);
 });
 
@@ -202,7 +202,7 @@ t.test('dropping a target deletes all its stored hints', async (t) => {
   for (let i = 0; i < 1500; i++) rig.add('gone', `k${i}`);
   rig.add('b', 'k');
   await rig.settle();
-  await rig.store.dropTarget(rig.store.find('gone')!, never);
+  await rig.clock.finish(rig.store.dropTarget(rig.store.find('gone')!, never));
   await rig.settle();
   t.strictSame([rig.stored('gone'), rig.stored('b'), rig.store.count], [[], ['k'], 1]);
 });
@@ -220,7 +220,7 @@ t.test('a target that returns while it is dropped keeps exactly its new hints', 
   rig.add('b', 'both', 'new');
   rig.store.markUnsynced(rig.store.find('b')!, 1 as Slot);
   await rig.settle();
-  await dropping;
+  await rig.clock.finish(dropping);
   // The session of the old target is still open.
   rig.store.end(old, both, true);
   rig.store.markUnsynced(old, 2 as Slot);

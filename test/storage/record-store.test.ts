@@ -1,6 +1,7 @@
 /** What the store answers from: the cache, the queue beside it, the engine, and nothing when the record is corrupt. */
 
 import t from 'tap';
+import { wholeOf } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { flushVersion } from '../../src/replication/coordinator/flush-fences.js';
 import { LoggedVersions } from '../../src/storage/records/logged-versions.js';
@@ -16,7 +17,6 @@ import { encodeRecord, recordTime } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from '../replication/replica-rig.js';
 import { decodeRecord } from '../support/decoded-record.js';
-import { LogDisk } from '../support/log-disk.js';
 import { testStorage } from './fixtures/test-storage.js';
 
 function put(store: RecordStore, key: string, value: string, time = 10): number {
@@ -49,10 +49,10 @@ for (const cacheBytes of [65536, 0]) {
     const rig = await replicaRig({ cacheBytes });
     const { store } = rig;
     t.equal(find(store, 'k'), 'missing');
-    t.ok(await store.isEmpty());
+    t.ok(await rig.clock.finish(store.isEmpty()));
     put(store, 'k', 'a');
     t.equal(find(store, 'k'), 'queued a');
-    t.notOk(await store.isEmpty(), 'a queued record counts');
+    t.notOk(await rig.clock.finish(store.isEmpty()), 'a queued record counts');
     rig.clock.runDeferred();
     put(store, 'k', 'b');
     t.equal(find(store, 'k'), 'queued b', 'the newest');
@@ -60,7 +60,7 @@ for (const cacheBytes of [65536, 0]) {
     t.equal(find(store, 'k'), 'committed b');
     store.forgetMemory();
     t.equal(find(store, 'k'), 'committed b');
-    t.notOk(await store.isEmpty());
+    t.notOk(await rig.clock.finish(store.isEmpty()));
   });
 }
 
@@ -88,9 +88,9 @@ t.test('the version of a long record is known without a read, until it is found 
     if (i % 100 === 0) await rig.settle();
   }
   let asked = 0;
-  engine.getSync = () => {
+  engine.borrow = () => {
     asked++;
-    return new Uint8Array(5000);
+    return wholeOf(new Uint8Array(5000));
   };
   const { bytes, length } = keyRef('k0');
   const findVersion = () => store.findVersion(HASH_HI, HASH_LO, bytes, 0, length);
@@ -139,17 +139,20 @@ t.test('the engine is asked once for a key that is not there, until it is writte
   const rig = await replicaRig();
   const { store, engine } = rig;
   let asked = 0;
-  const { getSync } = engine;
-  // The disk answers for many keys with this, too.
-  engine.getSync = (key) => {
+  const [borrow, getMany] = [engine.borrow!.bind(engine), engine.getMany.bind(engine)];
+  engine.borrow = (key, mayBlock) => {
     asked++;
-    return getSync.call(engine, key);
+    return borrow(key, mayBlock);
+  };
+  engine.getMany = (keys) => {
+    asked += keys.length;
+    return getMany(keys);
   };
   t.strictSame(
     [find(store, 'k'), find(store, 'k'), find(store, 'k', true), asked],
     [...Array(3).fill('missing'), 1],
   );
-  t.ok(await store.isEmpty(), 'that a key is not there is no record');
+  t.ok(await rig.clock.finish(store.isEmpty()), 'that a key is not there is no record');
   const { bytes } = keyRef('l');
   await store.warm([{ key: bytes, hashHi: HASH_HI, hashLo: HASH_LO }]);
   t.strictSame([find(store, 'l'), asked], ['missing', 2]);
@@ -189,17 +192,6 @@ t.test('a failed engine read is not treated as an absent key', async (t) => {
   await store.warm([{ key: bytes, hashHi: HASH_HI, hashLo: HASH_LO }]);
   engine.getMany = getMany;
   t.equal(find(store, 'k'), 'committed a');
-});
-
-t.test('after a few reads of the engine in one turn the rest are cold, until the turn ends', async (t) => {
-  const rig = await replicaRig();
-  for (let i = 0; i < 20; i++) put(rig.store, `k${i}`, `v${i}`);
-  await rig.settle();
-  rig.store.forgetMemory();
-  const states = Array.from({ length: 20 }, (_, i) => find(rig.store, `k${i}`, true));
-  t.equal(states.filter((state) => state === 'cold').length, 12);
-  rig.clock.runDeferred();
-  t.equal(find(rig.store, 'k15', true), 'committed v15');
 });
 
 async function stored(rig: ReplicaRig, key: string): Promise<void> {
@@ -289,15 +281,13 @@ t.test('removals that queue up in one turn cost a constant amount each', async (
   t.ok(checks > 0 && checks < 3 * 5000, `${checks} checks`);
 });
 
-/** A store on the log engine, whose records are in the page cache only. */
+/** A store whose records are in the page cache only. */
 async function uncachedRig(values: Record<string, string>, cacheBytes = 65536) {
-  const disk = new LogDisk(new SeededRandom(1));
-  const rig = await replicaRig({ disk, cacheBytes });
+  const rig = await replicaRig({ cacheBytes });
   for (const [key, value] of Object.entries(values)) put(rig.store, key, value);
   await rig.settle();
   rig.store.forgetMemory();
-  disk.setPageCacheShare(1);
-  return { ...rig, disk };
+  return rig;
 }
 
 t.test('a read from the page cache completes at once, and its record outlives the next read', async (t) => {

@@ -1,13 +1,12 @@
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { Slot } from '../../src/ring/slot.js';
 import type { Generation } from '../../src/storage/generation.js';
 import { KEPT_STATE } from '../../src/storage/kept-state.js';
 import { engineKey, LOSS_KEY } from '../../src/storage/keyspace.js';
 import type { Storage } from '../../src/storage/storage.js';
+import { steadyDisk } from '../support/log-disk.js';
 import { VirtualClock } from '../support/virtual-clock.js';
-import { VirtualDisk } from '../support/virtual-disk.js';
 import { testStorage } from './fixtures/test-storage.js';
 
 const KEY = latin1Bytes('\xff\xffcolour');
@@ -42,12 +41,12 @@ class Colour {
 }
 
 async function setUp() {
-  const [clock, disk] = [new VirtualClock(), new VirtualDisk(new SeededRandom(1))];
+  const [clock, disk] = [new VirtualClock(), steadyDisk()];
   const engine = disk.engine(clock);
-  await engine.open();
+  await clock.finish(engine.open());
   const { storage, committer } = testStorage({ engine, clock });
   const colour = new Colour(storage);
-  await storage.start(async () => {});
+  await clock.finish(storage.start(async () => {}));
   /** Fails the queued writes, and leaves the disk as it was before them. */
   const fail = async (): Promise<void> => {
     const putBack = disk.copy();

@@ -1,5 +1,4 @@
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { StorageEngine } from '../../src/ports/storage-engine.js';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { hashedKey } from '../../src/ring/key-ref.js';
@@ -18,9 +17,9 @@ import { encodeRecord } from '../../src/version/record.js';
 import { RecordRef } from '../../src/version/record-ref.js';
 import { SAME_HASH } from '../support/colliding-keys.js';
 import { fc } from '../support/fast-check.js';
+import { type LogDisk, steadyDisk } from '../support/log-disk.js';
 import { inLong } from '../support/long.js';
 import { VirtualClock } from '../support/virtual-clock.js';
-import { VirtualDisk } from '../support/virtual-disk.js';
 import { RecordedLog } from './fixtures/recorded-log.js';
 import { testStorage } from './fixtures/test-storage.js';
 
@@ -30,7 +29,7 @@ const NONE = new Uint8Array(0);
 /** A store with trees that are kept as the replica keeps them, and a builder, on a disk that outlives them. */
 class Rig {
   readonly clock: VirtualClock;
-  readonly disk: VirtualDisk;
+  readonly disk: LogDisk;
   readonly engine: StorageEngine;
   readonly storage: Storage;
   readonly committer: GroupCommitter;
@@ -44,7 +43,7 @@ class Rig {
   requests = (): number => 0;
   #time = 100;
 
-  constructor(clock = new VirtualClock(), disk = new VirtualDisk(new SeededRandom(1))) {
+  constructor(clock = new VirtualClock(), disk = steadyDisk()) {
     this.clock = clock;
     this.disk = disk;
     this.engine = disk.engine(clock);
@@ -73,9 +72,11 @@ class Rig {
     });
   }
 
-  static async open(clock?: VirtualClock, disk?: VirtualDisk): Promise<Rig> {
+  /** Ends the process that has used the disk, if it still runs. */
+  static async open(clock?: VirtualClock, disk?: LogDisk): Promise<Rig> {
+    disk?.crash();
     const rig = new Rig(clock, disk);
-    await rig.engine.open();
+    await rig.clock.finish(rig.engine.open());
     return rig;
   }
 
@@ -119,7 +120,7 @@ class Rig {
     const closed = storage.close((generation) => writeCheckpoint(trees, this.provisional, generation));
     await clock.advanceAsync(2000);
     await closed;
-    await this.engine.close();
+    await clock.finish(this.engine.close());
   }
 
   async load(): Promise<boolean> {
@@ -217,6 +218,7 @@ t.test('a slot with a corrupt record has no tree until it is repaired', async (t
   const key = new TextEncoder().encode('key-3');
   const slot = slotOfKey('key-3');
   const where = engineKey(slotOf(slot << 20), key);
+  const sound = rig.disk.get(where);
   rig.disk.corrupt(where, 18);
   await rig.build();
   t.equal(rig.trees.builtCount, SLOT_COUNT - 1);
@@ -225,7 +227,7 @@ t.test('a slot with a corrupt record has no tree until it is repaired', async (t
   t.equal(rig.builder.restingSlots, 1);
   rig.builder.wake();
   t.notOk(rig.builder.isBusy, 'it is not tried again at once');
-  rig.disk.corrupt(where, 18);
+  rig.disk.edit(where, sound);
   await rig.clock.advanceAsync(RETRY_MS);
   await rig.build();
   t.equal(rig.trees.builtCount, SLOT_COUNT);
@@ -312,7 +314,7 @@ t.test('a stop whose checkpoint does not get to the disk counts as a crash', asy
 });
 
 t.test('an incomplete checkpoint is ignored', async (t) => {
-  const damage: [string, (disk: VirtualDisk, page: Uint8Array) => void][] = [
+  const damage: [string, (disk: LogDisk, page: Uint8Array) => void][] = [
     ['a bit of a page', (disk, page) => disk.corrupt(page, 1000)],
     ['a page is missing', (disk, page) => disk.edit(page, undefined)],
     ['a page is short', (disk, page) => disk.edit(page, new Uint8Array(8))],

@@ -20,7 +20,7 @@ import { CHANGE_CLUSTER, STATUS } from '../../src/wire/message-type.js';
 import type { Audit } from './audit/audit.js';
 import { type DecodedRecord, decodeRecord } from './decoded-record.js';
 import { brief, FrameClient } from './frame-client.js';
-import { LogDisk } from './log-disk.js';
+import { LARGE_FILES, LogDisk } from './log-disk.js';
 import { Losses } from './losses.js';
 import { believeOwnClock } from './own-clock.js';
 import { randomStream } from './random-stream.js';
@@ -61,7 +61,6 @@ const TIMEOUT_MS = 60_000;
 const keyHasher = remembering(await loadKeyHasher());
 const CLIENT_HOST = 'client';
 const PORT = 7400;
-const LARGE_FILES = { fileBytesMax: 2 ** 25, fileBytesMin: 2 ** 22, garbageBytes: 2 ** 26 };
 
 export class Cluster {
   readonly seed: number;

@@ -5,6 +5,7 @@
  */
 import type { StoreFiles } from '../../bench/suites/large/cold-files.js';
 import { latin1 } from '../../src/base/bytes.js';
+import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { Clock } from '../../src/ports/clock.js';
 import type { Disk } from '../../src/ports/disk.js';
 import type { Random } from '../../src/ports/random.js';
@@ -20,7 +21,17 @@ import { type DiskConditions, SECTOR, storeIn, VirtualFiles } from './virtual-di
 
 /** Small, so that files are merged all the time. */
 const SIZES = { fileBytesMax: 65_536, fileBytesMin: 8192, garbageBytes: 32_768 };
+export const LARGE_FILES = { fileBytesMax: 2 ** 25, fileBytesMin: 2 ** 22, garbageBytes: 2 ** 26 };
 const DAMAGED = new Uint8Array(0);
+
+/** A disk for a test of one component. Every write takes a moment, no rotation or merge delays one, and the page cache has every file. */
+export function steadyDisk(): LogDisk {
+  const disk = new LogDisk(new SeededRandom(1));
+  disk.engineOptions = LARGE_FILES;
+  disk.delayEveryWrite();
+  disk.setPageCacheShare(1);
+  return disk;
+}
 
 export class LogDisk implements DiskConditions {
   writeMs: readonly [number, number] = [0.05, 0.5];
@@ -127,8 +138,13 @@ export class LogDisk implements DiskConditions {
 
   /** Reports every write, and takes chance out of their timing, so that the same requests give the same writes. */
   meterWrites(onWrite: (length: number) => void): void {
-    this.#disk.isAlwaysAtOnce = true;
+    this.#disk.atOnce = 'always';
     this.#disk.onWrite = onWrite;
+  }
+
+  /** Every write takes {@link writeMs}. Default: half of the short ones complete at once. */
+  delayEveryWrite(): void {
+    this.#disk.atOnce = 'never';
   }
 
   /** The next fsync fails. It writes all dirty pages but one, which the kernel drops. @param page 0 is the first of them. */
@@ -277,15 +293,15 @@ export class LogDisk implements DiskConditions {
     damageFile(this.#disk, this.#random);
   }
 
-  /** The newest log loses all its writes, fsynced or not. */
-  cutLog(): void {
+  /** The newest log loses its writes, fsynced or not. @param keptShare how much of them remains, from the beginning. */
+  cutLog(keptShare = 0): void {
     this.wasDamaged = true;
     const start = 4 * FILE_HEADER_WORDS;
     const logs = [...this.#disk.files].filter(
       ([name, { bytes }]) => name.endsWith('.data') && bytes.length > start + 4 * MARK_WORDS,
     );
     const [, newest] = logs.at(-1)!;
-    newest.bytes = newest.bytes.slice(0, start);
+    newest.bytes = newest.bytes.slice(0, start + keptShare * (newest.bytes.length - start));
     newest.synced = newest.bytes.slice();
   }
 

@@ -151,6 +151,15 @@ export class VirtualClock implements ClusterClock {
     });
   }
 
+  /** Lets time pass until the promise has settled, and no longer. */
+  async finish<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    void Promise.allSettled([promise]).then(() => (isSettled = true));
+    await this.runUntil(Infinity, () => isSettled);
+    assert(isSettled, 'the promise waits for something that is not on this clock');
+    return promise;
+  }
+
   /** Runs deferred calls and promise reactions until neither is left; no time passes. */
   async settle(): Promise<void> {
     do {

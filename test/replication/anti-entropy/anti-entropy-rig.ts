@@ -2,6 +2,7 @@
 
 import { KvError } from '../../../src/base/errors.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';
+import type { StorageEngine } from '../../../src/ports/storage-engine.js';
 import {
   type ExchangeOptions,
   type ExchangePeer,
@@ -44,9 +45,9 @@ import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
 import { testStorage } from '../../storage/fixtures/test-storage.js';
 import { type DecodedRecord, decodeRecord } from '../../support/decoded-record.js';
+import { type LogDisk, steadyDisk } from '../../support/log-disk.js';
 import { callOver, serveRpc } from '../../support/peer-rpcs.js';
 import type { VirtualClock } from '../../support/virtual-clock.js';
-import { VirtualDisk } from '../../support/virtual-disk.js';
 import { WordsClient } from '../replica-rig.js';
 
 export const hasher = await loadKeyHasher();
@@ -57,7 +58,7 @@ const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 export class Side implements ExchangePeer {
   readonly name: string;
   readonly clock: VirtualClock;
-  readonly disk: VirtualDisk;
+  readonly disk: LogDisk;
   readonly committer: GroupCommitter;
   readonly store: RecordStore;
   readonly replica: Replica;
@@ -69,7 +70,7 @@ export class Side implements ExchangePeer {
   /** Client requests per millisecond, as the scheduler sees them. */
   load = 0;
   isRebuilding = false;
-  /** Records that the log engine would have read for the iterators, which is each visited slot whole. */
+  /** Records that the engine reads for the iterators, counted as each visited slot whole. */
   recordsRead = 0;
   openIterators = 0;
   readonly corrupt: string[] = [];
@@ -81,11 +82,10 @@ export class Side implements ExchangePeer {
   /** Runs before each question is answered; may change or replace the answer. */
   interfere: (type: number, answer: () => Promise<Body>) => Promise<Body> = (_type, answer) => answer();
 
-  private constructor(name: string, clock: VirtualClock) {
+  private constructor(name: string, clock: VirtualClock, disk: LogDisk, engine: StorageEngine) {
     this.name = name;
     this.clock = clock;
-    this.disk = new VirtualDisk(new SeededRandom(1));
-    const engine = this.disk.engine(clock);
+    this.disk = disk;
     const log = new RecordedLog();
     const { storage, committer } = testStorage({ engine, clock, log });
     this.committer = committer;
@@ -170,7 +170,6 @@ export class Side implements ExchangePeer {
       placement: () => ({ absences: new Map() }),
       isRebuilding: () => this.isRebuilding,
     });
-    void engine.open();
     for (const slot of ALL_SLOTS) trees.declareBuilt(slot);
   }
 
@@ -180,27 +179,28 @@ export class Side implements ExchangePeer {
       const iterator = iterate(from, to);
       const visited = new Set<number>();
       this.openIterators++;
-      return {
-        next: async (count) => {
-          const entries = await iterator.next(count);
-          for (const slot of entries.map(([key]) => slotOfEngineKey(key))) {
-            if (!visited.has(slot)) this.recordsRead += this.trees.recordsIn(slot);
-            visited.add(slot);
-          }
-          return entries;
-        },
-        close: () => {
-          this.openIterators--;
-          return iterator.close();
-        },
+      const [next, close] = [iterator.next.bind(iterator), iterator.close.bind(iterator)];
+      iterator.next = async (count) => {
+        const entries = await next(count);
+        for (const slot of entries.map(([key]) => slotOfEngineKey(key))) {
+          if (!visited.has(slot)) this.recordsRead += this.trees.recordsIn(slot);
+          visited.add(slot);
+        }
+        return entries;
       };
+      iterator.close = () => {
+        this.openIterators--;
+        return close();
+      };
+      return iterator;
     };
   }
 
   static async open(name: string, clock: VirtualClock): Promise<Side> {
-    const side = new Side(name, clock);
-    await clock.settle();
-    return side;
+    const disk = steadyDisk();
+    const engine = disk.engine(clock);
+    await clock.finish(engine.open());
+    return new Side(name, clock, disk, engine);
   }
 
   /** Puts a record with this version; undefined as the value is a tombstone. */
@@ -212,7 +212,7 @@ export class Side implements ExchangePeer {
   }
 
   stored(key: string): DecodedRecord | undefined {
-    const bytes = this.disk.content.get(Buffer.from(engineKeyOf(key)).toString('latin1'));
+    const bytes = this.disk.get(engineKeyOf(key));
     return bytes === undefined ? undefined : decodeRecord(bytes);
   }
 

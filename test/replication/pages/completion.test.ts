@@ -55,6 +55,8 @@ function recordOf(root: Uint8Array, time: number): RecordRef {
 async function pagedRig() {
   const rig = await replicaRig();
   const { clock, replica, client } = rig;
+  // A commit then fits in the millisecond that `apply` waits.
+  rig.disk.writeMs = [0.1, 0.1];
   const peerOf = () => ({
     isLive: true,
     roundTripMs: 0,
@@ -195,7 +197,7 @@ t.test('a storage failure voids a finished copy', async (t) => {
   rig.fail();
   rig.replica.storePages(key, FIRST.freshPages);
   await rig.settle();
-  rig.disk.damageLog(true);
+  rig.disk.cutLog();
   await rig.recover();
   t.equal(await rig.apply(FIRST.recordValue(), 10), '1 refused SYNCING');
 });

@@ -26,7 +26,7 @@ t.test('failed writes, failed fsyncs, kills and power losses cost only an unsync
 
 t.test('a write that a program starts after a power loss does not reach the disk', async (t) => {
   const disk = new VirtualFiles(new SeededRandom(1));
-  disk.isAlwaysAtOnce = true;
+  disk.atOnce = 'always';
   const directory = disk.directory(new SystemClock());
   const file = await directory.open('log');
   await directory.sync();

@@ -44,13 +44,19 @@ function assertRandomRead(rig: Rig, states: States, random: SeededRandom): void 
   assert.deepEqual(rig.list(options, ranges), expectedOf(states, options, ranges));
 }
 
-/** Collects what a crash would leave before each batch. */
-function crashPointsOf({ disk }: Rig): Content[] {
+/** Collects what a crash would leave after each batch. */
+function crashPointsOf({ disk, engine }: Rig): Content[] {
   const contents: Content[] = [];
-  const write = disk.write.bind(disk);
-  disk.write = (...args) => {
-    contents.push(new Map(disk.content));
-    write(...args);
+  const newBatch = engine.batch.bind(engine);
+  engine.batch = () => {
+    const batch = newBatch();
+    const write = batch.write.bind(batch);
+    batch.write = (sync, done) =>
+      write(sync, (error) => {
+        contents.push(disk.content);
+        done(error);
+      });
+    return batch;
   };
   return contents;
 }
@@ -122,12 +128,13 @@ t.test("a build keeps a key's change that is newer than its snapshot", async (t)
   const iterate = rig.engine.iterate.bind(rig.engine);
   rig.engine.iterate = (range) => {
     const iterator = iterate(range);
-    const next = async (count: number) => {
-      const entries = await iterator.next(count);
+    const next = iterator.next.bind(iterator);
+    iterator.next = async (count) => {
+      const entries = await next(count);
       if (entries.length > 0) rig.set(numbered(1), LIVE);
       return entries;
     };
-    return { ...iterator, next };
+    return iterator;
   };
   rig.orderedKeys.enable();
   await rig.run();
@@ -144,7 +151,8 @@ t.test('a build waits for disk space, and for the repair of unreadable keys', as
   rig.space.report('disk', 'enough');
   const corruptSlots = new Set([7]);
   const iterate = rig.engine.iterate.bind(rig.engine);
-  rig.engine.iterate = (range) => ({ ...iterate(range), corruptSlots });
+  rig.engine.iterate = (range) =>
+    Object.defineProperty(iterate(range), 'corruptSlots', { value: corruptSlots });
   await rig.run(10_000);
   t.notOk(rig.orderedKeys.isComplete());
   corruptSlots.clear();
@@ -172,11 +180,12 @@ t.test('a corrupt or missing entry leads to a build, which leaves nothing of the
 t.test('after a storage failure the index is reloaded, and built only if writes were lost', async (t) => {
   for (const hasLoss of [false, true]) {
     const rig = await filled(50, { limits: TINY, batchOpsMax: 3 });
+    await rig.clock.finish(rig.storage.generation.synced());
     rig.disk.failure = 'no space left';
     for (let i = 50; i < 80; i++) rig.set(numbered(i));
     await rig.run(10);
     t.notOk(rig.orderedKeys.isComplete());
-    if (hasLoss) rig.disk.damageLog();
+    if (hasLoss) rig.disk.cutLog(0.8);
     rig.disk.failure = undefined;
     await rig.run();
     rig.set(numbered(99));

@@ -17,8 +17,8 @@ import type { ReadOptions } from '../../../src/storage/ordered/range-read.js';
 import type { OrderedLimits } from '../../../src/storage/ordered/stored-values.js';
 import { Space } from '../../../src/storage/space/space.js';
 import { encodeRecord, isTombstone } from '../../../src/version/record.js';
+import { steadyDisk } from '../../support/log-disk.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
-import { VirtualDisk } from '../../support/virtual-disk.js';
 import { RecordedLog } from '../fixtures/recorded-log.js';
 import { testStorage } from '../fixtures/test-storage.js';
 
@@ -41,10 +41,10 @@ export type Rig = Awaited<ReturnType<typeof openRig>>;
 
 /** The index is loaded, but not enabled. */
 export async function openRig({ content = new Map(), ...options }: RigOptions = {}) {
-  const [clock, disk, log] = [new VirtualClock(), new VirtualDisk(new SeededRandom(1)), new RecordedLog()];
+  const [clock, disk, log] = [new VirtualClock(), steadyDisk(), new RecordedLog()];
   for (const [key, value] of content) disk.edit(key, value);
   const engine = disk.engine(clock);
-  await engine.open();
+  await clock.finish(engine.open());
   const random = new SeededRandom(2);
   const { storage, committer } = testStorage({ ...options, engine, clock, log });
   const orderedKeys = new OrderedKeys({ ...options, engine, clock, random, log, storage });
@@ -55,7 +55,7 @@ export async function openRig({ content = new Map(), ...options }: RigOptions = 
     scheduler,
     isSound: () => true,
   });
-  await Promise.all([storage.start(async () => {}), clock.settle()]);
+  await clock.finish(storage.start(async () => {}));
   return {
     ...parts,
     disk,
@@ -126,7 +126,7 @@ export function expectedOf(
 /** Asserts that a start on this content finds a complete index that matches the records. @returns their number. */
 export async function assertIndexed(content: Content): Promise<number> {
   const rig = await openRig({ content });
-  const states = statesOfRecords(rig.disk.content);
+  const states = statesOfRecords(content);
   for (const options of [FORWARD, { ...FORWARD, tombstones: true }])
     assert.deepEqual(rig.list(options), expectedOf(states, options));
   return states.size;

@@ -5,11 +5,11 @@ import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { slotOf } from '../../../src/ring/slot.js';
 import { migrateEngine } from '../../../src/storage/level/engine-migration.js';
 import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { LogDisk } from '../../support/log-disk.js';
+import { LogDisk, steadyDisk } from '../../support/log-disk.js';
 import { memoryStore } from '../../support/memory-store.js';
 import type { VirtualClock } from '../../support/virtual-clock.js';
 import { VirtualFiles } from '../../support/virtual-directory.js';
-import { EXACT, keyOf, newDisk, Rig, Tree } from './rig.js';
+import { EXACT, keyOf, Rig, Tree } from './rig.js';
 
 const CACHE_BYTES = 64 * 1024;
 const texts = (pages: readonly (Uint8Array | undefined)[]) => pages.map((page) => page && latin1(page));
@@ -52,7 +52,7 @@ for (const [name, disk] of Object.entries(DISKS)) {
 }
 
 t.test('queued pages are copied, and stay readable when the cache overflows or shrinks', async (t) => {
-  const { pages, cache } = await Rig.open(newDisk(), CACHE_BYTES);
+  const { pages, cache } = await Rig.open(steadyDisk(), CACHE_BYTES);
   const tree = Tree.of('a', 1500);
   for (const page of tree.pages) {
     const bytes = page.bytes.slice();
@@ -66,7 +66,7 @@ t.test('queued pages are copied, and stay readable when the cache overflows or s
 });
 
 t.test('the page cache follows the size of the record cache', async (t) => {
-  const rig = await Rig.open(newDisk(), CACHE_BYTES);
+  const rig = await Rig.open(steadyDisk(), CACHE_BYTES);
   const tree = Tree.of('a', 1500);
   for (const limit of [CACHE_BYTES, 8192, CACHE_BYTES]) {
     rig.cache.resize(limit, 0);
@@ -76,7 +76,7 @@ t.test('the page cache follows the size of the record cache', async (t) => {
 });
 
 t.test('a page that is only cached, of another key, or queued for deletion is not stored', async (t) => {
-  const rig = await Rig.open(newDisk(), CACHE_BYTES);
+  const rig = await Rig.open(steadyDisk(), CACHE_BYTES);
   const { pages } = rig;
   const tree = Tree.of('a');
   const page = tree.pages[0]!;
@@ -98,17 +98,17 @@ t.test('a page that is only cached, of another key, or queued for deletion is no
   t.strictSame(rig.damaged, []);
 });
 
-t.test('reads that may block are limited per turn', async (t) => {
+t.test('reads from the page cache are limited per turn', async (t) => {
   const rig = await Rig.open();
-  const { key, pages } = rig.write(Tree.of('a'));
+  const { key, pages } = rig.write(Tree.of('a', 1500));
   for (let turn = 0; turn < 2; turn++) {
     await rig.commit();
-    t.equal(pages.filter((page) => rig.pages.get(key, page) !== undefined).length, 8);
+    t.equal(pages.filter((page) => rig.pages.get(key, page) !== undefined).length, 512);
   }
 });
 
 t.test('a storage failure forgets queued pages, keeps pins, and leaks nothing', async (t) => {
-  const disk = newDisk();
+  const disk = steadyDisk();
   const rig = await Rig.open(disk, CACHE_BYTES);
   const pinned = rig.write(Tree.of('a'));
   rig.pages.pin(pinned.key, pinned.root);

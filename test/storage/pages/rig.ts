@@ -1,7 +1,6 @@
 /** A page store with its background tasks on a virtual clock, and hashes with tiny pages to store in it. */
 
 import { latin1Bytes, wholeOf } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
 import { Collection } from '../../../src/collections/collection.js';
 import { HashEditor } from '../../../src/collections/editors.js';
 import type { NamedPage, PageName, PageRef, PageSource } from '../../../src/collections/tree/page-source.js';
@@ -19,8 +18,8 @@ import { PageSweeper } from '../../../src/storage/pages/page-sweeper.js';
 import { RecordCache } from '../../../src/storage/records/record-cache.js';
 import { RecordStore } from '../../../src/storage/records/record-store.js';
 import { encodeRecord, flagAsCollection, sealRecord } from '../../../src/version/record.js';
+import { type LogDisk, steadyDisk } from '../../support/log-disk.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
-import { VirtualDisk } from '../../support/virtual-disk.js';
 import { RecordedLog } from '../fixtures/recorded-log.js';
 import { testStorage } from '../fixtures/test-storage.js';
 
@@ -105,7 +104,7 @@ export class Rig {
   isBusy = false;
   readonly #listing: PageListing;
 
-  static async open(disk: Pick<VirtualDisk, 'engine'> = newDisk(), cacheBytes = 0): Promise<Rig> {
+  static async open(disk: Pick<LogDisk, 'engine'> = steadyDisk(), cacheBytes = 0): Promise<Rig> {
     const clock = new VirtualClock();
     const engine = disk.engine(clock);
     await drive(clock, engine.open());
@@ -192,10 +191,6 @@ export class Rig {
 }
 
 export const EXACT = { missing: 0, leaked: 0 };
-
-export function newDisk(): VirtualDisk {
-  return new VirtualDisk(new SeededRandom(1));
-}
 
 /** Runs both the virtual clock and the real event loop, which LevelDB needs. */
 async function drive<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {

@@ -9,8 +9,9 @@ import { KeySweep } from '../../../src/storage/pages/key-sweep.js';
 import { TRACKED_KEYS_MAX } from '../../../src/storage/pages/ledgers.js';
 import { GRACE_MS } from '../../../src/storage/pages/page-sweeper.js';
 import { PINNED_KEYS_MAX } from '../../../src/storage/pages/snapshot-pins.js';
+import { steadyDisk } from '../../support/log-disk.js';
 import { FUZZ_SEED } from '../../support/seeds.js';
-import { EXACT, keyOf, newDisk, Rig, Tree } from './rig.js';
+import { EXACT, keyOf, Rig, Tree } from './rig.js';
 
 /** A rig with one tree and no ledger. */
 async function settled(size?: number) {
@@ -193,7 +194,7 @@ t.test('forks, pins and repeated puts between any two steps lose no page and lea
   for (let seed = FUZZ_SEED; seed < FUZZ_SEED + 12; seed++) {
     const random = new SeededRandom(seed);
     const pick = <T>(list: readonly T[]): T => list[random.below(list.length)]!;
-    const rig = await Rig.open(newDisk(), pick([0, 65_536]));
+    const rig = await Rig.open(steadyDisk(), pick([0, 65_536]));
     const { pages, sweeper } = rig;
     let current = rig.write(Tree.of('a', 40));
     const { key } = current;
