@@ -21,6 +21,7 @@ import { CHANGES } from '../../src/service/execution/forwarded-batch.js';
 import { Forwarding } from '../../src/service/execution/forwarding.js';
 import { ReceiptForwarder } from '../../src/service/execution/receipt-forwarder.js';
 import { Members } from '../../src/transactions/contention/members.js';
+import { CONTEND } from '../../src/transactions/contention/rpcs.js';
 import { Inquiries } from '../../src/transactions/forwarding/inquiries.js';
 import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
 import { requestIdSchema } from '../../src/wire/request-id.js';
@@ -48,11 +49,17 @@ async function node(better?: (body: Body) => Promise<Body>, { isRefusing = false
   const clock = new VirtualClock();
   const operations: AtomicOperation[] = [];
   let held: KeyState = { value: undefined, expiryMs: 0 };
+  const replyTimes = new ReplyTimes(clock);
   const place = {
-    call: callOver((_type, body) => better!(body)),
-    supports: () => false,
+    // It answers probes, but opens no session, so the sender makes no inquiries.
+    call: callOver(async (type, body) => {
+      if (type === CHANGES.type) return better!(body);
+      replyTimes.onFrame();
+      if (type === CONTEND.type) return {};
+      throw NO_REPLY;
+    }),
     isLive: true,
-    replyTimes: new ReplyTimes(clock),
+    replyTimes,
   } as unknown as RemotePeer;
   const coordinator = {
     noteContention() {},
@@ -271,24 +278,27 @@ t.test(
   },
 );
 
-t.test('each write times out at its own deadline, even if the target never replies', async (t) => {
-  const silent = await node(() => new Promise(() => {}));
-  const said: string[] = [];
-  const ask = (name: string, budget: number): void => {
-    silent.write(COUNT, { timeoutMs: budget }).then(
-      () => said.push(`${name} is done`),
-      ({ code, definite }: KvError) => said.push(`${name}: ${code} ${definite}`),
-    );
-  };
-  ask('first', 5000);
-  await silent.clock.advanceAsync(0);
-  ask('second', 300);
-  t.equal(silent.clock.pendingTimers, 2, 'one sweep, and one check of the target');
-  await silent.clock.advanceAsync(290);
-  t.strictSame(said, []);
-  await silent.clock.advanceAsync(200);
-  t.strictSame(said, ['second: QUORUM_TIMEOUT true'], 'it had not begun');
-  await silent.clock.advanceAsync(5000);
-  t.strictSame(said.slice(1), ['first: QUORUM_TIMEOUT false']);
-  t.equal(silent.clock.pendingTimers, 0);
-});
+t.test(
+  'each write times out at its own deadline, even if the target never replies to the batch',
+  async (t) => {
+    const silent = await node(() => new Promise(() => {}));
+    const said: string[] = [];
+    const ask = (name: string, budget: number): void => {
+      silent.write(COUNT, { timeoutMs: budget }).then(
+        () => said.push(`${name} is done`),
+        ({ code, definite }: KvError) => said.push(`${name}: ${code} ${definite}`),
+      );
+    };
+    ask('first', 5000);
+    await silent.clock.advanceAsync(0);
+    ask('second', 300);
+    t.equal(silent.clock.pendingTimers, 2, 'one sweep, and one check of the target');
+    await silent.clock.advanceAsync(290);
+    t.strictSame(said, []);
+    await silent.clock.advanceAsync(200);
+    t.strictSame(said, ['second: QUORUM_TIMEOUT true'], 'it had not begun');
+    await silent.clock.advanceAsync(5000);
+    t.strictSame(said.slice(1), ['first: QUORUM_TIMEOUT false']);
+    t.equal(silent.clock.pendingTimers, 0);
+  },
+);
