@@ -24,8 +24,8 @@ export const ENTRY_BYTES_MAX = VALUE_BYTES_MAX + 16 * 1024;
 export const COLLECTION_BYTES_MAX_DEFAULT = 512 * 1024 * 1024;
 export const COLLECTION_BYTES_MAX = 1024 * 1024 * 1024;
 
-/** The default limit in a cluster without pages, where a collection is one record. */
-export const FLAT_COLLECTION_BYTES_MAX_DEFAULT = 8 * 1024 * 1024;
+/** HSCAN, SSCAN and ZSCAN may return a paged collection of up to this size in one reply. */
+export const WHOLE_SCAN_BYTES_MAX = 8 * 1024 * 1024;
 
 /** The most replicas of a key, and so the largest quorum. */
 export const REPLICAS_MAX = 7;

@@ -8,7 +8,7 @@
 
 import { definite, errorFor } from '../../base/errors.js';
 import { Glob } from '../../base/glob.js';
-import { FLAT_COLLECTION_BYTES_MAX_DEFAULT, WHOLE_SCAN_ELEMENTS_MAX } from '../../base/limits.js';
+import { WHOLE_SCAN_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../base/limits.js';
 import { spend } from '../../base/work-meter.js';
 import type { NamedEditor } from '../../collections/editor.js';
 import { separatorBetween } from '../../collections/tree/shape.js';
@@ -53,8 +53,7 @@ export function scan<T extends NamedEditor>(
     cursor,
     hasValues ? shown.flat() : shown.map(([name]) => name),
   ];
-  // Clients of earlier releases may rely on one call for what those could store.
-  const fits = bound === undefined && (!editor.isPaged || editor.bytes <= FLAT_COLLECTION_BYTES_MAX_DEFAULT);
+  const fits = bound === undefined && (!editor.isPaged || editor.bytes <= WHOLE_SCAN_BYTES_MAX);
   const wholeMax = obeysCount && count !== undefined ? WHOLE_SCAN_ELEMENTS_MAX : Number.POSITIVE_INFINITY;
   if (fits && (glob !== undefined || editor.size <= wholeMax)) {
     const matches = matchesIn(read(editor, isSorted ? [0, editor.rankCount] : undefined));
