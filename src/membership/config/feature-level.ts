@@ -9,19 +9,10 @@ export const FLOOR_LEVEL = 11;
 export const RECEIPTS_LEVEL = 2;
 /** The configuration names its acceptors, which are spread over zones. */
 export const STORED_ACCEPTORS_LEVEL = 4;
-/** Records may hold the intents and marks of multi-key transactions, and members exchange scripts. */
-export const TRANSACTIONS_LEVEL = 5;
-/** A renewal may postpone a key's expiry under the same kept version. Older snapshots and watches would miss that. */
-export const LEASES_LEVEL = 7;
 /** A record may hold the root of a collection whose pages are stored beside it. */
 export const PAGES_LEVEL = 7;
 /** Members store their peers' log positions, and vote only with a stored grant, which older releases do not always write. */
 export const WITNESS_LEVEL = 8;
-/**
- * Members wait for a transaction that holds many keys for long, and its record may be paged. An older release would stall on its
- * intents, and could not read the record.
- */
-export const LARGE_TRANSACTIONS_LEVEL = 8;
 /** Members collect tombstones without an absent one, and expire keys in moving slots. An older release would drop its mark. */
 export const ABSENCE_LEVEL = 9;
 /** Members store the full-vote marker. An older release would not delete it before a copy. */
