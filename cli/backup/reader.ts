@@ -5,7 +5,7 @@
 
 import { crc32 } from '../../src/base/crc32.js';
 import { formatCount } from '../../src/base/quantity.js';
-import { REDIS_BEHAVIORS } from '../../src/base/redis-version.js';
+import { REDIS_BEHAVIOR } from '../../src/base/redis-version.js';
 import { unpackRecords } from '../../src/wire/backup-records.js';
 import { fileError } from '../system-error.js';
 import { openSource, type Source } from '../transfer/files.js';
@@ -194,12 +194,11 @@ class BackupReader implements OpenBackup {
     )
       throw this.#damaged('is not a valid header');
     const isEncrypted = this.#cipher !== undefined;
-    const redisBehavior = REDIS_BEHAVIORS.find((known) => known === fields.redisBehavior);
     this.header = {
       clusterId,
       takenAtMs,
       versionTime,
-      ...(redisBehavior && { redisBehavior }),
+      ...(fields.redisBehavior === REDIS_BEHAVIOR && { redisBehavior: REDIS_BEHAVIOR }),
       id,
       formatVersion,
       isEncrypted,

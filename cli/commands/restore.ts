@@ -1,5 +1,6 @@
 /** `kvcli restore FILE|-`: verifies the whole backup, runs a {@link RestoreRun} on it, and reports the outcome. */
 
+import { REDIS_BEHAVIOR_CHECKS } from '../../src/base/redis-version.js';
 import { randomUUID } from 'node:crypto';
 import { hasPrefix } from '../../src/base/bytes.js';
 import { storedKey } from '../../src/base/databases.js';
@@ -51,6 +52,10 @@ export async function restoreBackup(
       throw new UsageError(
         `the backup has hashes in the order of insertion, which need cluster feature level ${FIELD_ORDER_LEVEL}`,
         { advice: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back' },
+      );
+    if (header.redisBehavior === undefined)
+      session.output.note(
+        `kvcli: the backup was taken under redis-behavior 7.0, and this release follows 7.4; ${REDIS_BEHAVIOR_CHECKS}`,
       );
     const blocks = new VerifiedBlocks(source, key, header.id);
     const { clock, signal } = session;

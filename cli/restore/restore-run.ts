@@ -119,12 +119,12 @@ export class RestoreRun {
     this.parts[step] = await withAdvice(step, this.#sender.send({ step, run, record, overwrite }));
   }
 
-  /** The data may hold numbers that scripts have written, so the source's behaviour replaces the cluster's. */
+  /** A cluster of 0.8.0 may still be on `7.0`, and would then miss the numbers that scripts have written under `7.4`. */
   async #restoreBehavior(): Promise<void> {
     const { run, header, prefix, omitted } = this.#options;
-    if (prefix.length > 0 || omitted?.includes('settings')) return;
-    const behavior = header.redisBehavior ?? '7.0';
-    const { redisBehavior: present = '7.0' } = await this.#sender.send({ step: 'inspect' });
+    const behavior = header.redisBehavior;
+    if (behavior === undefined || prefix.length > 0 || omitted?.includes('settings')) return;
+    const { redisBehavior: present } = await this.#sender.send({ step: 'inspect' });
     if (behavior === present) return;
     await withAdvice('settings', this.#sender.send({ step: 'behavior', run, behavior }));
     const { restored = [], skipped = [] } = this.parts.settings ?? {};
@@ -136,7 +136,7 @@ export class RestoreRun {
     this.addedUsers = undefined;
     const { added, ...outcomes } = await this.#sender.send({ step: 'users', run: this.#options.run, record });
     this.users = outcomes;
-    // An earlier attempt or run may have added users and lost its reply. Older nodes do not send `added`.
+    // An earlier attempt or run may have added users and lost its reply.
     if (this.resent === resent && this.#earlier === 'none') this.addedUsers = added;
   }
 
@@ -262,8 +262,7 @@ async function withAdvice<T>(part: SystemPart, sending: Promise<T>): Promise<T> 
     return await sending;
   } catch (error) {
     if (!(error instanceof KvError && ['BAD_REQUEST', 'TOO_LARGE'].includes(error.code))) throw error;
-    // An older node calls the step malformed.
-    const advice = `upgrade any older nodes, or add --no-${part}, and run the command again`;
+    const advice = `to restore the rest, run the command again with --no-${part}`;
     throw definite('BAD_REQUEST', `the ${part} were refused: ${error.message}; ${advice}`, error);
   }
 }

@@ -1,5 +1,4 @@
 /** What callers of the Lua engine exchange with it: scripts, the values that pass in and out, and the outcome of a run. */
-import type { RedisBehavior } from '../base/redis-version.js';
 import type { RequestArguments } from '../wire/resp/request-arguments.js';
 
 export const FUNCTION_FLAGS = [
@@ -79,8 +78,6 @@ export interface RunRequest {
   readonly argv: readonly Uint8Array[];
   /** Seeds `math.random`. Equal requests with equal replies from `call` give equal results. */
   readonly seed: number;
-  /** How `call` receives numbers; by default as in 7.0. */
-  readonly behavior?: RedisBehavior;
   /** An integer; `SCRIPT_STEPS_MAX` by default. */
   readonly stepsMax?: number;
   /**

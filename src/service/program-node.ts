@@ -1,7 +1,6 @@
 /** What a program on the worker needs of its node: some settings, which travel with it, and a few services, which it asks for. */
 
 import { KvError } from '../base/errors.js';
-import type { RedisBehavior } from '../base/redis-version.js';
 import type { Availability } from '../membership/availability.js';
 import { majority } from '../membership/config/cluster-config.js';
 import type { WorkLimits } from '../scheduling/work-budget.js';
@@ -11,7 +10,6 @@ import type { Collections } from './execution/collections.js';
 import type { Executor } from './execution/executor.js';
 import type { PubSub } from './pubsub/pubsub.js';
 import type { ChannelKind } from './pubsub/topics.js';
-import type { BehaviorSetting } from './system/behavior-setting.js';
 
 export interface NodeSettings {
   readonly placement: Availability;
@@ -20,7 +18,6 @@ export interface NodeSettings {
   readonly workLimits: WorkLimits;
   readonly doubtMs: number;
   readonly copiesPerTransaction: number;
-  readonly redisBehavior: RedisBehavior;
 }
 
 /** They take and return plain data, and may throw a KvError. */
@@ -45,11 +42,10 @@ interface NodeParts {
   readonly authenticator: Authenticator;
   readonly collections: Collections;
   readonly pubsub: PubSub;
-  readonly redisBehavior: BehaviorSetting;
 }
 
 export function programNodeOf(parts: NodeParts): ProgramNode {
-  const { executor, authenticator, collections, pubsub, redisBehavior } = parts;
+  const { executor, authenticator, collections, pubsub } = parts;
   const { coordinator, clock } = executor;
   const services: NodeServices = {
     logDenial: (denial) => authenticator.denials.add(denial),
@@ -70,7 +66,6 @@ export function programNodeOf(parts: NodeParts): ProgramNode {
       workLimits: coordinator.work.limits,
       doubtMs: clock.doubtMs,
       copiesPerTransaction: majority(coordinator.placement.owners(0).length),
-      redisBehavior: redisBehavior.value,
     }),
     answer(call) {
       const [name, ...args] = call as ServiceCall;

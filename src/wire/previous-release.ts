@@ -19,10 +19,10 @@ export const PEER_FEATURES = [
   'top',
 ] as const;
 
-/** Also in the WELCOME to a client. */
+/** Also in the WELCOME to a client. The library refuses a node without them, which would misread its requests. */
 export const CLIENT_FEATURES = ['databases', 'command-steps', 'waiting', 'bounded'] as const;
 
-/** In a client's HELLO. */
+/** In a client's HELLO. A node refuses a client without the newest of them, `fieldTtls`. */
 export const CLIENT_HELLO_FLAGS = {
   collections: true,
   streams: true,
@@ -39,9 +39,6 @@ export const VOUCHED = { vouched: true } as const;
 
 /** In the settings of a forwarded collection command. */
 export const CONSUMER_TIMES = { hasConsumerTimes: true } as const;
-
-/** In a forwarded HSCAN, SSCAN or ZSCAN. */
-export const OBEYS_COUNT = { obeysCount: true } as const;
 
 /** The name of the program of a forwarded MULTI or script. */
 export const REDIS_PROGRAM_NAME = 'redis-3';

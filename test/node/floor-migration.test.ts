@@ -27,6 +27,7 @@ import { sampleOf } from '../support/long.js';
 
 const named = (prefix: string, length: number) => Array.from({ length }, (_, i) => `${prefix}${i}`);
 const KEYS = named('k', 24);
+const SWITCH = /redis-behavior 7.0.*kvcli redis CONFIG SET redis-behavior 7.4/;
 const ACCOUNTS = named('account', 6);
 
 function stored(cluster: Cluster, name: string, key: Uint8Array): Body {
@@ -357,6 +358,43 @@ t.test('an empty node does not ask a seed below the floor to admit it', async (t
     message: /x:7400 runs an older release.*first upgrade its nodes to 0.8.0/,
   });
   t.strictSame(types, [RING]);
+});
+
+t.test('a cluster at the floor on redis-behavior 7.0 refuses an upgraded node until it has switched', async (t) => {
+  const cluster = await filled();
+  const switchOff = (name: string) => {
+    const { redisBehavior: _, ...config } = configOf(cluster, name);
+    cluster.disk(name).edit(CLUSTER_KEY, encodeBody({ config }));
+  };
+  const switched = cluster.disk('a').get(CLUSTER_KEY)!;
+  cluster.crash('a');
+  switchOff('a');
+  cluster.machine('a').options = { ...cluster.machine('a').options, featureLevelMax: FEATURE_LEVEL_MAX };
+  await t.rejects(start(cluster, ['a']), { code: 'JOIN_REFUSED', message: SWITCH });
+  t.strictSame([guardOf(cluster, 'a'), configOf(cluster, 'a').redisBehavior], [FLOOR_LEVEL, undefined]);
+  cluster.crash('a');
+  cluster.disk('a').edit(CLUSTER_KEY, switched);
+  await start(cluster, ['a']);
+  t.strictSame(await read(cluster, 'a'), ['v']);
+});
+
+t.test('an empty node does not join such a cluster', async (t) => {
+  const cluster = new Cluster({ nodes: ['a'], options: { join: ['x:7400'] } });
+  const types = await runOlder(cluster, 'x', { clusterId: 'one', featureLevel: FLOOR_LEVEL });
+  await t.rejects(cluster.restart('a'), { code: 'JOIN_REFUSED', message: SWITCH });
+  t.strictSame(types, [RING]);
+});
+
+t.test('a cluster below the floor leaves redis-behavior 7.0 with a warning, and records that', async (t) => {
+  const cluster = await filled();
+  const warnings = () => cluster.log.filter((line) => /^a warn .*redis-behavior 7.0.*check that/.test(line));
+  rewind(cluster, FLOOR_LEVEL - 1);
+  for (const name of cluster.names)
+    cluster.machine(name).options = { ...cluster.machine(name).options, featureLevelMax: FLOOR_LEVEL };
+  await start(cluster);
+  await risen(cluster, FLOOR_LEVEL);
+  await cluster.restart('a');
+  t.strictSame([warnings().length, configOf(cluster, 'a').redisBehavior], [1, '7.4']);
 });
 
 t.test('a founder waits for one that would start the cluster below the floor', async (t) => {

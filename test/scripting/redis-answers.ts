@@ -41,8 +41,8 @@ export const REDIS_ANSWERS: Readonly<Record<string, readonly [script: string, an
     ],
     ["redis.setresp(3) local s = redis.call('smembers', 'set') return {s, s.set.m}", '[set[<m>] true]'],
     [
-      "return {redis.call('echo', 0.1), redis.call('echo', 1e17), redis.call('echo', 2^53), redis.call('echo', 1/0)}",
-      '[<0.10000000000000001> <1e+17> <9007199254740992> <inf>]',
+      "return {redis.call('echo', 0.5), redis.call('echo', 1e100), redis.call('echo', 2^53), redis.call('echo', 1/0)}",
+      '[<0.5> <1e+100> <9007199254740992> <inf>]',
     ],
     ["return coroutine.wrap(function() return redis.call('echo', 'x') end)()", '<x>'],
   ],

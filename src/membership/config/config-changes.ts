@@ -4,6 +4,7 @@
  * A change that affects placement only records a target (`goal`, `leaving`, `replicasGoal`). `next-step.ts` then moves
  * the data, through the layouts that {@link nextLayout} computes.
  */
+import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
 import { definite, errorFor } from '../../base/errors.js';
 import { REPLICAS_MAX } from '../../base/limits.js';
 import { plural } from '../../base/quantity.js';
@@ -144,7 +145,7 @@ export function throttle(config: ClusterConfig, copyRate: number | undefined): C
 
 /**
  * Raises the feature level, provided that the identity of every member is in `guarded`. Slots keep their `since`
- * epochs, so no request is fenced.
+ * epochs, so no request is fenced. Every member of such a cluster follows the same `redis-behavior`, which is recorded too.
  */
 export function raiseLevel(
   config: ClusterConfig,
@@ -153,7 +154,7 @@ export function raiseLevel(
 ): ClusterConfig {
   if (featureLevel <= storedLevelOf(config)) return config;
   const areAllGuarded = config.members.every(({ identity }) => guarded.includes(identity));
-  return areAllGuarded ? successor(config, { featureLevel }) : config;
+  return areAllGuarded ? successor(config, { featureLevel, redisBehavior: REDIS_BEHAVIOR }) : config;
 }
 
 /** Cancels the pending changes, which reverses the move in progress. Finished moves stay, and so does the removal of a dead member. */

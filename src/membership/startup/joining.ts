@@ -5,6 +5,7 @@ import { RING } from '../../wire/message-type.js';
 import { type RequestOf, readResult } from '../../wire/peer-rpc.js';
 import { type ClusterConfig, type Member, memberNamed } from '../config/cluster-config.js';
 import { FLOOR_LEVEL, isBelowFloor, type LevelSupport } from '../config/feature-level.js';
+import { requireRedisBehavior } from '../config/redis-behavior.js';
 import { JOIN } from '../rpcs.js';
 
 export interface JoiningOptions {
@@ -67,7 +68,8 @@ async function requireFloor(ask: JoiningOptions['ask'], address: string): Promis
     if (error instanceof KvError && ['NOT_A_MEMBER', 'AUTH_REQUIRED'].includes(error.code)) return undefined;
     throw error;
   });
-  if (ring === undefined || !isBelowFloor(ring)) return;
+  if (ring === undefined) return;
+  if (!isBelowFloor(ring)) return requireRedisBehavior(ring);
   const cause = `${address} runs an older release, in a cluster below feature level ${FLOOR_LEVEL}`;
   const remedy = `join with the release of that cluster, or first upgrade its nodes to 0.8.0 without --hold-feature-level`;
   throw definite('JOIN_REFUSED', `${cause}: ${remedy}`);

@@ -13,8 +13,6 @@ import type { HostFunction, Library, RunState } from './library.js';
 import { formatGeneral, formattingSteps } from './numbers.js';
 import { cString, lineAt, pushReply, trimLineBreaks } from './replies.js';
 
-/** As in Redis 7.0. Lua's own conversion keeps 14 digits, which would round large integers. */
-const ARGUMENT_DIGITS = 17;
 const SHA1_STEPS = 800;
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 } as const;
 const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 } as const;
@@ -64,7 +62,7 @@ function readArguments(lua: LuaStack, run: RunState): ScriptValue | undefined {
     const type = lua.type(index);
     const start = held.length;
     if (type === TYPE.string) lua.copyTo(held, index);
-    else if (type === TYPE.number) holdNumber(lua, index, run);
+    else if (type === TYPE.number) holdNumber(lua, index);
     else return error('ERR Lua redis lib command arguments must be strings or integers');
     args.add(start, held.length - start);
   }
@@ -72,11 +70,11 @@ function readArguments(lua: LuaStack, run: RunState): ScriptValue | undefined {
   return undefined;
 }
 
-function holdNumber(lua: LuaStack, index: number, { request }: RunState): void {
+function holdNumber(lua: LuaStack, index: number): void {
   const x = lua.number(index);
   lua.machine.charge(formattingSteps(x));
   // Redis 7.4 passes −0 as the integer 0.
-  const text = request.behavior === '7.4' ? doubleText(x + 0) : formatGeneral(x, ARGUMENT_DIGITS);
+  const text = doubleText(x + 0);
   const at = held.reserve(text.length);
   writeLatin1(held.bytes, at, text);
 }

@@ -5,6 +5,7 @@
 
 import { databaseOf, isUnderPrefix, storedLengthProblem } from '../../base/databases.js';
 import { definite, type KvError, requireKvError } from '../../base/errors.js';
+import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
 import { isSystemKey } from '../../base/system-keys.js';
 import { isCollection } from '../../collections/collection.js';
 import { membershipProblem } from '../../membership/availability.js';
@@ -109,7 +110,7 @@ export class RestoreSteps {
 
   async #inspect(): Promise<Reply<'inspect'>> {
     const { marker, version } = await readMarker(this.#backend.executor);
-    return { marker, version: pairOf(version), redisBehavior: this.#backend.redisBehavior.value };
+    return { marker, version: pairOf(version), redisBehavior: REDIS_BEHAVIOR };
   }
 
   /** Looks for a key in one page of a scan. */
@@ -206,8 +207,13 @@ export class RestoreSteps {
 
   async #behavior({ run, behavior }: Step<'behavior'>): Promise<Reply<'behavior'>> {
     const { marker } = await this.#ownMarker(run);
+    if (behavior !== REDIS_BEHAVIOR)
+      throw definite(
+        'BAD_REQUEST',
+        `the backup was taken under redis-behavior ${behavior}, which this release lacks: upgrade kvcli`,
+      );
     this.#audit('behavior', { backup: marker.backup, behavior });
-    await this.#backend.redisBehavior.set(behavior);
+    await this.#backend.redisBehavior.store();
     return {};
   }
 

@@ -1,5 +1,5 @@
-/** The setting `redis-behavior`, which is a field of the cluster's configuration. */
-import type { RedisBehavior } from '../../base/redis-version.js';
+/** The setting `redis-behavior`, which has one value. Members of 0.8.0 follow it only if the configuration names it. */
+import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
 import { requireMembership } from '../../membership/availability.js';
 import type { ClusterConfig } from '../../membership/config/cluster-config.js';
 import { successor } from '../../membership/config/config-changes.js';
@@ -17,18 +17,13 @@ export class BehaviorSetting {
     this.#parts = parts;
   }
 
-  get value(): RedisBehavior {
-    return this.#parts.state.config?.redisBehavior ?? '7.0';
-  }
-
   /** @throws KvError, which may be indeterminate. */
-  async set(behavior: RedisBehavior): Promise<void> {
+  async store(): Promise<void> {
     const { state, agreement } = this.#parts;
     const node = { epoch: state.config?.epoch ?? 0, featureLevel: featureLevelOf(state.config) };
     requireMembership(node);
-    const redisBehavior = behavior === '7.0' ? undefined : behavior;
     await agreement.changeLatest((config) =>
-      config.redisBehavior === redisBehavior ? config : successor(config, { redisBehavior }),
+      config.redisBehavior === REDIS_BEHAVIOR ? config : successor(config, { redisBehavior: REDIS_BEHAVIOR }),
     );
   }
 }

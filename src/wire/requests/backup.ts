@@ -1,13 +1,14 @@
 /** The steps of BACKUP and RESTORE. */
 
 import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { REDIS_BEHAVIORS } from '../../base/redis-version.js';
+import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
 import { BACKUP, RESTORE } from '../message-type.js';
 import * as s from '../schema.js';
 import { names, version, versionTime } from './fields.js';
 
 const backup = s.fallback(s.string, '');
-const behavior = s.oneOf(...REDIS_BEHAVIORS);
+/** Undefined for `7.0`. */
+const redisBehavior = s.lenient(s.oneOf(REDIS_BEHAVIOR));
 
 export const BACKUP_RPC = {
   type: BACKUP,
@@ -31,7 +32,7 @@ export const BACKUP_RPC = {
       parts: s.flag,
       fieldTtls: s.flag,
       fieldOrder: s.flag,
-      redisBehavior: s.lenient(behavior),
+      redisBehavior,
     }),
     /** Only an explicit null ends the backup: a missing cursor must not make a part of it look complete. */
     page: s.map({
@@ -81,11 +82,11 @@ export const RESTORE_RPC = {
     users: { run, record: s.bytes },
     functions: { run, record: s.bytes, overwrite: s.flag },
     settings: { run, record: s.bytes, overwrite: s.flag },
-    behavior: { run, behavior },
+    behavior: { run, behavior: s.oneOf('7.0', REDIS_BEHAVIOR) },
     finish: { run },
   }),
   replies: {
-    inspect: s.map({ marker: s.optional(MARKER), version, redisBehavior: s.lenient(behavior) }),
+    inspect: s.map({ marker: s.optional(MARKER), version, redisBehavior }),
     probe: s.map({ found: s.flag, cursor: s.lenient(s.bytes) }),
     clock: s.map({ unreached: names }),
     begin: s.map({ begun: s.flag }),

@@ -8,11 +8,12 @@ import { packRecords, unpackRecords } from '../../../src/wire/backup-records.js'
 import type { Body } from '../../../src/wire/body.js';
 import { RESTORE_SETTLE_MS } from '../../../src/wire/restore-timing.js';
 import { AutoClock } from '../auto-clock.js';
+import { backupBytes, record } from '../backup/backup-files.js';
 import { FakeClient } from '../fake-client.js';
 import { kvcli } from '../kvcli-run.js';
 
 const chunks: Uint8Array[] = [];
-const origin = { clusterId: 'old', takenAtMs: 0, versionTime: 500 };
+const origin = { clusterId: 'old', takenAtMs: 0, versionTime: 500, redisBehavior: '7.4' } as const;
 const writer = await BackupWriter.start(async (bytes) => void chunks.push(bytes), origin);
 for (const key of [toBytes('a'), toBytes('b'), USERS_KEY])
   await writer.add(packRecords([{ key, value: toBytes('v'), expiryMs: 0 }]));
@@ -30,7 +31,7 @@ async function restore(
   client.restoreStep = async (body) => {
     steps.push({ ...body, atMs: client.clock.monotonicMs() });
     const done = body.step === 'write' ? unpackRecords(body.records as Uint8Array).length : 0;
-    return { version: [0, 0], ...(answer(body) ?? { begun: true, done, expired: 0, restored: ['app'] }) };
+    return { version: [0, 0], redisBehavior: '7.4', ...(answer(body) ?? { begun: true, done, expired: 0, restored: ['app'] }) };
   };
   const { exitCode, output } = await kvcli(['restore', '-', '--quiet', ...args], { client, input });
   const named = (name: string) => steps.find(({ step }) => step === name);
@@ -48,6 +49,18 @@ t.test('the clocks advance before the first write, and users come last', async (
   t.equal((await restore(['--no-users'])).named('users'), undefined);
 });
 
+t.test('a backup under redis-behavior 7.0 is restored with a warning that says what to check', async (t) => {
+  const older = await backupBytes([[record('k', 'v')]]);
+  const { exitCode, notes, named } = await restore([], undefined, older);
+  t.strictSame([exitCode, named('behavior')], [0, undefined]);
+  t.matchStrict(notes, /redis-behavior 7.0.*check that your programs follow a scan cursor/);
+});
+
+t.test('a cluster of 0.8.0 on redis-behavior 7.0 gets the behaviour of the backup', async (t) => {
+  const { named } = await restore([], ({ step }) => (step === 'inspect' ? { redisBehavior: undefined } : undefined));
+  t.equal(named('behavior')?.behavior, '7.4');
+});
+
 t.test('the added users are named, or all that may have been added', async (t) => {
   const restored = ['app', 'former'];
   const notesOf = async (...replies: (Body | Error)[]) => {
@@ -60,7 +73,6 @@ t.test('the added users are named, or all that may have been added', async (t) =
   };
   t.matchStrict(await notesOf({ restored, added: ['former'] }), /were added, .* permissions: former$/);
   t.equal(await notesOf({ restored, added: [] }), '');
-  t.matchStrict(await notesOf({ restored }), /unless they existed: app, former$/, 'an older node');
   const lost = new KvError('CONNECTION_LOST', 'lost', { definite: false });
   t.matchStrict(await notesOf(lost, { restored, added: [] }), /unless they existed: app, former$/);
 });

@@ -1,4 +1,6 @@
 /** Function libraries and settings in a backup, and their restore. */
+import type { Body } from '../../../src/wire/body.js';
+import { RESTORE } from '../../../src/wire/message-type.js';
 import t from 'tap';
 import { toBytes } from '../../../src/base/bytes.js';
 import { FUNCTIONS_KEY, SETTINGS_KEY } from '../../../src/base/system-keys.js';
@@ -113,21 +115,16 @@ t.test('each needs the permissions of the command that changes it', async (t) =>
   }
 });
 
-t.test(
-  "a whole restore gives the cluster the behaviour of its backup, and an older backup's is 7.0",
-  async (t) => {
-    const cluster = await Cluster.formed({ nodes: ['a'] });
-    const kv = await clientOf(cluster);
-    const { cut } = await cluster.until(kv.beginBackup());
-    const older = { id: 'b'.repeat(32), takenAtMs: 1 };
-    for (const [options, expected] of [
-      [{ header: older, prefix: toBytes('p') }, '7.4'],
-      [{ header: older, omitted: ['settings'] }, '7.4'],
-      [{ header: older }, '7.0'],
-      [{ header: { ...older, redisBehavior: cut.redisBehavior } }, '7.4'],
-    ] as const) {
-      await restore(cluster, kv, [], options);
-      t.equal(cluster.machine('a').node!.host!.service.redisBehavior.value, expected);
-    }
-  },
-);
+t.test('a backup under redis-behavior 7.0 is restored, but cannot bring that setting back', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  await restore(cluster, await clientOf(cluster), [], { header: { id: 'b'.repeat(32), takenAtMs: 1 } });
+  const send = (body: Body) => cluster.until(cluster.client('a').call(RESTORE, body));
+  const inspected = await send({ step: 'inspect' });
+  const { version, redisBehavior } = inspected.kind === 'result' ? inspected.body : {};
+  t.equal(redisBehavior, '7.4');
+  await send({ step: 'begin', backup: 'b', takenAtMs: 1, prefix: toBytes(''), run: 'r', blocks: 0, version });
+  t.matchStrict(await send({ step: 'behavior', run: 'r', behavior: '7.0' }), {
+    code: 'BAD_REQUEST',
+    message: /redis-behavior 7.0.*upgrade kvcli/,
+  });
+});

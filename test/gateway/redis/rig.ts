@@ -223,7 +223,7 @@ export class Rig {
     return new Service({
       settings: { get: () => '' } as never,
       scanHandles: {} as never,
-      redisBehavior: { value: '7.4' } as never,
+      redisBehavior: {} as never,
       executor,
       collections: new Collections({
         clock: this.clock,

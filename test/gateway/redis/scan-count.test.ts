@@ -1,4 +1,4 @@
-/** COUNT under each `redis-behavior`, with every call on another node, as through a round-robin balancer. */
+/** The COUNT of scans, with every call on another node, as through a round-robin balancer. */
 import t from 'tap';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';
@@ -78,25 +78,13 @@ t.test('a new cluster pages a short prefix, and lists it once per node', async (
   t.equal(new Set(slow.flat()).size, 1400, 'a later scan does not use the listing of an earlier one');
 });
 
-t.test('the operator changes the behaviour of all nodes', async (t) => {
-  const cluster = await Cluster.formed();
-  const { client } = await open(cluster);
-  const state = async (through = client) => [
-    await through.run('CONFIG', 'GET', 'redis-behavior'),
-    await through.run('EVAL', NUMBER, '0'),
-  ];
+t.test('redis-behavior is 7.4, and takes no other value', async (t) => {
+  const client = await RespClient.connect(await Cluster.formed({ nodes: ['a'] }), 'a');
   const change = (value: string) => client.run('CONFIG', 'SET', 'redis-behavior', value);
-  t.matchStrict(await change('8'), /must be one of the following: 7.0, 7.4/);
-  t.equal(await change('7.0'), '+OK');
-  t.strictSame(await state(), ['["redis-behavior", "7.0"]', '"19.989999999999998"']);
-  t.equal(JSON.parse(await client.run('SSCAN', 's', '0', 'COUNT', '5'))[1].length, 1200);
+  t.matchStrict(await change('7.0'), /must be one of the following: 7.4$/);
   t.equal(await change('7.4'), '+OK');
-  const current = ['["redis-behavior", "7.4"]', '"19.99"'];
-  t.strictSame(await state(await RespClient.connect(cluster, 'b')), current, 'on another node');
-  await cluster.restart('c');
-  t.strictSame(await state(await RespClient.connect(cluster, 'c')), current, 'after a restart');
-  t.equal(await change('7.0'), '+OK');
-  t.equal(await client.run('EVAL', NUMBER, '0'), '"19.989999999999998"');
+  t.equal(await client.run('CONFIG', 'GET', 'redis-behavior'), '["redis-behavior", "7.4"]');
+  t.equal(await client.run('EVAL', NUMBER, '0'), '"19.99"');
 });
 
 t.test('DBSIZE waits for the counts after a restart', async (t) => {

@@ -32,13 +32,6 @@ export const REPLICATION_METRICS: readonly Metric[] = [
     read: ({ status }) => hintSamples(status, 'memoryBytes'),
   },
   {
-    name: 'hints_memory_bytes',
-    type: 'gauge',
-    labels: ['peer'],
-    help: 'Alias of quoral_hints_bytes.',
-    read: ({ status }) => hintSamples(status, 'memoryBytes'),
-  },
-  {
     name: 'hints_replayed_total',
     type: 'counter',
     labels: ['peer'],

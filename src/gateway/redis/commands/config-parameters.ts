@@ -6,7 +6,7 @@
 import { latin1 } from '../../../base/bytes.js';
 import { DATABASE_COUNT } from '../../../base/databases.js';
 import type { KvError } from '../../../base/errors.js';
-import { REDIS_BEHAVIOR_SETTING, REDIS_BEHAVIORS, type RedisBehavior } from '../../../base/redis-version.js';
+import { REDIS_BEHAVIOR, REDIS_BEHAVIOR_SETTING } from '../../../base/redis-version.js';
 import type { LogLevel } from '../../../ports/log.js';
 import type { CallerAccess } from '../../../service/access/caller-access.js';
 import { canonicalFlags, flagsProblem, NOTIFY_SETTING } from '../../../service/events/flags.js';
@@ -33,8 +33,8 @@ export interface Parameter {
     readonly apply?: (host: RedisHost, value: Uint8Array) => void;
     /** For a setting of the cluster: converts a valid value into the text to store under the parameter's name. */
     readonly stored?: (value: Uint8Array) => string;
-    /** For a field of the cluster's configuration: stores a valid value. */
-    readonly configure?: (host: RedisHost, value: Uint8Array) => Promise<void>;
+    /** For a field of the cluster's configuration: stores its only valid value. */
+    readonly configure?: (host: RedisHost) => Promise<void>;
     /** For a setting of the cluster that needs more than `config|set`: why the caller may not replace its stored text. */
     readonly accessProblem?: (access: CallerAccess, before: string, after: string) => KvError | undefined;
   };
@@ -65,13 +65,13 @@ export const PARAMETERS: readonly Parameter[] = [
   },
   {
     name: REDIS_BEHAVIOR_SETTING,
-    read: ({ service }) => service.redisBehavior.value,
+    read: () => REDIS_BEHAVIOR,
     change: {
       problem: (value) =>
-        REDIS_BEHAVIORS.some((behavior) => behavior === textOf(value))
+        textOf(value) === REDIS_BEHAVIOR
           ? undefined
-          : `argument(s) must be one of the following: ${REDIS_BEHAVIORS.join(', ')}`,
-      configure: ({ service }, value) => service.redisBehavior.set(textOf(value) as RedisBehavior),
+          : `argument(s) must be one of the following: ${REDIS_BEHAVIOR}`,
+      configure: ({ service }) => service.redisBehavior.store(),
     },
   },
   fixed('locale-collate', () => 'C'),

@@ -123,7 +123,7 @@ function set(context: CommandContext, args: RequestArguments): void {
   const change =
     configured === undefined
       ? host.service.settings.set(settings, problemWith)
-      : configured.parameter.change!.configure!(host, configured.value);
+      : configured.parameter.change!.configure!(host);
   context.replyWith(access.audited('config|set', change, () => fields).then(applyHere));
 }
 

@@ -18,8 +18,8 @@ export function scanWithHandles(
   args: RequestArguments,
   given: CommandOperation,
 ): void {
-  const { session, host } = context;
-  const operation = host.service.redisBehavior.value === '7.4' ? { ...given, obeysCount: true } : given;
+  const { session } = context;
+  const operation = { ...given, obeysCount: true };
   const from = (cursor: string | null | undefined): CommandOperation =>
     cursor ? { ...operation, args: [latin1Bytes(cursor), ...operation.args.slice(1)] } : operation;
   const text = latin1(operation.args[0]!);

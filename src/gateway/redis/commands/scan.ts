@@ -196,7 +196,7 @@ async function scanPrefix(context: CommandContext, request: ScanRequest): Promis
   if (listed === undefined) return undefined;
   const keys = await matchesIn(context, listed, pattern);
   const isPaged =
-    hasCount && keys.length > WHOLE_SCAN_ELEMENTS_MAX && host.service.redisBehavior.value === '7.4';
+    hasCount && keys.length > WHOLE_SCAN_ELEMENTS_MAX;
   if (from === 0 && !isPaged) return { keys, next: 0 };
   return host.prefixScans.begin(scan, await inScanOrder(context, keys), from, count);
 }

@@ -88,7 +88,6 @@ function sessionOf(service: WorkerService, engine: LuaEngine, protocol: 2 | 3): 
       clock: { doubtMs: settings.doubtMs },
       scripts: { engine },
       service: {
-        redisBehavior: { value: settings.redisBehavior },
         copiesPerTransaction: settings.copiesPerTransaction,
         collections,
         pubsub,

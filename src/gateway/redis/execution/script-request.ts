@@ -38,7 +38,6 @@ export function scriptRequest(
   const isReadOnly = isReadOnlyCall || hasNoWrites === true;
   const { random, scripts, service } = session.host;
   const { engine } = scripts;
-  const behavior = service.redisBehavior.value;
   const seed = random.u32();
   const calls = new ScriptCalls(session, isReadOnly);
   const guesses = new ScriptGuesses();
@@ -61,7 +60,7 @@ export function scriptRequest(
     };
     // As in Redis, a SELECT lasts only until the end of the script.
     const result = view.inDatabase(view.database, () =>
-      engine.run(script, { keys, argv, seed, behavior, stepsMax: lua.stepsMax, call }),
+      engine.run(script, { keys, argv, seed, stepsMax: lua.stepsMax, call }),
     );
     guesses.end(discovery, result.outcome);
     return result;
