@@ -4,6 +4,7 @@
  * Each request in flight has an entry in typed arrays, and its frame id is the entry's index + 1, so a get or set allocates
  * nothing. Every response is checked, and a wrong one counts as a failure.
  */
+
 import { readU64 } from '../../src/base/bytes.js';
 import { indefinite, type KvError } from '../../src/base/errors.js';
 import { parseError } from '../../src/client/transport/connection-errors.js';
@@ -25,6 +26,7 @@ import {
   WELCOME,
 } from '../../src/wire/message-type.js';
 import { Outbox } from '../../src/wire/outbox.js';
+import { CLIENT_HELLO_FLAGS } from '../../src/wire/previous-release.js';
 import type { Payload } from '../load/payload.js';
 import { COMPARE_AND_SET, INCREMENT, INCREMENT_WITH_ID, type Kind, READ, WRITE } from '../load/workload.js';
 import type { ConnectionSettings, DrivenConnection } from './connection.js';
@@ -32,7 +34,12 @@ import { ClientConnection, openEach } from './connection.js';
 import { RequestIds } from './request-ids.js';
 
 /** The first message of every connection. */
-export const HELLO_BODY = { protocol: PROTOCOL_VERSION, role: 'client', software: 'quoral-bench' };
+export const HELLO_BODY = {
+  protocol: PROTOCOL_VERSION,
+  role: 'client',
+  software: 'quoral-bench',
+  ...CLIENT_HELLO_FLAGS,
+};
 
 const FREE = 0;
 const INCREMENT_BODY = { op: 'increment' };

@@ -37,7 +37,6 @@ const PROGRESS_PARTS = 10_000;
 
 /** The usual advice names options that a backup does not have. */
 const ADVICE: Partial<Record<ErrorCode, string>> = {
-  UNKNOWN_TYPE: 'this node is too old to take backups: upgrade all nodes',
   BAD_REQUEST: 'take the backup again',
   QUORUM_UNAVAILABLE: 'check the nodes with "kvcli status", then take the backup again',
   QUORUM_TIMEOUT: 'check the nodes with "kvcli status", then take the backup again',

@@ -1,7 +1,6 @@
 /** `kvcli du [PREFIX]`: shows keys and bytes by prefix, and optionally how they grow. */
 import { toBytes } from '../../src/base/bytes.js';
 import { formatDuration } from '../../src/base/duration.js';
-import { definite, KvError } from '../../src/base/errors.js';
 import {
   areDelimiters,
   DELIMITERS_ALLOWED,
@@ -54,14 +53,9 @@ export async function du(
   return report.missingSlots === 0 ? DONE : FAILED;
 }
 
-async function measure(session: Session, request: SpaceRequest): Promise<SpaceReport> {
+function measure(session: Session, request: SpaceRequest): Promise<SpaceReport> {
   const options = readOptions(session.settings, session.signal);
-  try {
-    return await queryFirstHost(session, (client, host) => client.space(host, request, options));
-  } catch (error) {
-    if (!(error instanceof KvError) || error.code !== 'UNKNOWN_TYPE') throw error;
-    throw definite('UNKNOWN_TYPE', 'du needs an upgraded node in --host');
-  }
+  return queryFirstHost(session, (client, host) => client.space(host, request, options));
 }
 
 /** Compares as many prefixes as possible, because the one that grows may still be small. */

@@ -61,9 +61,7 @@ function fetchEvents(
   since: number | undefined,
   limit: number | undefined,
 ): Promise<EventsReport> {
-  return queryReport(session, 'events', (client, host, options) =>
-    client.events(host, { since, limit }, options),
-  );
+  return queryReport(session, (client, host, options) => client.events(host, { since, limit }, options));
 }
 
 /** Each poll takes all events, because a member that returns brings old ones. */

@@ -1,5 +1,5 @@
 /** Selects and queries the nodes for an operator command: the node given with -h, or every member. */
-import { definite, KvError, messageOf } from '../../src/base/errors.js';
+import { KvError, messageOf } from '../../src/base/errors.js';
 import { reasonIn } from '../../src/base/network-errors.js';
 import { type ReportedStatus, readStatus } from '../../src/base/node-status.js';
 import { isLoginRefusal } from '../../src/client/transport/login.js';
@@ -44,22 +44,13 @@ export async function queryFirstHost<T>(
   throw new Error('assertion failed: the session has no hosts');
 }
 
-/** Requests a report that one node gathers from all members. @param command for the error if that node's release lacks the report. */
+/** Requests a report that one node gathers from all members. */
 export function queryReport<T>(
   session: Session,
-  command: string,
   request: (client: CliClient, host: string, options: ReturnType<typeof readOptions>) => Promise<T>,
 ): Promise<T> {
   const options = { timeoutMs: REPORT_TIMEOUT_MS, ...readOptions(session.settings, session.signal) };
-  return queryFirstHost(session, (client, host) =>
-    request(client, host, options).catch((error: unknown) => {
-      if (!(error instanceof KvError && error.code === 'UNKNOWN_TYPE')) throw error;
-      throw definite(
-        'UNKNOWN_TYPE',
-        `${host} runs a release without ${command}; choose an upgraded node with -h`,
-      );
-    }),
-  );
+  return queryFirstHost(session, (client, host) => request(client, host, options));
 }
 
 export function isUnreachable(error: unknown): boolean {

@@ -54,7 +54,6 @@ export async function quorum(session: Session, request: QuorumRequest): Promise<
   if (Object.keys(given).length === 0) return show(session, ring);
 
   const reports = await reportsOf(session, await allMembers(session));
-  requireUpgraded(reports);
   // The node checks the ranges. `force` skips its check of a single step, which the steps below make unnecessary.
   await client.planChange({ change: 'quorum', ...given, force: true }, readOptions(settings, session.signal));
   requireLatestQuorums(ring, reports);
@@ -175,15 +174,6 @@ async function awaitEpoch(session: Session, epoch: number, later?: 'or later'): 
     }
     await pause(clock, POLL_MS, signal);
   }
-}
-
-/** Older versions follow a change of the quorums, but reject the request, and any member may receive it. */
-function requireUpgraded(reports: readonly NodeReport[]): void {
-  const older = namesOf(reports, ({ status }) => status?.epoch !== undefined && !('featureLevel' in status));
-  if (older === '') return;
-  throw new UsageError(`an older version runs on ${older}, which cannot change the quorums`, {
-    advice: 'finish the upgrade first',
-  });
 }
 
 /** The steps start from the quorums of the node that answered, which may be behind. There may then seem to be nothing to change. */

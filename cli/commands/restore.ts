@@ -1,12 +1,12 @@
 /** `kvcli restore FILE|-`: verifies the whole backup, runs a {@link RestoreRun} on it, and reports the outcome. */
 
-import { REDIS_BEHAVIOR_CHECKS } from '../../src/base/redis-version.js';
 import { randomUUID } from 'node:crypto';
 import { hasPrefix } from '../../src/base/bytes.js';
 import { storedKey } from '../../src/base/databases.js';
 import { formatDuration } from '../../src/base/duration.js';
 import { KvError } from '../../src/base/errors.js';
 import { formatCount, plural } from '../../src/base/quantity.js';
+import { REDIS_BEHAVIOR_CHECKS } from '../../src/base/redis-version.js';
 import { FIELD_ORDER_LEVEL } from '../../src/membership/config/feature-level.js';
 import { isOrderedHash } from '../../src/wire/backup-records.js';
 import { readKeyFile } from '../backup/encryption.js';

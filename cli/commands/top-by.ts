@@ -50,7 +50,5 @@ async function observe(session: Session, options: TopByOptions): Promise<TopRepo
 }
 
 function fetchReport(session: Session, { by, window: windowMs, limit }: TopByOptions): Promise<TopReport> {
-  return queryReport(session, 'top --by', (client, host, options) =>
-    client.top(host, { by, windowMs, limit }, options),
-  );
+  return queryReport(session, (client, host, options) => client.top(host, { by, windowMs, limit }, options));
 }

@@ -145,7 +145,7 @@ export class RestoreRun {
     return { time: restoreTimeMax(version[0]), atMs: this.#options.clock.monotonicMs() + RESTORE_SETTLE_MS };
   }
 
-  /** The wait keeps versions from running ahead of the wall clocks, and covers older nodes, which bound no write. */
+  /** The wait keeps versions from running ahead of the wall clocks. */
   async #pass(fence: Fence | undefined): Promise<void> {
     if (fence === undefined) return;
     const { time, atMs } = fence;

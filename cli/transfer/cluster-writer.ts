@@ -89,7 +89,7 @@ export class ClusterWriter {
     this.#doubts.delete(latin1(key));
   }
 
-  /** Resolves with false, and without an effect, if the node is too old for a bound or its version time is beyond it. */
+  /** Resolves with false, and without an effect, if the write can have no bound or the node's version time is beyond it. */
   async #setBounded(key: Uint8Array, value: Uint8Array, expiry: () => Expiry): Promise<boolean> {
     for (let bounds = 0; bounds < BOUNDS_MAX; bounds++) {
       const trace: IdTrace = {};

@@ -10,9 +10,6 @@ import { KEY_BYTES_MAX, keyLengthProblem } from './limits.js';
 
 export const DATABASE_COUNT = 16;
 
-/** The feature in a node's WELCOME to a client. A node without it would take every stored key for one of database 0. */
-export const DATABASES_FEATURE = 'databases';
-
 const FIRST_BYTE = 0xfe;
 const PREFIX = Uint8Array.of(FIRST_BYTE, 0x9c, 0x41, 0xd7, 0xb2, 0x08, 0x6e, 0xa5);
 

@@ -26,7 +26,6 @@ import {
   abortedError,
   closedError,
   lostError,
-  noFeatureError,
   noReceiptError,
   refusalError,
   rejectWithCallerStack,
@@ -339,8 +338,6 @@ export class Dispatcher implements NodeListener {
   #dispatch(request: Request, nowMs: number): void {
     const connection = this.#pool.route(request, nowMs);
     if (connection === undefined) this.#park(request, nowMs);
-    else if (request.feature !== undefined && !connection.features.includes(request.feature.name))
-      this.#fail(request, noFeatureError(request, connection.label));
     else if (!assignBound(request, connection, nowMs)) this.#fail(request, NO_BOUND);
     else this.#send(request, connection, nowMs);
   }
@@ -360,7 +357,7 @@ export class Dispatcher implements NodeListener {
       request,
       request.deadlineMs - nowMs,
       idFields,
-      connection.knowsPatience && this.#mayExtendDeadline(request) ? FLAG_PATIENT : 0,
+      this.#mayExtendDeadline(request) ? FLAG_PATIENT : 0,
     );
     this.#wakeAt(request, nowMs + this.timeouts.silenceMs, nowMs);
   }

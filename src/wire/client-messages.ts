@@ -62,12 +62,6 @@ export function writeDelete(
   writeRequest(outbox, at, key, w, budgetMs);
 }
 
-/** Listed in WELCOME by a node that knows the flag PATIENT. */
-export const WAITING_FEATURE = 'waiting';
-
-/** Listed in WELCOME by a node that knows the flag BOUNDED. */
-export const BOUNDED_FEATURE = 'bounded';
-
 /** The fields of a SET besides key and value. */
 export interface SetFields {
   /** Write quorum; 0 for the cluster's default. */

@@ -11,10 +11,6 @@ const features = s.fallback(s.validItems(s.string), []);
 
 /** The client knows the code `WRONG_TYPE`, the type `stream`, replies in pieces, the reply `tooLong`, and timed and ordered hashes. */
 export const CLIENT_HELLO = s.map({
-  collections: s.flag,
-  streams: s.flag,
-  pieces: s.flag,
-  longWrites: s.flag,
   fieldTtls: s.flag,
   fieldOrder: s.flag,
 });

@@ -30,10 +30,9 @@ t.test('--growth puts a small prefix that grows first, and hides the noise of an
   );
 });
 
-t.test('missing keys, an old node and a bad delimiter fail with their cause', async (t) => {
+t.test('missing keys and a bad delimiter fail with their cause', async (t) => {
   const cases = [
     [await du([], { ...reportWith({}), missingSlots: 1, warnings: ['n2 is down'] }), /n2 is down/],
-    [await du([]), /upgraded node/],
     [await du(['--delimiter', 'é']), /--delimiter must be/],
   ] as const;
   for (const [{ exitCode, output }, message] of cases)

@@ -7,7 +7,6 @@ import type { KvBatchError } from '../../src/client/batch.js';
 import type { KvClient } from '../../src/client/kv-client.js';
 import type { ScanOptions } from '../../src/client/options/options.js';
 import { resolveTarget } from '../../src/client/options/target.js';
-import { SCAN, SET, TRANSACT } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { connected, outcome } from './on-cluster.js';
 import { ScriptedCluster } from './scripted-cluster.js';
@@ -85,23 +84,9 @@ t.test('the path of a URL is the database, unless the option names one', async (
   t.throws(() => resolveTarget(['quoral://a/1', 'quoral://b/2']), /the same database/);
 });
 
-t.test('no key of another database is sent to a node that predates them', async (t) => {
+t.test('a node that would misread a request is refused, with the remedy', async (t) => {
   const cluster = new ScriptedCluster();
-  const kv = await cluster.connect({ db: 1 });
-  const seen: number[] = [];
-  for (const node of cluster.nodes) {
-    node.script = ({ type }) => {
-      seen.push(type);
-      return false;
-    };
-  }
-  const requests = [kv.set('k', 'v'), kv.transaction((tx) => tx.set('k', 'v')), kv.scan().next()];
-  const errors = Promise.all(requests.map((request) => request.catch((error: unknown) => error)));
-  await cluster.pass(100);
-  for (const error of await errors)
-    t.matchStrict(error, { code: 'BAD_REQUEST', definite: true, message: /has only database 0/ });
-  t.strictSame(
-    seen.filter((type) => [SET, TRANSACT, SCAN].includes(type)),
-    [],
-  );
+  cluster.features = ['databases', 'command-steps', 'waiting'];
+  await t.rejects(cluster.connect({ db: 1 }), { message: /runs Quoral 0.6.0 or earlier: upgrade it/ });
+  t.strictSame(cluster.received, []);
 });

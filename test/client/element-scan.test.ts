@@ -1,10 +1,5 @@
 /** The iterators over hashes, sets and sorted sets. */
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { definite } from '../../src/base/errors.js';
-import { scanElements, singly } from '../../src/client/collections/element-scan.js';
-import { asText } from '../../src/client/collections/results.js';
-import { ReplyReader } from '../../src/wire/resp/reply-reader.js';
 import { Cluster } from '../support/cluster.js';
 import { connected, outcome } from './on-cluster.js';
 
@@ -54,12 +49,4 @@ t.test('a scan skips nothing while its elements are deleted and its node fails',
     if (member === members[6]) cluster.crash(owners[0]!.name);
   });
   t.strictSame(await cluster.until(scan), members.slice(0, -1));
-});
-
-t.test('an older node is asked with a numeric cursor', async (t) => {
-  const olderNode = async ([cursor]: unknown[]) => {
-    if (cursor !== '0') throw definite('BAD_REQUEST', 'invalid cursor [SSCAN "s"]');
-    return new ReplyReader().read(toBytes('*2\r\n$1\r\n0\r\n*1\r\n$1\r\na\r\n'))[0]!;
-  };
-  t.strictSame(await collect(scanElements(olderNode, singly(asText), {})), ['a']);
 });

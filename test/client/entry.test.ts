@@ -7,11 +7,20 @@ import { encodeBody } from '../../src/wire/body.js';
 import type { Frame } from '../../src/wire/frame.js';
 import { FrameDecoder } from '../../src/wire/frame-decoder.js';
 import { HELLO, RESULT, RING, SET, VALUE, WELCOME } from '../../src/wire/message-type.js';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
 import { rawFrame } from '../support/wire.js';
 
 const NONE = new Uint8Array(0);
 const limits = { keyBytesMax: 8192, valueBytesMax: 16711680, frameBytesMax: 16777216 };
-const welcome = { protocol: 1, software: 'x', node: 'n1', clusterId: 'c', epoch: 1, features: [], limits };
+const welcome = {
+  protocol: 1,
+  software: 'x',
+  node: 'n1',
+  clusterId: 'c',
+  epoch: 1,
+  features: CLIENT_FEATURES,
+  limits,
+};
 
 /** A node on a real socket that answers every GET with its key, and closes the connection at a SET. */
 function echoNode(connection: Connection, address: () => string): ConnectionHandler {

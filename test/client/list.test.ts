@@ -7,7 +7,6 @@ import { LIST } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
 import { brief } from '../support/frame-client.js';
 import { connected, outcome } from './on-cluster.js';
-import { ScriptedCluster } from './scripted-cluster.js';
 
 /** One character per byte, in order. */
 const KEYS = ['\0', 'a', 'a\0', 'a/', 'a//b', 'a\xff', 'b', '\xc3\xa9', '\xff', '\xff\xff'];
@@ -133,11 +132,4 @@ t.test('a listing continues while each node fails in turn', async (t) => {
     await cluster.settled();
   }
   t.strictSame(seen, KEYS);
-});
-
-t.test('an older node is named as the cause', async (t) => {
-  const older = new ScriptedCluster();
-  const counting = (await older.connect()).count().catch((error: unknown) => error);
-  await older.pass(100);
-  t.matchStrict(await counting, { code: 'UNKNOWN_TYPE', message: /without ordered listings; upgrade/ });
 });

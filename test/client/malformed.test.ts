@@ -12,6 +12,7 @@ import {
   VALUE,
   WELCOME,
 } from '../../src/wire/message-type.js';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
 import { inLong } from '../support/long.js';
 import { rawFrame } from '../support/wire.js';
 import { type Received, ScriptedCluster } from './scripted-cluster.js';
@@ -234,7 +235,15 @@ t.test('invalid framing closes the connection', async (t) => {
 });
 
 t.test('an invalid handshake fails the connection', async (t) => {
-  const map = { protocol: 1, software: 'x', node: 'n1', clusterId: 'c', epoch: 1, features: [], limits: {} };
+  const map = {
+    protocol: 1,
+    software: 'x',
+    node: 'n1',
+    clusterId: 'c',
+    epoch: 1,
+    features: CLIENT_FEATURES,
+    limits: {},
+  };
   const greetings: [string, Uint8Array, RegExp][] = [
     ['another protocol version', frame(WELCOME, encodeBody({ ...map, protocol: 2 })), /is it a Quoral node/],
     ['no name', frame(WELCOME, encodeBody({ ...map, node: 7 })), /is it a Quoral node/],

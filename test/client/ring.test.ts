@@ -2,6 +2,7 @@ import t from 'tap';
 import type { KvError } from '../../src/base/errors.js';
 import { encodeBody } from '../../src/wire/body.js';
 import { GET, WELCOME } from '../../src/wire/message-type.js';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
 import { rawFrame } from '../support/wire.js';
 import { ScriptedCluster } from './scripted-cluster.js';
 
@@ -231,7 +232,7 @@ t.test('a node of another cluster is refused', async (t) => {
     node: 'n2',
     clusterId: 'other',
     epoch: 9,
-    features: [],
+    features: CLIENT_FEATURES,
     limits: {},
   };
   const none = new Uint8Array(0);

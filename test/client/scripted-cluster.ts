@@ -3,6 +3,7 @@
  * bytes, cut into chunks at random places, so that every test is also one of the client's decoding. Every way takes
  * one millisecond.
  */
+
 import { toBytes } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { type KvClient, openClient } from '../../src/client/kv-client.js';
@@ -35,6 +36,7 @@ import {
   VALUE,
   WELCOME,
 } from '../../src/wire/message-type.js';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { FrameLog, rawFrame, type SeenFrame } from '../support/wire.js';
 
@@ -199,7 +201,7 @@ export class ScriptedNode {
       node: this.name,
       clusterId,
       epoch: this.epoch ?? epoch,
-      features: [],
+      features: this.cluster.features,
       limits,
     };
   }
@@ -295,6 +297,8 @@ export interface ScriptedClusterOptions {
 
 export class ScriptedCluster {
   readonly clock = new VirtualClock();
+  /** In every WELCOME. */
+  features: readonly string[] = CLIENT_FEATURES;
   readonly random: SeededRandom;
   readonly nodes: ScriptedNode[] = [];
   readonly stored = new Map<string, Uint8Array>();

@@ -52,7 +52,9 @@ t.test('a claim is bounded', async (t) => {
     await rig.user(username, rules, node);
     const client = cluster.client(node);
     const password = `secret-of-${username}`;
-    await cluster.until(client.call(HELLO, { protocol: 1, role: 'client', username, password }));
+    await cluster.until(
+      client.call(HELLO, { protocol: 1, role: 'client', fieldTtls: true, username, password }),
+    );
     return client;
   };
   const claim = (client: typeof owner, ...keys: string[]) =>

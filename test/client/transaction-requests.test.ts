@@ -97,15 +97,6 @@ t.test('reads use a majority where the default R is smaller', async (t) => {
   );
 });
 
-t.test('a node of an older release is named as the cause', async (t) => {
-  const { cluster, kv } = await scripted((request) => request.error('UNKNOWN_TYPE', true));
-  t.matchStrict(await cluster.failure(kv.transaction(copy)), {
-    code: 'UNKNOWN_TYPE',
-    definite: true,
-    message: /a release without transactions; upgrade all nodes \[the transaction at n\d/,
-  });
-});
-
 t.test('a transaction that never gets its reservation commits without one', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();

@@ -1,10 +1,12 @@
 /** The library's watches against scripted nodes: what the client sends, and how it treats each sequence of events. */
+
 import t from 'tap';
 import { toBytes } from '../../src/base/bytes.js';
 import type { WatchOptions } from '../../src/client/index.js';
 import { handshakeError } from '../../src/os/tls/failures.js';
 import { encodeBody } from '../../src/wire/body.js';
 import { CHANGE, ERROR, EVENT, UNWATCH, WATCH, WELCOME } from '../../src/wire/message-type.js';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
 import { stateBody } from '../../src/wire/watch-event.js';
 import { rawFrame } from '../support/wire.js';
 import { bodyOf, type Received, ScriptedCluster, type ScriptedNode } from './scripted-cluster.js';
@@ -194,7 +196,15 @@ const greets =
     node.drop();
   };
 const joins = (clusterId: string) =>
-  greets(WELCOME, { protocol: 1, software: 'x', node: 'm', clusterId, epoch: 1, features: [], limits: {} });
+  greets(WELCOME, {
+    protocol: 1,
+    software: 'x',
+    node: 'm',
+    clusterId,
+    epoch: 1,
+    features: CLIENT_FEATURES,
+    limits: {},
+  });
 const failsWatches =
   (code: 'REMOVED' | 'QUORUM_UNAVAILABLE'): Change =>
   (node) => {
@@ -251,17 +261,13 @@ for (const [name, change] of [
     t.strictSame([follower.outcome, opened().length], [undefined, 1]);
   });
 
-t.test('an older node, a denial and invalid arguments give clear errors', async (t) => {
+t.test('a denial and invalid arguments give clear errors', async (t) => {
   const cluster = new ScriptedCluster();
   const kv = await cluster.connect();
-  t.matchStrict(await cluster.failure(kv.watch('a').next()), {
-    code: 'UNKNOWN_TYPE',
-    message: /^this node runs a release without watches; upgrade all nodes \[WATCH "a" at n1/,
-  });
   for (const node of cluster.nodes)
     node.script = (request) => request.error('PERMISSION_DENIED', true) ?? true;
   t.matchStrict(await cluster.failure(kv.watch('a').next()), { code: 'PERMISSION_DENIED' });
-  t.equal(cluster.received.length, 2, 'neither is retried');
+  t.equal(cluster.received.length, 1, 'it is not retried');
   t.throws(() => kv.watch(''), /a key must be 1 to/);
   t.throws(() => kv.watch({} as never), /requires a key or a prefix/);
   t.throws(() => kv.watch('a', { prefix: true } as WatchOptions), /unknown option "prefix"/);

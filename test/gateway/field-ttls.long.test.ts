@@ -1,6 +1,6 @@
-/** Whole hashes with field TTLs, as the library, an older library and HTTP read and store them. */
+/** Whole hashes with field TTLs, as the library and HTTP read and store them. */
 import t from 'tap';
-import { encodeValue } from '../../src/collections/collection.js';
+import { type Collection, encodeValue } from '../../src/collections/collection.js';
 import { collectionFromJson, collectionToJson } from '../../src/collections/json.js';
 import { parseCollection } from '../../src/collections/parse.js';
 import { decodePart } from '../../src/collections/parts.js';
@@ -8,18 +8,15 @@ import { pause } from '../../src/ports/pause.js';
 import { packRecords } from '../../src/wire/backup-records.js';
 import { connected } from '../client/on-cluster.js';
 import { HttpRig } from './http/rig.js';
-import { all, backUp, VALUES, WHOLE_READS, withoutDeclaration } from './whole-reads.js';
+import { all, backUp, VALUES, WHOLE_READS } from './whole-reads.js';
 
 const LATER_MS = 4e12;
 const rig = await HttpRig.formed({ nodes: ['a'], options: { pageBytes: 64 } });
 const { cluster } = rig;
 const run = <T>(promise: Promise<T>): Promise<T> => cluster.until(promise);
 const kv = await connected(cluster);
-const older = await connected(cluster, 'older', {
-  network: withoutDeclaration('fieldTtls', cluster.network.host('older')),
-});
 
-/** Stores the key `h`, and lets `count` fields expire. Returns the rest, with and without its TTLs. */
+/** Stores the key `h`, and lets `count` fields expire. Returns the rest. */
 async function store(count: number, valueBytes: number) {
   const plain = { type: 'hash', value: { later: 'x', never: 'v'.repeat(valueBytes) } } as const;
   const timed = { ...plain, fieldExpiresAt: { later: LATER_MS } };
@@ -27,7 +24,7 @@ async function store(count: number, valueBytes: number) {
   await run(kv.setCollection('h', timed));
   await run(kv.hashSetExpiring('h', fields, { ttlMs: 5 }));
   await cluster.run(10);
-  return { plain, timed };
+  return { timed };
 }
 
 for (const [shape, count, valueBytes] of [
@@ -35,28 +32,25 @@ for (const [shape, count, valueBytes] of [
   ['a tree', 60, 1],
   ['a large tree', 200, 70_000],
 ] as const) {
-  t.test(`${shape} is read without its expired fields, and by an older client without TTLs`, async (t) => {
+  t.test(`${shape} is read without its expired fields`, async (t) => {
     for (const read of WHOLE_READS) {
-      const { plain, timed } = await store(count, valueBytes);
-      const entries = await run(Promise.all([read(kv), read(older)]));
+      const { timed } = await store(count, valueBytes);
+      const entry = await run<{ collection?: Collection } | null | undefined>(read(kv));
       // The parser refuses an encoding that only hides a field.
-      const contents = entries.map((entry) => collectionToJson(parseCollection(entry!.collection!.encode())));
-      t.strictSame(contents, [timed, plain], String(read));
+      t.strictSame(collectionToJson(parseCollection(entry!.collection!.encode())), timed, String(read));
     }
-    t.strictSame(await run(Promise.all([kv.type('h'), older.type('h')])), ['hash', 'hash']);
+    t.equal(await run(kv.type('h')), 'hash');
   });
 
   t.test(`${shape} is downloaded in parts, which can be uploaded again`, async (t) => {
-    for (const client of [kv, older]) {
-      const { plain, timed } = await store(count, valueBytes);
-      const { size, fieldTtls, parts, close } = (await run(client.readParts('h')))!;
-      const read = [...(await run(all(parts(0)))), ...(fieldTtls ? await run(all(parts(1))) : [])];
-      await run(close());
-      t.equal(size, 2);
-      t.ok(read.every((part) => decodePart(part).strings.length > 0));
-      await run(client.writeParts('copy', 'hash', read, { fieldTtls }));
-      t.strictSame((await run(kv.getAny('copy')))!.contents, client === kv ? timed : plain);
-    }
+    const { timed } = await store(count, valueBytes);
+    const { size, fieldTtls, parts, close } = (await run(kv.readParts('h')))!;
+    const read = [...(await run(all(parts(0)))), ...(fieldTtls ? await run(all(parts(1))) : [])];
+    await run(close());
+    t.equal(size, 2);
+    t.ok(read.every((part) => decodePart(part).strings.length > 0));
+    await run(kv.writeParts('copy', 'hash', read, { fieldTtls }));
+    t.strictSame((await run(kv.getAny('copy')))!.contents, timed);
   });
 
   t.test(`${shape} is backed up with its TTLs`, async (t) => {
@@ -90,12 +84,8 @@ for (const [shape, count, valueBytes] of [
   });
 }
 
-t.test('the backup or export of an older client fails, rather than lose TTLs', async (t) => {
+t.test('an export has a hash with TTLs', async (t) => {
   await store(0, 1);
-  await t.rejects(run(backUp(older, 'h')), { message: /too old to back up TTLs on hash fields/ });
-  await t.rejects(run(all(older.scan({ ...VALUES, allDatabases: true }))), {
-    message: /upgrade this client to export/,
-  });
   t.equal((await run(all(kv.scan({ ...VALUES, allDatabases: true })))).length, 1);
 });
 

@@ -51,7 +51,7 @@ t.test('large requests may be pipelined behind a successful native login', async
   const outcome = async (password?: string) => {
     const client = cluster.client('a');
     if (password !== undefined)
-      void client.call(HELLO, { protocol: 1, role: 'client', username: 'app', password });
+      void client.call(HELLO, { protocol: 1, role: 'client', fieldTtls: true, username: 'app', password });
     return brief(await cluster.until(client.set('k', LARGE), 1000));
   };
   t.strictSame(

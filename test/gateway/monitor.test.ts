@@ -95,7 +95,9 @@ t.test('no password appears', async (t) => {
   const lines =
     'AUTH $,HELLO 2 AUTH default $,ACL SETUSER u >$,MULTI,CONFIG SET requirepass $,EXEC,QUORAL LEVEL $,AUHT $,$,ACL $';
   await writer.lines(...lines.replaceAll('$', PASSWORD).split(','));
-  await cluster.until(native.call(type.HELLO, { protocol: 1, role: 'client', password: PASSWORD }));
+  await cluster.until(
+    native.call(type.HELLO, { protocol: 1, role: 'client', fieldTtls: true, password: PASSWORD }),
+  );
   await cluster.until(native.call(type.COMMAND, { command: 'auth', args: [bytes(PASSWORD)] }));
   await http.askNode('b', `GET /redis/auth/${PASSWORD}?_token=${PASSWORD}`);
   await http.askNode('b', `GET /v1/kv/k?_token=${PASSWORD}`);

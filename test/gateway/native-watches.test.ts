@@ -57,9 +57,7 @@ function rig() {
     outbox,
     disconnect() {},
   });
-  const watches: NativeWatches = new NativeWatches(channel, { watch } as ServiceSession, clock, memory, {
-    streams: true,
-  });
+  const watches: NativeWatches = new NativeWatches(channel, { watch } as ServiceSession, clock, memory, true);
   const send = (id: number, body: Body) =>
     channel.onData(rawFrame({ type: WATCH, flags: 0, id, key: new Uint8Array(0), body: encodeBody(body) }));
   /** The frames since the last call, each as its id and its kind or error code. */

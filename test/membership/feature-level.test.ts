@@ -79,7 +79,13 @@ t.test(
 
 t.test('the level rises only if every member is guarded, and fences no slot', async (t) => {
   const raised = raiseLevel(CONFIG, 2, ['a1', 'b1']);
-  t.strictSame(raised, { ...CONFIG, epoch: 8, featureLevel: 2, since: new Array(PARTS).fill(7) });
+  t.strictSame(raised, {
+    ...CONFIG,
+    epoch: 8,
+    featureLevel: 2,
+    redisBehavior: '7.4',
+    since: new Array(PARTS).fill(7),
+  });
   t.equal(raiseLevel(CONFIG, 2, ['a1']), CONFIG, 'a member has joined');
   t.equal(raiseLevel(CONFIG, 2, ['a1', 'b0']), CONFIG, 'a member was replaced');
   for (const level of [1, 2]) t.equal(raiseLevel(raised, level, ['a1', 'b1']), raised, `from 2 to ${level}`);

@@ -360,23 +360,26 @@ t.test('an empty node does not ask a seed below the floor to admit it', async (t
   t.strictSame(types, [RING]);
 });
 
-t.test('a cluster at the floor on redis-behavior 7.0 refuses an upgraded node until it has switched', async (t) => {
-  const cluster = await filled();
-  const switchOff = (name: string) => {
-    const { redisBehavior: _, ...config } = configOf(cluster, name);
-    cluster.disk(name).edit(CLUSTER_KEY, encodeBody({ config }));
-  };
-  const switched = cluster.disk('a').get(CLUSTER_KEY)!;
-  cluster.crash('a');
-  switchOff('a');
-  cluster.machine('a').options = { ...cluster.machine('a').options, featureLevelMax: FEATURE_LEVEL_MAX };
-  await t.rejects(start(cluster, ['a']), { code: 'JOIN_REFUSED', message: SWITCH });
-  t.strictSame([guardOf(cluster, 'a'), configOf(cluster, 'a').redisBehavior], [FLOOR_LEVEL, undefined]);
-  cluster.crash('a');
-  cluster.disk('a').edit(CLUSTER_KEY, switched);
-  await start(cluster, ['a']);
-  t.strictSame(await read(cluster, 'a'), ['v']);
-});
+t.test(
+  'a cluster at the floor on redis-behavior 7.0 refuses an upgraded node until it has switched',
+  async (t) => {
+    const cluster = await filled();
+    const switchOff = (name: string) => {
+      const { redisBehavior: _, ...config } = configOf(cluster, name);
+      cluster.disk(name).edit(CLUSTER_KEY, encodeBody({ config }));
+    };
+    const switched = cluster.disk('a').get(CLUSTER_KEY)!;
+    cluster.crash('a');
+    switchOff('a');
+    cluster.machine('a').options = { ...cluster.machine('a').options, featureLevelMax: FEATURE_LEVEL_MAX };
+    await t.rejects(start(cluster, ['a']), { code: 'JOIN_REFUSED', message: SWITCH });
+    t.strictSame([guardOf(cluster, 'a'), configOf(cluster, 'a').redisBehavior], [FLOOR_LEVEL, undefined]);
+    cluster.crash('a');
+    cluster.disk('a').edit(CLUSTER_KEY, switched);
+    await start(cluster, ['a']);
+    t.strictSame(await read(cluster, 'a'), ['v']);
+  },
+);
 
 t.test('an empty node does not join such a cluster', async (t) => {
   const cluster = new Cluster({ nodes: ['a'], options: { join: ['x:7400'] } });

@@ -29,7 +29,7 @@ function configure(
 class LockedCluster extends Cluster {
   override client(name: string): FrameClient {
     const client = super.client(name);
-    void client.call(HELLO, { protocol: 1, role: 'client', password: PASSWORD });
+    void client.call(HELLO, { protocol: 1, role: 'client', fieldTtls: true, password: PASSWORD });
     return client;
   }
 }

@@ -168,7 +168,10 @@ t.test('a client is no peer, and its HELLO has no effect', async (t) => {
   });
   const asClient = (next: number, body: Body) =>
     talk(async (client) => {
-      t.equal(brief(await client.call(HELLO, { protocol: 1, role: 'client', password: 'any' })), WELCOMED);
+      t.equal(
+        brief(await client.call(HELLO, { protocol: 1, role: 'client', fieldTtls: true, password: 'any' })),
+        WELCOMED,
+      );
       return client.call(next, body);
     });
   t.equal(await asClient(HELLO, hello), 'AUTH_REQUIRED!');

@@ -33,50 +33,36 @@ await testWithRelease(t, '0.3.0', 'collections of 0.3.0 become trees', async (t,
   const library: { connect: typeof connect } = await import(join(release, 'dist/src/client/index.js'));
   const old = await library.connect(address, PATIENT);
   t.teardown(() => old.close());
-  await until('the level allows collections', async () => (await old.storeLimits()).anyType);
+  await until('the level allows collections', () => old.setAdd('probe', 'a'));
+  await old.delete('probe');
   for (const collection of BEFORE) await old.setCollection(collection.type, collection);
   await kvcli(released('kvcli'), 'backup', flatBackup);
 
   await cluster.node(name).end('SIGTERM');
   await (await cluster.add({ name, address, data })).up();
   const kv = await cluster.client();
-  await until('the level allows pages', async () => (await kv.storeLimits()).parts);
-  check(t, await until('the client reconnects', () => scanned(old)), BEFORE, 'the data opens');
+  check(t, await scanned(kv), BEFORE, 'the data opens');
   const pages = async () => readStatus(await cluster.status(name)).storage?.pages?.written ?? 0;
   for (const [command, ...args] of WRITES) {
     const before = await pages();
-    await old.command(command, ...args);
+    await kv.command(command, ...args);
     t.ok((await pages()) > before + 100, `${command} converts the whole collection`);
   }
 
-  await checkReads(t, old);
-  const lines = (await kvcli(released('kvcli'), 'export')).trim().split('\n').sort();
+  await checkReads(t, kv);
+  const lines = (await kvcli('kvcli', 'export')).trim().split('\n').sort();
   const records = AFTER.map((collection) => ({ key: collection.type, ...collection }));
   check(t, JSON.parse(`[${lines.join()}]`), records, 'the export');
-  await kvcli(released('kvcli'), 'backup', pagedBackup);
+  await kvcli('kvcli', 'backup', pagedBackup);
   await kvcli('kvcli', 'restore', flatBackup, '--overwrite');
   check(t, await scanned(kv), BEFORE, 'this kvcli restores the backup from before the upgrade');
-  await kvcli(released('kvcli'), 'restore', pagedBackup, '--overwrite');
-  check(t, await scanned(kv), AFTER, 'the released kvcli restores its backup of trees');
+  await kvcli('kvcli', 'restore', pagedBackup, '--overwrite');
+  check(t, await scanned(kv), AFTER, 'and a backup of trees');
 
-  await kv.command('XADD', 'stream', '*', 'a', '1');
-  await checkStreamRefusals(t, old);
-  for (const args of [['export'], ['backup', join(cluster.directory, 'streams')]]) {
-    const { code, stderr } = await run(t, released('kvcli'), ['-h', address, '--timeout', '10s', ...args]);
-    t.matchStrict(`${code} ${stderr}`, /^2 .*(upgrade this client to read|too old to back up) streams/);
-  }
-  t.equal(await old.delete('stream'), true);
+  await t.rejects(library.connect(address), /0.5.0 or earlier: upgrade/, 'the released library is refused');
+  const { code, stderr } = await run(t, released('kvcli'), ['-h', address, 'export']);
+  t.matchStrict([code === 0, stderr], [false, /0.5.0 or earlier: upgrade/], 'so is the released kvcli');
 });
-
-async function checkStreamRefusals(t: Test, old: KvClient): Promise<void> {
-  const reads: (() => Promise<unknown>)[] = [
-    () => old.type('stream'),
-    () => old.getAny('stream'),
-    () => scanned(old),
-    () => old.watch('stream')[Symbol.asyncIterator]().next(),
-  ];
-  for (const read of reads) await t.rejects(read, /upgrade this client to read streams/, String(read));
-}
 
 async function checkReads(t: Test, old: KvClient): Promise<void> {
   check(t, await scanned(old), AFTER, 'scan');

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { RealCluster } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
 import { type ProgramName, startProgram, until } from './program.js';
 
 const CANDIDATE = fileURLToPath(new URL('./candidate.js', import.meta.url)) as ProgramName;
@@ -70,13 +69,6 @@ function startElection(t: Test, name: string, count: number, ...flags: string[])
     },
   };
 }
-
-await testWithRelease(t, '0.3.0', 'a campaign on an older node asks for an upgrade', async (t, release) => {
-  const older = await RealCluster.start(t, 1, [], join(release, 'dist/cli/kvd.js') as ProgramName);
-  await t.rejects((await older.client()).election('e').campaign('v'), {
-    message: /a release without leases/,
-  });
-});
 
 await t.test('a lease and an election work through every method', async (t) => {
   const lease = await kv.lease({ ttlMs: 60_000 });

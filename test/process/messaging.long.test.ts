@@ -1,11 +1,8 @@
-/** The library's pub/sub and scripts on real nodes. */
-import { join } from 'node:path';
 import t from 'tap';
 import { connect } from '../../src/client/index.js';
 import { listen } from '../client/subscription-rig.js';
 import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
-import { type ProgramName, startProgram, until } from './program.js';
+import { startProgram, until } from './program.js';
 
 t.test('pub/sub and scripts work with Redis clients, and continue after kill −9', async (t) => {
   const cluster = await RealCluster.start(t, 3);
@@ -43,15 +40,3 @@ t.test('pub/sub and scripts work with Redis clients, and continue after kill −
   await until('both have unsubscribed', async () => (await kv.publish('count:a', '')) === 0);
   t.strictSame([seen.at(-1), (await second.next()).done], ['ended', true]);
 });
-
-await testWithRelease(
-  t,
-  '0.3.0',
-  'a released node makes the library ask for an upgrade',
-  async (t, release) => {
-    const cluster = await RealCluster.start(t, 1, [], join(release, 'dist/cli/kvd.js') as ProgramName);
-    const kv = await cluster.client(PATIENT);
-    for (const call of [() => kv.publish('c', ''), () => kv.subscribe('c'), () => kv.eval('return 1')])
-      await t.rejects<unknown>(call(), /for this library; upgrade all nodes/);
-  },
-);

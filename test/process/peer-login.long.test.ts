@@ -39,7 +39,7 @@ t.test('a secured node', async (t) => {
     return client;
   };
   const logIn = (client: FrameClient, password = 'open sesame') =>
-    client.call(HELLO, { protocol: 1, role: 'client', password }).then(brief);
+    client.call(HELLO, { protocol: 1, role: 'client', fieldTtls: true, password }).then(brief);
   const denials = async () =>
     (await (await fetch(`http://${http}/metrics`)).text()).match(/^quoral_access_denied_total.*/gm);
 

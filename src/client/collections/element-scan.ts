@@ -1,6 +1,6 @@
 /** Iterates over a hash, set or sorted set with the textual cursor of HSCAN, SSCAN and ZSCAN, which any node can continue. */
 import type { BytesLike } from '../../base/bytes.js';
-import { definite, hasReason } from '../../base/errors.js';
+import { definite } from '../../base/errors.js';
 import type { Reply } from '../../wire/resp/reply-reader.js';
 import { checkNames } from '../options/option-names.js';
 import { integerOr, type ReadOptions } from '../options/options.js';
@@ -32,12 +32,8 @@ export async function* scanElements<T>(
   const { match, pageSize, ...read } = options;
   const count = integerOr(pageSize, PAGE_SIZE_DEFAULT, 1, PAGE_SIZE_MAX, 'pageSize');
   const filter = match === undefined ? [] : ['MATCH', match];
-  const pageAt = (cursor: BytesLike) => send([cursor, 'COUNT', count, ...filter], read);
   for (let cursor: BytesLike = FIRST_CURSOR; ;) {
-    // An older node knows only numeric cursors, and returns everything at once.
-    const reply: Reply = await pageAt(cursor).catch((error: unknown) =>
-      hasReason(error, 'invalidCursor') ? pageAt(LAST_CURSOR) : Promise.reject(error),
-    );
+    const reply: Reply = await send([cursor, 'COUNT', count, ...filter], read);
     const [next, page] = 'items' in reply ? reply.items : [];
     if (next?.type !== 'string' || page?.type !== 'array')
       throw definite('PROTOCOL', 'the node sent a malformed page of elements');

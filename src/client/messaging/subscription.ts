@@ -63,7 +63,6 @@ type Unread = ChannelMessage | GapReason;
 
 export class SubscriptionStream extends Stream<ChannelMessage> implements Subscription {
   readonly type = SUBSCRIBE;
-  readonly feature = 'pub/sub for this library';
   readonly spec: SubscriptionSpec;
   /** A queue of two stacks: entries are pushed on `#newer`, and popped from `#older`. */
   #newer: Unread[] = [];

@@ -18,7 +18,7 @@ export interface LoggedStep {
   step: Step;
   /** In Latin-1. */
   readonly keys: readonly string[];
-  /** Older nodes can check only the replies of commands, so an operation is checked only if the time can change its result. */
+  /** Every command is checked, but an operation only if the time can change its result. */
   readonly isChecked: boolean;
   /** Of a write that was awaited. The same versions can give another reply, if an expiry from an earlier step has passed. */
   replyCrc?: number | undefined;

@@ -12,7 +12,6 @@ import { keyIndexesIn } from '../../collections/key-positions.js';
 import type { Body } from '../../wire/body.js';
 import type { ReplyOf } from '../../wire/requests/client-rpc.js';
 import { BLOCK_RPC, COMMAND_RESULT, COMMAND_RPC } from '../../wire/requests/commands.js';
-import { COMMAND_STEPS_FEATURE } from '../../wire/requests/transact.js';
 import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
 import { type Infer, parse } from '../../wire/schema.js';
 import { checkNames } from '../options/option-names.js';
@@ -66,10 +65,6 @@ type CommandResult = Infer<typeof COMMAND_RESULT>;
 
 export const EMPTY_REPLY: Reply = { type: 'nil' };
 
-const EXPIRING_COMMANDS = {
-  name: COMMAND_STEPS_FEATURE,
-  lack: 'that cannot write elements and an expiry in one step',
-};
 /** A node decodes no more values in one body. */
 const ARGUMENTS_MAX = 1_000_000;
 /** An upper bound on the encoded size of an argument without its bytes, including the prefix of a database. */
@@ -134,7 +129,6 @@ export function commandRequest(checked: Command, timeoutMs: number): Request {
     const body = { op: 'command', command, args: args.slice(1), ...expiry };
     request = changeRequest(key, body, options, timeoutMs);
     request.parseResult = (result) => replyIn(result, command);
-    request.feature = expiry && EXPIRING_COMMANDS;
   }
   request.bodyBytes = bodyBytes;
   return request;

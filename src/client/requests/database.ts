@@ -3,7 +3,7 @@
  * stored keys (`base/databases.ts`). A client of database 0 passes keys unchanged, so kvcli can give it stored keys.
  */
 
-import { DATABASES_FEATURE, databaseOf, storedKey, storedLengthProblem } from '../../base/databases.js';
+import { databaseOf, storedKey, storedLengthProblem } from '../../base/databases.js';
 import type { KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
 import {
@@ -27,7 +27,6 @@ import { commandKeyIndexes } from './command-request.js';
 import type { Step } from './transaction-requests.js';
 
 const NO_PREFIX = new Uint8Array(0);
-const DATABASES = { name: DATABASES_FEATURE, lack: 'that has only database 0' };
 
 /** Call once for each request. @returns the error for a key that does not fit the database. */
 export function enterDatabase(request: Request, db: number): KvError | undefined {
@@ -63,13 +62,12 @@ export function enterDatabase(request: Request, db: number): KvError | undefined
 
 function enterKey(request: Request, db: number): KvError | undefined {
   request.key = storedKey(db, request.key);
-  return noteKey(request, request.key);
+  return keyProblem(request.key);
 }
 
-function noteKey(request: Request, key: Uint8Array): KvError | undefined {
+function keyProblem(key: Uint8Array): KvError | undefined {
   const db = databaseOf(key);
   if (db === 0) return undefined;
-  request.feature ??= DATABASES;
   return storedLengthProblem(db, key.length);
 }
 
@@ -83,7 +81,7 @@ function enterBody(
   let problem: KvError | undefined;
   const stored = (given: Uint8Array): Uint8Array => {
     const key = storedKey(db, given);
-    problem ??= noteKey(request, key);
+    problem ??= keyProblem(key);
     return key;
   };
   request.key = storedKey(db, request.key);
@@ -120,6 +118,5 @@ function enterScan(request: Request, db: number): undefined {
   const body: Body = request.body!;
   if (body.allDatabases === true) return;
   const prefix = storedKey(db, (body.prefix as Uint8Array | undefined) ?? NO_PREFIX);
-  if (databaseOf(prefix) !== 0) request.feature ??= DATABASES;
   if (db !== 0) request.body = { ...body, prefix };
 }

@@ -7,13 +7,7 @@ import { FRAME_BYTES_MAX } from '../../base/limits.js';
 import type { Body } from '../../wire/body.js';
 import { VALUES_MAX } from '../../wire/body-shape.js';
 import type { ReplyOf } from '../../wire/requests/client-rpc.js';
-import {
-  COMMAND_STEPS_FEATURE,
-  COMMIT_RPC,
-  PREVIEW_RPC,
-  type Preview,
-  RESERVE_RPC,
-} from '../../wire/requests/transact.js';
+import { COMMIT_RPC, PREVIEW_RPC, type Preview, RESERVE_RPC } from '../../wire/requests/transact.js';
 import type { Request } from '../transport/request.js';
 import { type Command, commandKeyIndexes, onlyKeyOf, sizeOfArguments } from './command-request.js';
 import { type Call, callRequest } from './operations.js';
@@ -39,7 +33,7 @@ export interface Grant {
   readonly reservation: number | undefined;
   /** Another transaction had some of the keys first. */
   readonly waited: boolean;
-  /** Plain writes to the keys are held back. Nodes before 0.4.0 never do that. */
+  /** Plain writes to the keys are held back. */
   readonly claimed: boolean;
 }
 
@@ -67,7 +61,6 @@ const FRAME_OVERHEAD_BYTES = 128;
 const COMMAND_OVERHEAD_BYTES = 96;
 /** An upper bound on the MessagePack values of a step without its arguments, and of the fields around the steps. */
 const STEP_VALUES = 20;
-const COMMANDS = { name: COMMAND_STEPS_FEATURE, lack: 'without collections in transactions' };
 
 /** Copies the command's bytes. @param seed makes it choose the same random elements in every preview and in the commit. */
 export function commandStep(command: Command, seed: number): Step {
@@ -104,7 +97,6 @@ export function previewRequest(
     limits,
   );
   request.isReadOnly = true;
-  request.feature = COMMANDS;
   return request;
 }
 
@@ -124,7 +116,6 @@ export function commitRequest(commit: Commit, grant: Grant | undefined, limits: 
   const body = { conditions, operations, reservation, claimed: grant?.claimed || undefined };
   const request = transactRequest({ rpc: COMMIT_RPC, key: route, body, result }, steps, limits);
   request.isReadOnly = operations.length === 0;
-  if (operations.some(({ op }) => op === 'command')) request.feature = COMMANDS;
   return request;
 }
 

@@ -1,19 +1,8 @@
 /** Builds the client library's errors. Each message names the operation, the key and, if there is one, the node. */
 import { showStoredKey } from '../../base/databases.js';
-import { definite, hasReason, indefinite, KvError } from '../../base/errors.js';
+import { definite, indefinite, KvError } from '../../base/errors.js';
 import type { Body } from '../../wire/body.js';
-import {
-  BLOCK,
-  CHANGE,
-  COMMAND,
-  EVAL,
-  LIST,
-  PARTS,
-  POST,
-  RING,
-  TRANSACT,
-  typeName,
-} from '../../wire/message-type.js';
+import { BLOCK, CHANGE, COMMAND, EVAL, POST, RING, TRANSACT, typeName } from '../../wire/message-type.js';
 import { parseError } from './connection-errors.js';
 import type { Request } from './request.js';
 
@@ -61,31 +50,8 @@ export function showRequest(request: Request): string {
 export function replyError(body: Body | undefined, request: Request, node: string): KvError | undefined {
   const parsed = parseError(body);
   if (parsed === undefined) return undefined;
-  const missing = missingFeature(request, parsed);
-  const cause = missing ? `this node runs a release without ${missing}; upgrade all nodes` : parsed.message;
-  const message = `${cause} [${showRequest(request)} at ${node}]`;
+  const message = `${parsed.message} [${showRequest(request)} at ${node}]`;
   return new KvError(parsed.code, message, { definite: parsed.definite });
-}
-
-/** What a node lacks, if its error shows that it is older than this library. */
-function missingFeature({ type, body }: Request, error: KvError): string | undefined {
-  const { code } = error;
-  if (type === PARTS && code === 'UNKNOWN_TYPE') return 'large collections';
-  if (type === BLOCK && code === 'UNKNOWN_TYPE') return 'commands that wait';
-  if (type === LIST && code === 'UNKNOWN_TYPE') return 'ordered listings';
-  if (type === TRANSACT && code === 'UNKNOWN_TYPE') return 'transactions';
-  if (type === EVAL && code === 'UNKNOWN_TYPE') return 'scripts for this library';
-  if (type === POST && code === 'UNKNOWN_TYPE') return 'pub/sub for this library';
-  const isUnknown = code === 'UNKNOWN_TYPE' || hasReason(error, 'unknownOperation');
-  if (isUnknown && body?.op === 'setLeased') return 'leases, elections and self-renewing locks';
-  const isOnCollection = body?.command !== undefined || body?.op === 'setCollection';
-  return isUnknown && isOnCollection ? 'hashes, sets, sorted sets and lists' : undefined;
-}
-
-/** The node has not listed the request's `feature`. */
-export function noFeatureError(request: Request, node: string): KvError {
-  const cause = `this node runs a release ${request.feature!.lack}; upgrade all nodes`;
-  return definite('BAD_REQUEST', `${cause} [${showRequest(request)} at ${node}]`);
 }
 
 /** The connection closed after the request was sent. */

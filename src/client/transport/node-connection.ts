@@ -14,7 +14,6 @@ import { SOFTWARE } from '../../base/software.js';
 import type { Clock, Timer } from '../../ports/clock.js';
 import type { Address, Connection, ConnectionHandler, Network } from '../../ports/network.js';
 import { type Body, frameBody, writeBody } from '../../wire/body.js';
-import { WAITING_FEATURE } from '../../wire/client-messages.js';
 import type { Frame } from '../../wire/frame.js';
 import { FrameDecoder, type FrameHandler } from '../../wire/frame-decoder.js';
 import { type CLIENT_HELLO, CLIENT_WELCOME } from '../../wire/handshake-messages.js';
@@ -29,6 +28,7 @@ import {
   WELCOME,
 } from '../../wire/message-type.js';
 import { type Flusher, Outbox } from '../../wire/outbox.js';
+import { CLIENT_FEATURES, CLIENT_HELLO_FLAGS } from '../../wire/previous-release.js';
 import { parseClock } from '../../wire/request-id.js';
 import { type Infer, parse } from '../../wire/schema.js';
 import { networkReason, parseError } from './connection-errors.js';
@@ -42,11 +42,7 @@ const HELLO_BODY = {
   protocol: PROTOCOL_VERSION,
   role: 'client',
   software: SOFTWARE,
-  collections: true,
-  streams: true,
-  pieces: true,
-  longWrites: true,
-  fieldTtls: true,
+  ...CLIENT_HELLO_FLAGS,
   fieldOrder: true,
 } satisfies Infer<typeof CLIENT_HELLO> & Body;
 
@@ -93,11 +89,8 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
   lastReceivedMs = 0;
   /** When the node last said that requests wait for a transaction, or are large (monotonic). */
   lastWaitingMs = Number.NEGATIVE_INFINITY;
-  /** Undefined until the node reports that it accepts request ids. */
+  /** Undefined until the node has sent its clock. */
   nodeClock: NodeClock | undefined;
-  /** From the node's WELCOME. */
-  features: readonly unknown[] = [];
-  knowsPatience = false;
   /** Whether the attempt is waiting for the lookup of the host name. */
   isLookingUp = false;
   #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';
@@ -278,19 +271,23 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
       this.fail(this.#malformed(frame.type));
       return;
     }
-    const problem = this.node.checkWelcome(welcome);
+    const problem = this.#releaseProblem(welcome) ?? this.node.checkWelcome(welcome);
     if (problem !== undefined) {
       this.fail(problem);
       return;
     }
     const reading = parseClock(body!);
     this.nodeClock = reading && new NodeClock(reading, this.lastReceivedMs);
-    this.features = welcome.features;
-    this.knowsPatience = this.features.includes(WAITING_FEATURE);
     this.label = `${welcome.node} (${this.address})`;
     this.#clearTimer();
     this.#state = 'up';
     this.node.onWelcome(this, welcome);
+  }
+
+  #releaseProblem({ node, features }: Infer<typeof CLIENT_WELCOME>): KvError | undefined {
+    if (CLIENT_FEATURES.every((feature) => features.includes(feature))) return undefined;
+    const remedy = 'upgrade it, or use the library and kvcli of its release';
+    return definite('PROTOCOL', `${node} (${this.address}) runs Quoral 0.6.0 or earlier: ${remedy}`);
   }
 
   #malformed(type: number): KvError {

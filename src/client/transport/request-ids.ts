@@ -8,7 +8,6 @@ import { definite } from '../../base/errors.js';
 import type { Clock } from '../../ports/clock.js';
 import type { Random } from '../../ports/random.js';
 import type { Body } from '../../wire/body.js';
-import { BOUNDED_FEATURE } from '../../wire/client-messages.js';
 import { COMMAND, SET, TRANSACT } from '../../wire/message-type.js';
 import { parseClock, replyTime, requestIdField } from '../../wire/request-id.js';
 import { REFUSALS_MAX, RequestIssuer } from '../../wire/request-issuer.js';
@@ -73,9 +72,7 @@ export const NO_BOUND = definite('CONFLICT', 'the node cannot take a bounded wri
 /** Gives the next attempt of a bounded SET its bound. @returns false if the request needs one, and cannot have it on this connection. */
 export function assignBound({ type, trace }: Request, connection: NodeConnection, nowMs: number): boolean {
   if (trace === undefined || type !== SET) return true;
-  trace.timeMax = connection.features.includes(BOUNDED_FEATURE)
-    ? connection.nodeClock?.bound(nowMs)
-    : undefined;
+  trace.timeMax = connection.nodeClock?.bound(nowMs);
   return trace.timeMax !== undefined;
 }
 

@@ -44,13 +44,6 @@ export interface RequestSink {
   onFailed(request: Request, error: KvError): void;
 }
 
-export interface NodeFeature {
-  /** As listed in WELCOME. */
-  readonly name: string;
-  /** Completes "this node runs a release …". */
-  readonly lack: string;
-}
-
 /** Shows the caller what it needs to revoke a write: a CHANGE's request id, or a SET's bound. A SET with a trace is bounded. */
 export interface IdTrace {
   /** Of the latest attempt, and so of every attempt that is in doubt. */
@@ -104,8 +97,6 @@ export class Request {
   bodyBytes = 0;
   /** TRANSACT, COMMAND, BLOCK, EVAL, PARTS: it writes nothing. */
   isReadOnly = false;
-  /** The newest feature that it uses. It must not reach a node without it, which would misread it. */
-  feature: NodeFeature | undefined = undefined;
   /** It is routed in ring order, so that the requests of clients in all regions meet at one node. */
   ignoresDistance = false;
   /** If set, the request may be sent only to this node. */

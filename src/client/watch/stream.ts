@@ -23,8 +23,6 @@ export interface StreamTransport {
 export abstract class Stream<T = unknown> {
   /** The message type of the request. */
   abstract readonly type: number;
-  /** What a node lacks if it does not know the type. */
-  abstract readonly feature: string;
   abstract readonly spec: StreamSpec;
   /** Failed attempts since a node last established the stream. */
   failures = 0;

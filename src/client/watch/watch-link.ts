@@ -106,11 +106,7 @@ export class WatchLink implements NodeListener {
     }
     // The user was deleted or disabled. It may be back, but only for a new login.
     if (error.code === 'AUTH_REQUIRED') return connection.fail(error);
-    const isTooOld = error.code === 'UNKNOWN_TYPE';
-    const cause = isTooOld
-      ? `this node runs a release without ${stream.feature}; upgrade all nodes`
-      : error.message;
-    const message = `${cause} [${stream.spec.label} at ${connection.label}]`;
+    const message = `${error.message} [${stream.spec.label} at ${connection.label}]`;
     this.#ids.delete(stream);
     this.#streams.delete(frame.id);
     this.#listener.onWatchFailed(this, stream, new KvError(error.code, message, { definite: true }));

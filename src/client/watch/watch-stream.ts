@@ -37,7 +37,6 @@ export interface WatchSpec extends StreamSpec {
 
 export class WatchStream extends Stream<WatchEvent> implements Watch {
   readonly type = WATCH;
-  readonly feature = 'watches';
   readonly spec: WatchSpec;
   #history: WatchHistory;
   readonly #queue = new Map<string, { readonly event: WatchEvent | undefined; readonly bytes: number }>();

@@ -1,6 +1,6 @@
 /**
  * A GET of a value of any type. Most records go to the client as they are, but that of a paged collection has only its root,
- * that of a timed hash may still have expired fields, and that of a stream the active times of its consumers. An older client cannot
+ * that of a timed hash may still have expired fields, and that of a stream the active times of its consumers. A client of 0.8.0 cannot
  * read an ordered hash.
  */
 import { copyBytes, wholeOf } from '../../base/bytes.js';
@@ -19,7 +19,6 @@ import {
 } from '../../version/record.js';
 import type { Version } from '../../version/version.js';
 import type { NativeCall } from './call.js';
-import type { ClientFeatures } from './older-clients.js';
 
 const NO_RECORD = new Uint8Array(0);
 
@@ -27,13 +26,17 @@ const NO_RECORD = new Uint8Array(0);
 export function getAnyType(
   { store, context }: NativeCall,
   { key, r, timeoutMs, token }: { key: KeyRef; r: number; timeoutMs: number; token: number },
-  { fieldTtls = false, fieldOrder = false }: ClientFeatures,
+  fieldOrder: boolean,
   responder: Responder,
 ): void {
   const copy = copyBytes(key.key());
   const readWhole = () =>
     respond(
-      store.execute(copy, { op: 'get', anyType: true, fieldTtls, fieldOrder }, { context, r, timeoutMs }),
+      store.execute(
+        copy,
+        { op: 'get', anyType: true, fieldTtls: true, fieldOrder },
+        { context, r, timeoutMs },
+      ),
       responder,
       token,
     );

@@ -39,10 +39,11 @@ const NAME_SHOWN_MAX = 64;
 
 type Call = Infer<typeof COMMAND_CALL>;
 
+/** @param mayStream a long reply may come in pieces. */
 export async function command(
   { host, store, context }: NativeCall,
   request: RequestOf<typeof COMMAND_RPC>,
-  knowsPieces: boolean,
+  mayStream: boolean,
 ): Promise<ReplyOf<typeof COMMAND_RPC>> {
   const { args, r = 0, budget: timeoutMs = 0 } = request;
   const definition = definitionOf(request);
@@ -51,7 +52,7 @@ export async function command(
   requireArity(definition, args.length);
   if (definition.keys === undefined) {
     if (r === null) throw definite('BAD_REQUEST', INVALID_QUORUM);
-    const streams = knowsPieces ? host.service.reads.streams : undefined;
+    const streams = mayStream ? host.service.reads.streams : undefined;
     const operation = operationOf(host, definition, { ...request, args: args.slice(1) }, streams?.pieceBytes);
     if (definition.access === 'read' && !host.service.admission.admitCommand(context.terms))
       throw overloadedError();

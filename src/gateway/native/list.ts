@@ -5,12 +5,12 @@ import { lacksContents } from '../../collections/omitted.js';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
 import type { LIST_RPC } from '../../wire/requests/list.js';
 import type { NativeCall } from './call.js';
-import { type ClientFeatures, valueFor } from './older-clients.js';
+import { valueFor } from './field-order.js';
 
 export async function list(
   { store, context }: NativeCall,
   request: RequestOf<typeof LIST_RPC>,
-  knows: ClientFeatures,
+  knowsOrder: boolean,
 ): Promise<ReplyOf<typeof LIST_RPC>> {
   const { prefix, from, to, cursor, reverse: isReverse, limit, returns } = request;
   const takesUnreadable = returns !== 'count';
@@ -22,7 +22,7 @@ export async function list(
     entries: page.entries.map(({ key, expiryMs, value, type, version }) => [
       key,
       expiryMs,
-      returns === 'values' && !lacksContents(value) ? encodeValue(valueFor(knows, value)) : null,
+      returns === 'values' && !lacksContents(value) ? encodeValue(valueFor(knowsOrder, value)) : null,
       VALUE_TYPES.indexOf(type),
       version.time,
       version.node,

@@ -49,7 +49,6 @@ import { command } from './command.js';
 import { evaluate } from './eval.js';
 import { list } from './list.js';
 import { longWrite, needsTransaction, whenToGiveUp } from './long-writes.js';
-import type { ClientFeatures } from './older-clients.js';
 import { operationFrom } from './operations.js';
 import { publish } from './publish.js';
 import { traceBody } from './request-trace.js';
@@ -65,7 +64,8 @@ export interface NativeRequest extends NativeCall {
   readonly trace: RequestTrace;
   /** What a wait for admission has left of the `budget` in the body. */
   readonly budgetMs?: number | undefined;
-  readonly knows: ClientFeatures;
+  /** The client's HELLO has `fieldOrder`. */
+  readonly knowsOrder: boolean;
 }
 
 /** The operations that a CHANGE request may name. */
@@ -92,9 +92,9 @@ type Handler = (request: NativeRequest) => Promise<Body>;
 export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
   serve(EVAL_RPC, (request, call) => evaluate(call, request)),
   serve(POST_RPC, (request, { host, store }) => publish(host, store, request)),
-  serve(COMMAND_RPC, (request, call) => command(call, request, call.knows.pieces === true)),
-  serve(SCAN_RPC, (request, call) => scan(call, request, call.knows)),
-  serve(LIST_RPC, (request, call) => list(call, request, call.knows)),
+  serve(COMMAND_RPC, (request, call) => command(call, request, true)),
+  serve(SCAN_RPC, (request, call) => scan(call, request, call.knowsOrder)),
+  serve(LIST_RPC, (request, call) => list(call, request, call.knowsOrder)),
   serve(SPACE_RPC, (request, { store }) => store.space(request)),
   serve(OWNERS_RPC, (_request, { store, frame }) => store.owners(copyBytes(frame.key()))),
   serve(RING_RPC, ring),
@@ -177,7 +177,7 @@ async function status({ overview }: RequestOf<typeof STATUS_RPC>, { store }: Nat
 }
 
 async function change(call: NativeRequest): Promise<Body> {
-  const { host, store, context, frame, knows } = call;
+  const { host, store, context, frame } = call;
   const [key, body] = [frame.key(), tracedBody(call)];
   if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
   const operation = operationFrom(host, body);
@@ -185,7 +185,7 @@ async function change(call: NativeRequest): Promise<Body> {
   // retry would take effect twice. The refusal's clock makes the library switch to request ids.
   if (body.id !== undefined) return host.service.refusal();
   const { budget = 0, request, redirect, long } = readClientRequest(CHANGE_RPC, body);
-  const mayBeLong = knows.longWrites && operation.op === 'changeCollection';
+  const mayBeLong = operation.op === 'changeCollection';
   if (mayBeLong && long === true && request === undefined)
     return longWrite(call, { key: copyBytes(key), operation }, budget);
   const mayRedirect = redirect === true && request?.isRetry === false;

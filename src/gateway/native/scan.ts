@@ -1,21 +1,21 @@
 /** SCAN: one page of keys, in no particular order. */
 import { definite } from '../../base/errors.js';
 import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { encodeValue, isTimedHash } from '../../collections/collection.js';
+import { encodeValue } from '../../collections/collection.js';
 import { lacksContents } from '../../collections/omitted.js';
 import { isCursor } from '../../service/scan/cursor.js';
 import type { ScanPageEntry } from '../../service/scan/pages.js';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
 import type { SCAN_RPC, ScanItem } from '../../wire/requests/list.js';
 import type { NativeCall } from './call.js';
-import { type ClientFeatures, streamRefusal, valueFor } from './older-clients.js';
+import { valueFor } from './field-order.js';
 
 type ScanBody = RequestOf<typeof SCAN_RPC>;
 
 export async function scan(
   { store, context }: NativeCall,
   request: ScanBody,
-  knows: ClientFeatures,
+  knowsOrder: boolean,
 ): Promise<ReplyOf<typeof SCAN_RPC>> {
   const {
     cursor,
@@ -33,14 +33,9 @@ export async function scan(
     { cursor, prefix, limit, values, r, takesUnreadable, inAnyDatabase },
     context,
   );
-  if (request.anyType === true && !knows.streams && page.entries.some(({ type }) => type === 'stream'))
-    throw streamRefusal();
-  // This is how kvcli exports, and its copy would keep the fields for good.
-  if (inAnyDatabase && values && !knows.fieldTtls && page.entries.some(({ value }) => isTimedHash(value)))
-    throw definite('WRONG_TYPE', 'a hash has TTLs on its fields; upgrade this client to export them');
   return {
     cursor: page.cursor ?? null,
-    entries: page.entries.map((entry) => scanItem(entry, request, knows)),
+    entries: page.entries.map((entry) => scanItem(entry, request, knowsOrder)),
     unreadable: page.unreadable.length === 0 ? undefined : page.unreadable,
   };
 }
@@ -49,17 +44,17 @@ export async function scan(
 function scanItem(
   { key, expiryMs, type, value }: ScanPageEntry,
   { values: hasValues, anyType, takesTooLarge }: ScanBody,
-  knows: ClientFeatures,
+  knowsOrder: boolean,
 ): ScanItem {
   if (anyType === true && lacksContents(value)) {
     if (takesTooLarge === true) return [key, expiryMs, null, type];
     throw definite(
       'TOO_LARGE',
-      `the scan found a ${type} that is too large for one reply; upgrade the client, or scan without values`,
+      `the scan found a ${type} that is too large for one reply; scan without values, or with takesTooLarge`,
     );
   }
   if (type !== 'string' && anyType === true)
-    return [key, expiryMs, hasValues ? encodeValue(valueFor(knows, value)) : null, type];
+    return [key, expiryMs, hasValues ? encodeValue(valueFor(knowsOrder, value)) : null, type];
   if (!hasValues) return [key, expiryMs];
   if (type === 'string') return [key, expiryMs, encodeValue(value)];
   throw definite('WRONG_TYPE', `the scan found a ${type}, whose value is not a string`);

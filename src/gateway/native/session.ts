@@ -71,7 +71,6 @@ import type { NativeCall } from './call.js';
 import { block, command } from './command.js';
 import type { Results } from './counted-responder.js';
 import { feedFrame } from './monitored.js';
-import { type ClientFeatures, streamRefusal } from './older-clients.js';
 import { ParkedFrames, type Release } from './parked-frames.js';
 import { PlainCall } from './plain-call.js';
 import { newTrace } from './request-trace.js';
@@ -89,7 +88,8 @@ const TOKEN_FLAGS_UNIT = 0x100000000;
 const TOKEN_QUORUM_UNIT = 0x100 * TOKEN_FLAGS_UNIT;
 
 const NO_BYTES = new Uint8Array(0);
-const UPGRADE_ADVICE = 'upgrade this client to read hashes, sets, sorted sets and lists';
+const OLD_CLIENT =
+  'this node does not serve a library or kvcli of 0.5.0 or earlier: upgrade the package quoral';
 
 /** Handles and answers frames of all other types, including unknown ones. */
 export type OtherFrames = (session: NativeSession, frame: Frame) => void;
@@ -116,7 +116,7 @@ export class NativeSession implements FrameConsumer, Results {
   /** The client has closed its side of the connection. */
   #hasEnded = false;
   #isShuttingDown = false;
-  #knows: ClientFeatures = {};
+  #knowsOrder = false;
   /** How long the input that is being parsed has waited for its turn. */
   #waitedMs = 0;
 
@@ -244,7 +244,7 @@ export class NativeSession implements FrameConsumer, Results {
     if (this.#refuseWithoutLogin(frame)) return;
     const isWatch = frame.type === WATCH;
     this.#streams ??= isWatch
-      ? new NativeWatches(this.channel, this.#store, this.#clock, this.memory, this.#knows)
+      ? new NativeWatches(this.channel, this.#store, this.#clock, this.memory, this.#knowsOrder)
       : new NativeSubscriptions(this.#host, this.channel.outbox, this.#store, this.memory);
     if (isWatch && this.#streams instanceof NativeWatches) this.#streams.onWatch(frame);
     else if (!isWatch && this.#streams instanceof NativeSubscriptions) this.#streams.onSubscribe(frame);
@@ -290,7 +290,7 @@ export class NativeSession implements FrameConsumer, Results {
         frame,
         trace,
         budgetMs,
-        knows: this.#knows,
+        knowsOrder: this.#knowsOrder,
       }),
     );
   }
@@ -301,7 +301,9 @@ export class NativeSession implements FrameConsumer, Results {
    */
   logIn(id: number, hello: Body, welcome: () => void): void {
     const { access, channel } = this;
-    this.#knows = parse(CLIENT_HELLO, hello)!;
+    const { fieldTtls, fieldOrder } = parse(CLIENT_HELLO, hello)!;
+    if (fieldTtls !== true) return channel.refuse(id, definite('PROTOCOL', OLD_CLIENT));
+    this.#knowsOrder = fieldOrder === true;
     if (hello.password === undefined) {
       const problem = access.loginProblem();
       return problem === undefined ? welcome() : channel.refuse(id, problem);
@@ -364,7 +366,7 @@ export class NativeSession implements FrameConsumer, Results {
       },
       (error: unknown) => {
         const known = requireKvError(error);
-        this.#writeError(id, known.code, known.message, known.definite);
+        writeError(this.channel.outbox, id, known.code, known.message, known.definite);
         return true;
       },
     );
@@ -403,12 +405,10 @@ export class NativeSession implements FrameConsumer, Results {
     if (isAbsent(bytes, start, length)) writeAbsent(outbox, id);
     else {
       const typeCode = holdsCollection(bytes, start) ? typeCodeOf(bytes[valueStart(bytes, start)]!) : 0;
-      if ((flags & FLAG_ANY_TYPE) !== 0) {
-        if (this.#knows.streams || VALUE_TYPES[typeCode] !== 'stream')
-          writeValue(outbox, id, bytes, start, length, noValue, typeCode);
-        else this.#writeError(id, 'WRONG_TYPE', streamRefusal().message, true);
-      } else if (typeCode === 0 || noValue) writeValue(outbox, id, bytes, start, length, noValue);
-      else this.#writeError(id, 'WRONG_TYPE', `the key holds a ${VALUE_TYPES[typeCode]}, not a string`, true);
+      if ((flags & FLAG_ANY_TYPE) !== 0) writeValue(outbox, id, bytes, start, length, noValue, typeCode);
+      else if (typeCode === 0 || noValue) writeValue(outbox, id, bytes, start, length, noValue);
+      else
+        writeError(outbox, id, 'WRONG_TYPE', `the key holds a ${VALUE_TYPES[typeCode]}, not a string`, true);
     }
     this.#onResponded();
   }
@@ -428,15 +428,8 @@ export class NativeSession implements FrameConsumer, Results {
   }
 
   onError(token: number, code: ErrorCode, message: string, definite: boolean): void {
-    this.#writeError(token % TOKEN_FLAGS_UNIT, code, message, definite);
+    writeError(this.channel.outbox, token % TOKEN_FLAGS_UNIT, code, message, definite);
     this.#onResponded();
-  }
-
-  /** A client that does not know `WRONG_TYPE` would report an internal error, after trying other nodes. */
-  #writeError(id: number, code: ErrorCode, message: string, definite: boolean): void {
-    const { outbox } = this.channel;
-    if (code !== 'WRONG_TYPE' || this.#knows.collections) writeError(outbox, id, code, message, definite);
-    else writeError(outbox, id, 'BAD_REQUEST', `${message}; ${UPGRADE_ADVICE}`, definite);
   }
 
   /** Responds with a definite error. */
@@ -453,7 +446,7 @@ export class NativeSession implements FrameConsumer, Results {
     this.#inFlight++;
     const timeoutMs = readTimeoutField(frame);
     if (flags === FLAG_ANY_TYPE)
-      getAnyType(call, { key: this.#key, r, timeoutMs, token }, this.#knows, call.gets);
+      getAnyType(call, { key: this.#key, r, timeoutMs, token }, this.#knowsOrder, call.gets);
     else this.#store.get(this.#key, r, timeoutMs, call.gets, token);
   }
 

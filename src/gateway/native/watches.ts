@@ -11,7 +11,7 @@
 
 import { definite, type KvError, requireKvError } from '../../base/errors.js';
 import { KEY_BYTES_MAX, requireKey } from '../../base/limits.js';
-import { isCollection, isTimedHash, typeOf, type Value } from '../../collections/collection.js';
+import { isCollection, type Value } from '../../collections/collection.js';
 import type { Clock } from '../../ports/clock.js';
 import type { MemoryAccount } from '../../scheduling/memory/account.js';
 import type { ServiceSession } from '../../service/session.js';
@@ -25,7 +25,7 @@ import type { RequestOf } from '../../wire/requests/client-rpc.js';
 import { WATCH_REQUEST } from '../../wire/requests/messaging.js';
 import { CONNECTION_WATCHES_MAX, stateBody } from '../../wire/watch-event.js';
 import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.js';
-import { type ClientFeatures, streamRefusal, valueFor } from './older-clients.js';
+import { valueFor } from './field-order.js';
 import { requestIn } from './requests.js';
 
 /** Well below the amount at which the session stops reading requests. */
@@ -35,8 +35,6 @@ const HELD_BYTES_MAX = 32 * 1024 * 1024;
 
 /** The body of the event with each large value. A value belongs to one state of one key, which all its watchers share. */
 const largeBodies = new WeakMap<Value, Uint8Array>();
-/** Likewise for a timed hash, as older clients get it. */
-const largeBodiesWithoutTtls = new WeakMap<Value, Uint8Array>();
 /** Keeps a value alive while its body is unsent, so that a watcher that joins meanwhile gets the same one. */
 const valuesOfBodies = new WeakMap<Uint8Array, Value>();
 
@@ -58,7 +56,7 @@ export class NativeWatches {
   readonly #clock: Clock;
   readonly #streams = new Map<number, Stream>();
   readonly #memory: ConnectionMemory;
-  readonly #knows: ClientFeatures;
+  readonly #knowsOrder: boolean;
   readonly #held: HeldEvents;
   readonly #suspended = new Set<Stream>();
   /** The reopened watch that has had no event yet. If all were reopened at once, most would be suspended again. */
@@ -72,9 +70,9 @@ export class NativeWatches {
     store: ServiceSession,
     clock: Clock,
     memory: ConnectionMemory,
-    knows: ClientFeatures,
+    knowsOrder: boolean,
   ) {
-    this.#knows = knows;
+    this.#knowsOrder = knowsOrder;
     this.#memory = memory;
     this.#held = new HeldEvents(memory.account);
     this.#channel = channel;
@@ -182,10 +180,6 @@ export class NativeWatches {
   }
 
   #onEvent(stream: Stream, event: WatchEvent): boolean {
-    if (!this.#knows.streams && event.kind === 'state' && event.value && typeOf(event.value) === 'stream') {
-      this.#end(stream.id, streamRefusal());
-      return false;
-    }
     this.#endReopening(stream);
     // A busy watch must not overtake those that are waiting.
     if (this.#held.events.size === 0 && !this.#isFull) return this.#send(stream, event);
@@ -199,7 +193,7 @@ export class NativeWatches {
     const value = event.kind === 'state' ? event.value : undefined;
     const body = (): Body =>
       event.kind === 'state'
-        ? stateBody({ ...event, value: value && valueFor(this.#knows, value) }, stream.hasValues)
+        ? stateBody({ ...event, value: value && valueFor(this.#knowsOrder, value) }, stream.hasValues)
         : { kind: event.kind };
     const { outbox } = this.#channel;
     const start = outbox.writtenBytes;
@@ -211,9 +205,8 @@ export class NativeWatches {
     )
       writeBody(outbox, EVENT, stream.id, body());
     else {
-      const bodies = isTimedHash(value) && !this.#knows.fieldTtls ? largeBodiesWithoutTtls : largeBodies;
-      const encoded = bodies.get(value) ?? encodeBody(body());
-      bodies.set(value, encoded);
+      const encoded = largeBodies.get(value) ?? encodeBody(body());
+      largeBodies.set(value, encoded);
       valuesOfBodies.set(encoded, value);
       outbox.begin(EVENT, 0, stream.id, 0, encoded.length, encoded.length);
       this.#memory.sendEvent(encoded);

@@ -4,10 +4,11 @@
  * A change that affects placement only records a target (`goal`, `leaving`, `replicasGoal`). `next-step.ts` then moves
  * the data, through the layouts that {@link nextLayout} computes.
  */
-import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
+
 import { definite, errorFor } from '../../base/errors.js';
 import { REPLICAS_MAX } from '../../base/limits.js';
 import { plural } from '../../base/quantity.js';
+import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
 import { type ClusterConfig, type Member, memberNamed } from './cluster-config.js';
 import { storedLevelOf } from './feature-level.js';
 import { isSameLayout, isSameShare, type Layout, type NamedShare, type Share } from './layout.js';

@@ -10,7 +10,7 @@ import type { LuaStack } from '../interpreter/lua-stack.js';
 import { COMMAND_STEPS, ScriptLimitError } from '../limits.js';
 import type { ScriptValue } from '../script.js';
 import type { HostFunction, Library, RunState } from './library.js';
-import { formatGeneral, formattingSteps } from './numbers.js';
+import { formattingSteps } from './numbers.js';
 import { cString, lineAt, pushReply, trimLineBreaks } from './replies.js';
 
 const SHA1_STEPS = 800;
@@ -46,7 +46,7 @@ const pcall: HostFunction = (lua, run) => {
 
 function execute(lua: LuaStack, run: RunState): ScriptValue {
   try {
-    return readArguments(lua, run) ?? callCommand(lua, run);
+    return readArguments(lua) ?? callCommand(lua, run);
   } finally {
     args.clear();
     args.release();
@@ -55,7 +55,7 @@ function execute(lua: LuaStack, run: RunState): ScriptValue {
 }
 
 /** Copies the stack to {@link args}. @returns an error if that is no command. */
-function readArguments(lua: LuaStack, run: RunState): ScriptValue | undefined {
+function readArguments(lua: LuaStack): ScriptValue | undefined {
   const count = lua.top;
   if (count === 0) return error('ERR Please specify at least one argument for this redis lib call');
   for (let index = 1; index <= count; index++) {

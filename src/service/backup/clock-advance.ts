@@ -79,8 +79,6 @@ async function advancePeer(link: PeerLink, time: number): Promise<void> {
     await link.call(ADVANCE_CLOCK, { time }, TIMEOUT_MS);
   } catch (error) {
     if (!(error instanceof KvError)) throw error;
-    if (error.code === 'UNKNOWN_TYPE')
-      throw definite('BAD_REQUEST', `${link.name} is too old for a restore: upgrade kvd on ${link.name}`);
     throw definite(
       error.code === 'TOO_LARGE' ? error.code : 'CLOCK_NOT_READY',
       `${link.name}: ${error.message}`,

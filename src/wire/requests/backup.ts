@@ -92,8 +92,7 @@ export const RESTORE_RPC = {
     begin: s.map({ begun: s.flag }),
     write: s.map({ done: s.count, expired: s.count }),
     progress: s.empty,
-    /** Nodes before 0.4.0 do not send `added`. */
-    users: s.map({ restored: names, kept: names, skipped: names, added: s.lenient(s.array(s.string)) }),
+    users: s.map({ restored: names, kept: names, skipped: names, added: names }),
     functions: s.map({ restored: names, skipped: names }),
     settings: s.map({ restored: names, skipped: names }),
     behavior: s.empty,

@@ -7,9 +7,6 @@ import { TRANSACT } from '../message-type.js';
 import * as s from '../schema.js';
 import { budget } from './fields.js';
 
-/** The node knows `preview`, and the fields of the operation `command` that older nodes would ignore or refuse. */
-export const COMMAND_STEPS_FEATURE = 'command-steps';
-
 const VERSION = s.convert(
   s.tuple(s.count, s.count),
   ([time, node]) => ({ time, node }),

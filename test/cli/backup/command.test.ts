@@ -151,7 +151,6 @@ t.test('a backup that fails keeps the earlier file, leaves no other, and is rele
   const folder = t.testdir({ b: 'earlier' });
   const always = (code: ErrorCode) => Array<ErrorCode>(1000).fill(code);
   const cases: [script: Record<string, ErrorCode[]>, last: string, message: RegExp][] = [
-    [{ begin: ['UNKNOWN_TYPE'] }, 'begin', /too old to take backups/],
     [{ begin: ['PERMISSION_DENIED'] }, 'begin', /log in as another user/],
     [{ begin: always('QUORUM_UNAVAILABLE') }, 'begin', /the reason; check the nodes/],
     [{ 'page 2': ['BAD_REQUEST'] }, 'end false', /the reason; take the backup again$/],

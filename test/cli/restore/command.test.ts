@@ -24,14 +24,18 @@ const BACKUP = Buffer.concat(chunks);
 async function restore(
   args: string[],
   answer: (body: Body) => Body | undefined = () => undefined,
-  input = BACKUP,
+  input: Buffer = BACKUP,
 ) {
   const client = new FakeClient(new AutoClock());
   const steps: Body[] = [];
   client.restoreStep = async (body) => {
     steps.push({ ...body, atMs: client.clock.monotonicMs() });
     const done = body.step === 'write' ? unpackRecords(body.records as Uint8Array).length : 0;
-    return { version: [0, 0], redisBehavior: '7.4', ...(answer(body) ?? { begun: true, done, expired: 0, restored: ['app'] }) };
+    return {
+      version: [0, 0],
+      redisBehavior: '7.4',
+      ...(answer(body) ?? { begun: true, done, expired: 0, restored: ['app'] }),
+    };
   };
   const { exitCode, output } = await kvcli(['restore', '-', '--quiet', ...args], { client, input });
   const named = (name: string) => steps.find(({ step }) => step === name);
@@ -57,7 +61,9 @@ t.test('a backup under redis-behavior 7.0 is restored with a warning that says w
 });
 
 t.test('a cluster of 0.8.0 on redis-behavior 7.0 gets the behaviour of the backup', async (t) => {
-  const { named } = await restore([], ({ step }) => (step === 'inspect' ? { redisBehavior: undefined } : undefined));
+  const { named } = await restore([], ({ step }) =>
+    step === 'inspect' ? { redisBehavior: undefined } : undefined,
+  );
   t.equal(named('behavior')?.behavior, '7.4');
 });
 

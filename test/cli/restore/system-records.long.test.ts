@@ -1,12 +1,12 @@
 /** Function libraries and settings in a backup, and their restore. */
-import type { Body } from '../../../src/wire/body.js';
-import { RESTORE } from '../../../src/wire/message-type.js';
+
 import t from 'tap';
 import { toBytes } from '../../../src/base/bytes.js';
 import { FUNCTIONS_KEY, SETTINGS_KEY } from '../../../src/base/system-keys.js';
 import { LIBRARIES, LibrarySet } from '../../../src/service/scripts/library-record.js';
 import { type BackupRecord, unpackRecords } from '../../../src/wire/backup-records.js';
-import { BACKUP } from '../../../src/wire/message-type.js';
+import type { Body } from '../../../src/wire/body.js';
+import { BACKUP, RESTORE } from '../../../src/wire/message-type.js';
 import { SecuredRig } from '../../gateway/redis/secured-rig.js';
 import { Cluster } from '../../support/cluster.js';
 import { RespClient } from '../../support/resp-client.js';

@@ -142,7 +142,13 @@ async function native(user: UserName | undefined, send: Send): Promise<string> {
   const client = cluster.client('a');
   // The request is pipelined behind the login.
   if (user !== undefined)
-    void client.call(type.HELLO, { protocol: 1, role: 'client', username: user, password: USERS[user] });
+    void client.call(type.HELLO, {
+      protocol: 1,
+      role: 'client',
+      fieldTtls: true,
+      username: user,
+      password: USERS[user],
+    });
   const answer = await cluster.until(send(client));
   client.close();
   return brief(answer);
@@ -179,7 +185,7 @@ t.test('a client HELLO is refused without the right password', async (t) => {
   const hello =
     (fields: object): Send =>
     (client) =>
-      client.call(type.HELLO, { protocol: 1, role: 'client', ...fields });
+      client.call(type.HELLO, { protocol: 1, role: 'client', fieldTtls: true, ...fields });
   t.equal(await native(undefined, hello({})), 'AUTH_REQUIRED!');
   t.equal(await native(undefined, hello({ password: 'wrong' })), 'AUTH_FAILED!');
   t.equal(await native(undefined, hello({ password: 7 })), 'BAD_REQUEST!');

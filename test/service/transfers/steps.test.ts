@@ -132,7 +132,7 @@ t.test('only its user may continue a transfer, and only while it has access', as
     await secured.setUser(username, 'on >secret +@all -@admin ~*');
     const client = secured.cluster.client('a');
     await secured.cluster.until(
-      client.call(HELLO, { protocol: 1, role: 'client', username, password: 'secret' }),
+      client.call(HELLO, { protocol: 1, role: 'client', fieldTtls: true, username, password: 'secret' }),
     );
     return connect('k', secured.cluster, client);
   };

@@ -22,8 +22,8 @@ interface ListingState {
 
 const START = { pages: [emptyPage()], index: 0, isSearching: true, error: undefined };
 
-/** A scan may still work: the user may read only a part of the range, a node is too old, or indexes are being built. */
-const SORTING_REFUSALS = ['PERMISSION_DENIED', 'BAD_REQUEST', 'UNKNOWN_ROUTE', 'QUORUM_UNAVAILABLE'];
+/** A scan may still work: the user may read only a part of the range, or indexes are being built. */
+const SORTING_REFUSALS = ['PERMISSION_DENIED', 'BAD_REQUEST', 'QUORUM_UNAVAILABLE'];
 const SORTING_CHECK_MS = 3000;
 
 export class Listing {

@@ -95,7 +95,7 @@ export class ClusterFeed implements ChangeFeed {
 
   /**
    * A flush reports its deletes by name, and resets the feed only at its end. A source's feed fails until then, so that the loss guard
-   * lets none of them pass. A node of release 0.5.0 replies with an error.
+   * lets none of them pass.
    */
   async #requireNoFlush(): Promise<void> {
     const reply = await this.#connection.request(['QUORAL', 'TRACKING', 'FLUSHING'], TIMEOUT_MS);
@@ -109,7 +109,7 @@ export class ClusterFeed implements ChangeFeed {
     const error = errorOfReply(reply.bytes);
     if (!/^(ERR|NOPERM) /.test(Buffer.from(reply.bytes).toString())) throw error;
     throw new FeedRefused(`the node ${this.#connection.host} refused ${command}: ${error.message}`, {
-      advice: 'upgrade it, or give the user the rules +client|tracking +quoral|tracking',
+      advice: 'give the user the rules +client|tracking +quoral|tracking',
     });
   }
 }

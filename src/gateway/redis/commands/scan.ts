@@ -195,8 +195,7 @@ async function scanPrefix(context: CommandContext, request: ScanRequest): Promis
   const listed = await readPrefix(context, prefixOf(pattern), type);
   if (listed === undefined) return undefined;
   const keys = await matchesIn(context, listed, pattern);
-  const isPaged =
-    hasCount && keys.length > WHOLE_SCAN_ELEMENTS_MAX;
+  const isPaged = hasCount && keys.length > WHOLE_SCAN_ELEMENTS_MAX;
   if (from === 0 && !isPaged) return { keys, next: 0 };
   return host.prefixScans.begin(scan, await inScanOrder(context, keys), from, count);
 }

@@ -36,7 +36,7 @@ export function scriptRequest(
   const hasNoWrites = script.flags?.has('no-writes');
   if (isReadOnlyCall && hasNoWrites === false) throw new ReplyError(MAY_WRITE);
   const isReadOnly = isReadOnlyCall || hasNoWrites === true;
-  const { random, scripts, service } = session.host;
+  const { random, scripts } = session.host;
   const { engine } = scripts;
   const seed = random.u32();
   const calls = new ScriptCalls(session, isReadOnly);
