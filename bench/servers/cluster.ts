@@ -17,7 +17,7 @@ const START_TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
 
 export type Fsync = 'always' | 'everysec' | 'never';
-export type Storage = 'log' | 'level' | 'memory';
+export type Storage = 'log' | 'memory';
 
 export interface ClusterOptions {
   /** Default: 3 nodes on the log engine, which fsync before they reply. */

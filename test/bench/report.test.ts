@@ -9,7 +9,7 @@ import { printed } from './suites.js';
 
 const REPORT = `node v20.20.2, linux x64, 8 × Example CPU, 2026-01-02T03:04:05.678Z
 
-get 50×1: closed loop, 100,000 keys uniform, 100 B values, 3 nodes, storage level, fsync always
+get 50×1: closed loop, 100,000 keys uniform, 100 B values, 3 nodes, storage log, fsync always
   throughput    123,457 ops/s (1,234,567 in 10.0 s)
   latency       p50 0.312 ms  p95 0.801 ms  p99 1.23 ms  p99.9 12.35 ms  max 123.5 ms
   errors        none

@@ -18,7 +18,7 @@ export const CLOSED_RUN: RunResult = {
     w: 0,
     seed: 1,
   },
-  cluster: { nodes: 3, fsync: 'always', storage: 'level' },
+  cluster: { nodes: 3, fsync: 'always', storage: 'log' },
   seconds: 10.001,
   operations: 1_234_567,
   operationsPerSecond: 123_456.7,

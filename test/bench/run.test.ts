@@ -39,7 +39,7 @@ async function runOver(settings: RunSettings, prepare: (nodes: ScriptedNode[], c
     ownCpu: () => ({ userUs: (clock.monotonicMs() * 1000) / 3, systemUs: 0 }),
     say: (line) => said.push(line),
   };
-  const cluster = { nodes: 3, fsync: 'everysec', storage: 'level' } as const;
+  const cluster = { nodes: 3, fsync: 'everysec', storage: 'log' } as const;
   const target = { addresses: [...network.nodes.keys()], cluster };
   let outcome: Outcome | undefined;
   const run = async () => {

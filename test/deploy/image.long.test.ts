@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { freePorts, HOST } from '../process/ports.js';
 import { startProgram } from '../process/program.js';
+import { writeLevel } from '../support/level-store.js';
 import { projectRoot } from '../support/project-root.js';
 import { dockerSteps, imageEnvironment, printed } from './printed.js';
 
@@ -113,8 +114,9 @@ t.test(
       QUORAL_TLS_KEY: join(secrets, 'node-key.pem'),
       QUORAL_TLS_CA: join(secrets, 'ca.pem'),
     };
-    // LevelDB is the one native module, and the first run shows that it loads.
-    for (const more of [{ QUORAL_STORAGE: 'level' }, tls]) {
+    // The first run converts a LevelDB directory, which shows that the image has the optional native module.
+    await writeLevel(env.QUORAL_DATA!, []);
+    for (const more of [{}, tls]) {
       const node = start(more);
       await node.says(/n1 serves on /);
       t.equal(await isHealthy(more), true);

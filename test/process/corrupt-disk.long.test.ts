@@ -1,13 +1,12 @@
 /**
  * The disk of a node damages the newest file while the node is down. With --fsync always, and two others of which one was away
  * when the newest values were written, no client may read an older one: the node must not vote on what it has lost. The short form has one
- * damage for each engine; `../storage/log/damaged-files.test.ts` has them all, without nodes.
+ * damage; `../storage/log/damaged-files.test.ts` has them all, without nodes.
  */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { type KvClient, KvError } from '../../src/client/index.js';
-import { SILENT_LOG_DAMAGE } from '../support/level-damage.js';
 import { IS_LONG, inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { until } from './program.js';
@@ -31,33 +30,13 @@ const LOG_DAMAGE: Readonly<Record<string, Damage>> = {
   'an older copy': (_, older) => older,
 };
 
-interface Engine {
-  readonly storage: string;
-  readonly newestFile: (data: string) => string;
-  readonly damages: Readonly<Record<string, Damage>>;
-}
-
-const ENGINES: readonly Engine[] = [
-  {
-    storage: 'log',
-    newestFile: (data) => newest(join(data, 'log-engine'), /^\d+\.data$/),
-    damages: LOG_DAMAGE,
-  },
-  {
-    storage: 'level',
-    newestFile: (data) => newest(data, /^\d+\.log$/),
-    damages: { 'a flipped bit in a length': SILENT_LOG_DAMAGE['a flipped bit in a length']! },
-  },
-];
-
 // Mostly they wait: a node that has lost something votes again when no request from before can be in flight.
 t.jobs = 4;
-for (const engine of ENGINES)
-  for (const [name, damage] of Object.entries(engine.damages).slice(0, IS_LONG ? undefined : 1))
-    t.test(`${engine.storage}: ${name}`, { buffered: true }, (t) => strike(t, engine, damage));
+for (const [name, damage] of Object.entries(LOG_DAMAGE).slice(0, IS_LONG ? undefined : 1))
+  t.test(name, { buffered: true }, (t) => strike(t, damage));
 
-async function strike(t: Test, { storage, newestFile }: Engine, damage: Damage): Promise<void> {
-  const cluster = await RealCluster.start(t, 3, ['--storage', storage, '--fsync', 'always']);
+async function strike(t: Test, damage: Damage): Promise<void> {
+  const cluster = await RealCluster.start(t, 3, ['--fsync', 'always']);
   const client = await cluster.client();
   const { data } = cluster.node('n1');
   await write(client, KEYS, 'old');
@@ -101,8 +80,9 @@ function outcomes(client: KvClient): Promise<(string | null)[]> {
   );
 }
 
-function newest(path: string, names: RegExp): string {
-  const found = readdirSync(path).filter((name) => names.test(name));
+function newestFile(data: string): string {
+  const path = join(data, 'log-engine');
+  const found = readdirSync(path).filter((name) => /^\d+\.data$/.test(name));
   if (found.length === 0) throw new Error(`there is no such file in ${path}`);
   return join(path, found.sort().at(-1)!);
 }

@@ -58,13 +58,3 @@ t.test('a node of three', async (t) => {
     t.strictSame([...new Set(values.map(String))], ['value']);
   });
 });
-
-t.test('a node on LevelDB stays failed', async (t) => {
-  const cluster = await RealCluster.start(t, 1, ['--storage', 'level']);
-  const client = await cluster.client();
-  await client.set('k', 'value');
-  await rm(cluster.node('n1').data, { recursive: true });
-  await enters(cluster, 'n1', 'storage-failed');
-  await t.rejects(client.get('k', { timeoutMs: 2000 }));
-  t.matchStrict(cluster.node('n1').program.stderr, /the file \S+ was deleted/);
-});

@@ -134,7 +134,7 @@ t.test(
     await rm(path('password'));
     for (const [i, [, ...words]] of startNodes!.entries()) {
       const args = words.map((word) => (word === '/var/lib/quoral' ? path(`m${i}`) : localize(word)));
-      startProgram(t, 'kvd', [...args, '--storage', 'level', '--exit-with-parent'], { hasChannel: true });
+      startProgram(t, 'kvd', [...args, '--exit-with-parent'], { hasChannel: true });
     }
     t.matchStrict(await runStep(restore!), /restored .* keys and 1 user/);
     t.equal(await until('the user logs in', () => runStep(check!)), 'book');
@@ -165,7 +165,6 @@ t.test(
       'the check notices a missing write',
     );
 
-    // The new cluster runs the other engine.
     await kvcli(
       '-h',
       newAddresses[0]!,

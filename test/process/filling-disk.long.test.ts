@@ -2,7 +2,6 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { KvClient, KvError } from '../../src/client/index.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { skip } from '../support/skip.js';
@@ -11,18 +10,16 @@ import { appendUntilFull, mountTmpfs } from './small-disk.js';
 
 const MIB = 1024 * 1024;
 const DISK_BYTES = 100 * MIB;
-const random = new SeededRandom(1);
-/** Incompressible, for LevelDB. */
-const VALUE = String.fromCharCode(...Array.from({ length: 10_000 }, () => 0x21 + random.below(94)));
+const VALUE = 'v'.repeat(10_000);
 const WINDOW = 100;
 const TIMEOUT_MS = 120_000;
 
-async function clusterOnSmallDisk(t: Test, names: readonly string[], storage = 'log', bytes = DISK_BYTES) {
-  const { directory, isMounted } = await mountTmpfs(t, bytes);
+async function clusterOnSmallDisk(t: Test, names: readonly string[]) {
+  const { directory, isMounted } = await mountTmpfs(t, DISK_BYTES);
   if (!isMounted) return void skip(t, 'needs the right to mount a file system');
   const cluster = await RealCluster.empty(t);
   for (const name of names) {
-    const options = ['--storage', storage, '--founder-wait', '0'];
+    const options = ['--founder-wait', '0'];
     const node = await cluster.add({ name, data: join(directory, name), join: cluster.addresses, options });
     await node.up();
   }
@@ -98,17 +95,4 @@ t.test('a node starts on a disk that another process has filled, and serves read
   await rm(foreign);
   await untilDisks(cluster, 'ok');
   t.strictSame((await fill(client, 'new', 1)).errors, []);
-});
-
-t.test('a node with LevelDB refuses growth, and serves reads and deletes', async (t) => {
-  // Its compactions need a larger reserve.
-  const started = await clusterOnSmallDisk(t, ['n1'], 'level', 4 * DISK_BYTES);
-  if (started === undefined) return;
-  const { cluster, client, directory } = started;
-  for (let i = 0; i < 33; i++) await writeFile(join(directory, `foreign-${i}`), Buffer.alloc(10 * MIB));
-  const { stored, errors } = await fill(client, 'key', Infinity);
-  t.strictSame(errors, ['NO_SPACE!']);
-  t.equal(await client.get(stored[0]!), VALUE);
-  await remove(client, stored);
-  t.notMatch(cluster.logs(), /storage failed/);
 });

@@ -6,7 +6,6 @@
 import t, { type Test } from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { KvClient } from '../../src/client/index.js';
-import { inLong } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { skip } from '../support/skip.js';
 import { until } from './program.js';
@@ -24,10 +23,9 @@ const BATCHES_AFTER = 5;
 const STAYS_MS = 3000;
 const RECOVERY_MS_MAX = 60_000;
 
-for (const storage of inLong(['log', 'level'], ['log']))
-  t.test(`${storage}: the disk of one node is full, and then no longer`, (t) => fillAndRelax(t, storage));
+t.test('the disk of one node is full, and then no longer', fillAndRelax);
 
-async function fillAndRelax(t: Test, storage: string): Promise<void> {
+async function fillAndRelax(t: Test): Promise<void> {
   const disk = await smallDisk(t);
   if (disk === undefined) {
     skip(t, 'needs the right to mount a file system, or prlimit');
@@ -36,12 +34,7 @@ async function fillAndRelax(t: Test, storage: string): Promise<void> {
   t.comment(`by ${disk.kind}`);
   const cluster = await RealCluster.start(t, 2);
   const { data } = disk;
-  const small = await cluster.add({
-    name: 'n3',
-    data,
-    join: cluster.addresses,
-    options: ['--storage', storage],
-  });
+  const small = await cluster.add({ name: 'n3', data, join: cluster.addresses });
   await small.up();
   await cluster.agree();
   const { pid } = small.program;

@@ -22,62 +22,60 @@ const BOUND_MS = 60_000 + MIB * 2000;
 const KEY = 'large';
 
 const fieldOf = (i: number) => `field:${`${i}`.padStart(8, '0')}`;
-/** Incompressible, so that LevelDB stores it as it is. */
 const contentOf = (field: string) =>
   createHash('shake256', { outputLength: 372 }).update(field).digest('base64');
 const addedField = (turn: number) => `${fieldOf((turn * 179_424_673) % FIELDS)}+${turn}`;
 
-for (const storage of ['log', 'level'])
-  t.test(`${MIB} MiB on the ${storage} engine`, { timeout: 5 * BOUND_MS }, async (t) => {
-    const options = ['--storage', storage, '--cache-mb', `${Math.ceil(MIB / 4)}`];
-    const cluster = await startCluster(t, 3, options);
-    const kv = await cluster.client();
-    for (let from = 0; from < FIELDS; from += FIELDS_PER_CALL) {
-      const fields = Array.from({ length: FIELDS_PER_CALL }, (_, i) => fieldOf(from + i));
-      await kv.hashSet(KEY, new Map(fields.map((field) => [field, contentOf(field)])));
-    }
-    const writer = startWriter(t, kv);
+t.test(`a hash of ${MIB} MiB`, { timeout: 5 * BOUND_MS }, async (t) => {
+  const options = ['--cache-mb', `${Math.ceil(MIB / 4)}`];
+  const cluster = await startCluster(t, 3, options);
+  const kv = await cluster.client();
+  for (let from = 0; from < FIELDS; from += FIELDS_PER_CALL) {
+    const fields = Array.from({ length: FIELDS_PER_CALL }, (_, i) => fieldOf(from + i));
+    await kv.hashSet(KEY, new Map(fields.map((field) => [field, contentOf(field)])));
+  }
+  const writer = startWriter(t, kv);
 
-    await (await cluster.add({ name: 'n4', options, join: cluster.addresses })).up();
-    await kvcli(t, cluster, 'cluster', 'moves', '--wait');
-    await kvcli(t, cluster, 'cluster', 'leave', 'n1');
-    await kvcli(t, cluster, 'cluster', 'moves', '--wait');
-    await cluster.kill('n1');
-    cluster.forget('n1');
-    t.ok(writer.acknowledged > 0, 'writes went on during the move');
+  await (await cluster.add({ name: 'n4', options, join: cluster.addresses })).up();
+  await kvcli(t, cluster, 'cluster', 'moves', '--wait');
+  await kvcli(t, cluster, 'cluster', 'leave', 'n1');
+  await kvcli(t, cluster, 'cluster', 'moves', '--wait');
+  await cluster.kill('n1');
+  cluster.forget('n1');
+  t.ok(writer.acknowledged > 0, 'writes went on during the move');
 
-    await cluster.node('n2').end('SIGTERM');
-    t.ok(damage(cluster.node('n2').data) > 0, 'pages of n2 are damaged');
-    await cluster.restart('n2');
-    await cluster.agree();
+  await cluster.node('n2').end('SIGTERM');
+  t.ok(damage(cluster.node('n2').data) > 0, 'pages of n2 are damaged');
+  await cluster.restart('n2');
+  await cluster.agree();
 
-    const file = join(cluster.directory, 'large.backup');
-    const before = writer.acknowledged;
-    await kvcli(t, cluster, 'backup', file);
-    const after = writer.acknowledged;
-    await writer.stop();
+  const file = join(cluster.directory, 'large.backup');
+  const before = writer.acknowledged;
+  await kvcli(t, cluster, 'backup', file);
+  const after = writer.acknowledged;
+  await writer.stop();
 
-    await until('n2 votes again', async () => (await cluster.status('n2')).state === 'serving', BOUND_MS);
-    await cluster.kill('n3');
-    const redis = new Redis(cluster.node('n2').address);
-    t.teardown(() => redis.disconnect());
-    const throughDamaged: Scan = (cursor) => redis.hscan(KEY, cursor, 'COUNT', FIELDS_PER_CALL);
-    t.equal(await addedIn(t, throughDamaged), writer.acknowledged, 'the new node supplies the damaged pages');
-    redis.disconnect();
-    await cluster.kill('n4');
-    await cluster.node('n2').end('SIGTERM');
-    await cluster.restart('n2');
-    t.equal(await addedIn(t, scanOfOneReplica(kv)), writer.acknowledged, 'n2 has repaired its disk');
-    await cluster.kill('n2');
+  await until('n2 votes again', async () => (await cluster.status('n2')).state === 'serving', BOUND_MS);
+  await cluster.kill('n3');
+  const redis = new Redis(cluster.node('n2').address);
+  t.teardown(() => redis.disconnect());
+  const throughDamaged: Scan = (cursor) => redis.hscan(KEY, cursor, 'COUNT', FIELDS_PER_CALL);
+  t.equal(await addedIn(t, throughDamaged), writer.acknowledged, 'the new node supplies the damaged pages');
+  redis.disconnect();
+  await cluster.kill('n4');
+  await cluster.node('n2').end('SIGTERM');
+  await cluster.restart('n2');
+  t.equal(await addedIn(t, scanOfOneReplica(kv)), writer.acknowledged, 'n2 has repaired its disk');
+  await cluster.kill('n2');
 
-    const target = await startCluster(t, 1, options);
-    await kvcli(t, target, 'restore', file);
-    const restored = await addedIn(t, scanOfOneReplica(await target.client()));
-    t.ok(
-      restored >= before && restored <= after + 1,
-      `the backup has ${restored} writes, of ${before} to ${after + 1}`,
-    );
-  });
+  const target = await startCluster(t, 1, options);
+  await kvcli(t, target, 'restore', file);
+  const restored = await addedIn(t, scanOfOneReplica(await target.client()));
+  t.ok(
+    restored >= before && restored <= after + 1,
+    `the backup has ${restored} writes, of ${before} to ${after + 1}`,
+  );
+});
 
 async function startCluster(t: Test, nodes: number, options: readonly string[]) {
   const cluster = await RealCluster.start(t, nodes, options);
@@ -127,7 +125,7 @@ function damage(data: string) {
   );
   let count = 0;
   for (const name of readdirSync(data, { recursive: true, encoding: 'utf8' })) {
-    if (!/\.(data|ldb)$/.test(name)) continue;
+    if (!name.endsWith('.data')) continue;
     const bytes = readFileSync(join(data, name));
     for (const value of values)
       for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at), count++) bytes[at]! ^= 1;

@@ -1,8 +1,10 @@
 import { execFile } from 'node:child_process';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
+import { writeLevel } from '../support/level-store.js';
 import { projectRoot } from '../support/project-root.js';
 
 /** Starts the bundled server in a process that cannot load native modules. */
@@ -20,15 +22,19 @@ async function startWithoutAddons(options: object): Promise<string> {
   return (await promisify(execFile)(process.execPath, args)).stdout.trim();
 }
 
-t.test('the default engine needs no native module', async (t) => {
+t.test('a node needs no native module', async (t) => {
   const data = join(t.testdir(), 'data');
   t.equal(await startWithoutAddons({ data }), 'served');
   t.equal(await startWithoutAddons({ data }), 'served', 'nor does its restart');
 });
 
-t.test('LevelDB names the module that it cannot load', async (t) => {
+t.test('a LevelDB directory is refused with the remedy, and stays as it is', async (t) => {
+  const data = join(t.testdir(), 'data');
+  await writeLevel(data, []);
+  const files = readdirSync(data);
   t.matchStrict(
-    await startWithoutAddons({ data: join(t.testdir(), 'data'), storage: 'level' }),
-    /^STORAGE_FAILED cannot open .*: it needs the package classic-level, which does not load \(.+\)/,
+    await startWithoutAddons({ data }),
+    /^STORAGE_FAILED .* holds LevelDB data, .* classic-level, which does not load \(.+\): install Quoral again/,
   );
+  t.strictSame(readdirSync(data), files);
 });

@@ -1,12 +1,12 @@
 /**
- * `kvd --storage log` on what LevelDB holds: the data moves over whole, however often the process is killed on the way, and from
- * then on the directory is the log engine's.
+ * `kvd` on a LevelDB directory: the data converts whole, however often the process is killed on the way.
  */
 import { readdir } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import type { KvClient } from '../../src/client/index.js';
+import { rewriteAsLevel } from '../support/level-store.js';
 import { RealCluster } from '../support/real-cluster.js';
 
 const KEYS = 16_000;
@@ -16,18 +16,18 @@ t.test('the data of a killed node moves to the log engine, through more kills', 
   const seed = Number(process.env.SEED ?? 1);
   const random = new SeededRandom(seed);
   t.comment(`SEED=${seed}`);
-  const cluster = await RealCluster.start(t, 1, ['--storage', 'level']);
+  const cluster = await RealCluster.start(t, 1);
   const first = cluster.node('n1');
   const client = await cluster.client();
   for (let from = 0; from < KEYS; from += 4000) await client.setMany(some(from, 4000));
   for (let i = 0; i < KEYS; i += 100) await client.delete(`key:${i}`);
-  t.equal(await engineOf(cluster), 'level');
   await client.close();
   await cluster.kill('n1');
 
   const { data, address } = first;
+  await rewriteAsLevel(data);
   let lives = 0;
-  const moved = await cluster.add({ name: 'n1', data, address, options: ['--storage', 'log'] });
+  const moved = await cluster.add({ name: 'n1', data, address });
   for (; (await readdir(data)).some((name) => name.startsWith('MANIFEST')); lives++) {
     if (lives === LIVES_MAX) throw new Error('it never gets there');
     moved.start();
@@ -45,19 +45,10 @@ t.test('the data of a killed node moves to the log engine, through more kills', 
   await after.close();
   await cluster.node('n1').end('SIGTERM');
 
-  const without = await cluster.add({ name: 'n1', data, address });
-  await without.up();
-  t.equal(await engineOf(cluster), 'log', 'without --storage it is what the directory has');
+  await moved.up();
   const last = await cluster.client();
   t.equal(await last.get('key:0'), 'new');
   await last.close();
-  await cluster.node('n1').end('SIGTERM');
-
-  const back = await cluster.add({ name: 'n1', data, address, options: ['--storage', 'level'] });
-  back.start();
-  const { code } = await back.program.ended();
-  t.equal(code, 1);
-  t.matchStrict(back.program.stderr, /was written with --storage log/);
 });
 
 async function engineOf(cluster: RealCluster): Promise<unknown> {

@@ -1,11 +1,15 @@
 /** Writes LevelDB stores, for the tests of their migration. */
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClassicLevel, type OpenOptions } from 'classic-level';
 import { encodeU64, viewOf } from '../../src/base/bytes.js';
 import { crc32 } from '../../src/base/crc32.js';
+import { FileDirectory } from '../../src/os/file-directory.js';
+import { SystemClock } from '../../src/os/system-clock.js';
+import { systemRandom } from '../../src/os/system-random.js';
 import type { EngineEntry } from '../../src/ports/storage-engine.js';
 import { SYNCED_KEY } from '../../src/storage/keyspace.js';
+import { LogEngine } from '../../src/storage/log/log-engine.js';
 
 /** It opens by itself. */
 export function levelDb(path: string, options: OpenOptions = {}): ClassicLevel<Uint8Array, Uint8Array> {
@@ -27,6 +31,19 @@ export async function writeLevel(
   }
   await db.close();
   writeMarker(path, synced, false);
+}
+
+/** Turns the directory of a node that has ended into a LevelDB store with the same entries. */
+export async function rewriteAsLevel(data: string): Promise<void> {
+  const directory = new FileDirectory(join(data, 'log-engine'));
+  const engine = new LogEngine({ directory, clock: new SystemClock(), random: systemRandom() });
+  await engine.open();
+  const iterator = engine.iterate({ from: new Uint8Array(0) });
+  const entries = await iterator.next(Number.MAX_SAFE_INTEGER);
+  await iterator.close();
+  await engine.close();
+  for (const path of [directory.path, join(data, 'CURRENT')]) rmSync(path, { recursive: true });
+  await writeLevel(data, entries);
 }
 
 export function writeMarker(path: string, count: number, hasLoss: boolean): void {

@@ -44,7 +44,7 @@ const OPTIONS = {
     tls: toggle('tls', 'use TLS; also between the nodes that it starts'),
     nodes: integer('cluster-size', 3, [1, 50], 'nodes to start'),
     fsync: FSYNC,
-    storage: oneOf('storage ENGINE', 'log', ['log', 'level', 'memory'], 'log, level or memory'),
+    storage: oneOf('storage ENGINE', 'log', ['log', 'memory'], 'log or memory'),
     dataParent: DATA,
   },
   'With --nodes': LOGIN_OPTIONS,

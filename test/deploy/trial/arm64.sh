@@ -1,4 +1,4 @@
-# Two emulated arm64 nodes, one per storage engine, in a cluster with a native one. run.sh starts it in the scratch directory.
+# Two emulated arm64 nodes in a cluster with a native one. run.sh starts it in the scratch directory.
 source "$(dirname "$0")/scenario.sh"
 ln -sfn usr/lib arm64/lib
 # The default CPU has pointer authentication, which is slow to emulate.
@@ -6,9 +6,9 @@ emulated=(qemu-aarch64 -cpu cortex-a72 -L "$PWD/arm64" arm64/usr/bin/node)
 kvcli=(quoral/dist/cli/kvcli.js -h 127.0.0.1:7400 --timeout 10s)
 pids=()
 
-# Usage: start NUMBER STORAGE NODE...
+# Usage: start NUMBER NODE...
 start() {
-  "${@:3}" quoral/dist/cli/kvd.js --name "n$1" --listen "127.0.0.$1:7400" --data "data/n$1" --storage "$2" \
+  "${@:2}" quoral/dist/cli/kvd.js --name "n$1" --listen "127.0.0.$1:7400" --data "data/n$1" \
     --join 127.0.0.1:7400,127.0.0.2:7400,127.0.0.3:7400 --bootstrap-expect 3 >> data/nodes.log 2>&1 &
   pids[$1]=$!
 }
@@ -16,14 +16,14 @@ start() {
 client() { node "${kvcli[@]}" "$@"; }
 logs() { cat data/nodes.log; }
 start_all() {
-  start 1 level "${emulated[@]}"
-  start 2 log "${emulated[@]}"
-  start 3 log node
+  start 1 "${emulated[@]}"
+  start 2 "${emulated[@]}"
+  start 3 node
 }
 crash_n2() {
   kill -KILL "${pids[2]}"
   wait "${pids[2]}" || true
-  start 2 log "${emulated[@]}"
+  start 2 "${emulated[@]}"
 }
 stop_all() {
   kill "${pids[@]}"

@@ -157,7 +157,7 @@ export class Rig {
   readonly host: RedisHost;
   status: Body = { state: 'serving' };
   address = '127.0.0.1:7400';
-  storage = 'level';
+  storage = 'log';
   fsync = 'everysec';
   scan: ClusterReads['scan'] = () => Promise.reject(new Error('not in this test'));
   countKeys: () => Promise<KeyCount> = async () => ({ keys: 3, expiring: 1, slots: () => [] });
