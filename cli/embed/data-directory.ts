@@ -6,8 +6,8 @@ import { definite } from '../../src/base/errors.js';
 import { removeStore } from '../../src/server/index.js';
 
 /**
- * The real paths in use. The storage engines' file locks belong to the process, so they do not reliably exclude its
- * other nodes, and a refused attempt can release them.
+ * The real paths in use. The engine's lock is not enough: a node releases it during a reopen, and before it removes a new
+ * directory.
  */
 const reserved = new Set<string>();
 

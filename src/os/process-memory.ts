@@ -46,7 +46,7 @@ export function availableBytes(self: Pick<NodeJS.Process, 'platform' | 'availabl
   return self.platform === 'darwin' ? self.availableMemory() : freemem();
 }
 
-/** The resident size also counts the executable, and the table files that LevelDB maps, which can be gigabytes. */
+/** The resident size also counts mapped files, such as the executable. */
 function usedBytes(): number {
   lastUsedBytes = usedBytesIn(readText('/proc/self/status') ?? '') ?? residentBytes() ?? lastUsedBytes;
   return lastUsedBytes;

@@ -212,6 +212,10 @@ test('bad values are named with their source and what is allowed', async (t) => 
     ],
     [{ content: { join: ['a:1', 5] } }, '"join" in node.json is ["a:1",5], but must be addresses HOST:PORT'],
     [{ commandLine: { join: 'a:1,b' } }, '--join is "a:1,b", but must be addresses HOST:PORT'],
+    [
+      { commandLine: { storage: 'level' } },
+      '--storage is "level", but must be auto, log or memory; omit it, and the node converts a LevelDB directory',
+    ],
     [{ commandLine: { listen: '7400' } }, '--listen is "7400", but must be an address HOST:PORT'],
     [{ commandLine: { name: 'a b' } }, '--name is "a b", but must be 1 to 64 letters'],
     [{ commandLine: { weight: '-1' } }, '--weight is "-1", but must be a number from 0 to 100'],

@@ -1,5 +1,5 @@
 /** Real nodes that fill a small file system: they refuse growth, restart, serve reads and deletes, and resume. */
-import { rm, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { KvClient, KvError } from '../../src/client/index.js';

@@ -2,7 +2,7 @@
  * Restores a failed storage engine: closes it, opens it and writes an fsynced probe, and retries until all three
  * succeed.
  *
- * After an error LevelDB keeps accepting writes and then loses them. Only a new handle can be trusted, and only after a
+ * The kernel reports a failed fsync only once, so later writes may seem to succeed. Only a new handle can be trusted, and only after a
  * successful fsync. Each attempt replays the log, so attempts back off. If the engine fails again soon after reopening,
  * as on a nearly full disk, the back-off continues where it left off.
  *

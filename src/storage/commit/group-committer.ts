@@ -3,8 +3,8 @@
  * meantime form the next batch, which is submitted at the end of an event-loop turn. Batches therefore grow with load,
  * and a write costs a position in a batch instead of a promise. See `src/docs/storage.md`.
  *
- * After any error the committer acknowledges nothing until its owner (`../storage.ts`) has reopened the engine, because on a full disk
- * LevelDB accepts later writes and loses them. A failed batch may or may not be in the log. Sequence numbers continue after a failure, so
+ * After any error the committer acknowledges nothing until its owner (`../storage.ts`) has reopened the engine, because the kernel
+ * reports a failed fsync only once. A failed batch may or may not be in the log. Sequence numbers continue after a failure, so
  * `committedSeq` passes numbers that never committed.
  */
 import type { ByteSlice } from '../../base/bytes.js';
@@ -37,7 +37,7 @@ export const SYNC_INTERVAL_MS = 1000;
 export const UNHURRIED_MS = 100;
 /** A larger batch would delay the batches behind it for too long. */
 const BATCH_OPS_MAX = 1000;
-/** Values can be large, so batches also have a byte limit: half of LevelDB's write buffer. */
+/** Values can be large, so batches also have a byte limit. */
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 /** About what an engine stores per operation besides the key and the value. */
 const OPERATION_BYTES = 32;
@@ -457,7 +457,7 @@ export class GroupCommitter {
     });
   }
 
-  /** An fsynced batch flushes LevelDB's whole log, but LevelDB skips empty batches, so write a dummy key. */
+  /** An fsynced batch makes the whole log durable. A dummy key gives it something to write. */
   #syncAll(): void {
     this.#put(SYNC_KEY, EMPTY).sync = true;
   }

@@ -105,7 +105,7 @@ export class StoredPages {
       return pages.map((page, i) => verified(key, names[i]!, page));
     } catch {
       if (names.length === 1) return ['damaged'];
-      // One corrupt block fails all of LevelDB's reads in a call.
+      // One failed read fails the whole call.
       return (await Promise.all(names.map((name) => this.readMany(key, [name])))).flat();
     }
   }
