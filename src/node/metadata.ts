@@ -5,7 +5,10 @@ import type { StorageEngine } from '../ports/storage-engine.js';
 import type { CommitWriter } from '../storage/commit/group-committer.js';
 import { CLUSTER_KEY, IDENTITY_KEY } from '../storage/keyspace.js';
 
-export function metaStorage(engine: StorageEngine, committer: CommitWriter): StateStorage {
+export function metaStorage(
+  engine: Pick<StorageEngine, 'getSync'>,
+  committer: Pick<CommitWriter, 'putDurable'>,
+): StateStorage {
   const keyOf = { identity: IDENTITY_KEY, cluster: CLUSTER_KEY };
   return {
     read: (name) => engine.getSync(keyOf[name]),

@@ -12,6 +12,7 @@ import type { Clock } from '../ports/clock.js';
 import type { Log } from '../ports/log.js';
 import {
   beginMigration,
+  type MigrationSource,
   migrateEngine,
   sizeOf,
   sourceFingerprint,
@@ -30,16 +31,19 @@ export interface CopyOptions {
   readonly makeEngine: () => LogEngine;
   /** The memory in which the node must index the keys. */
   readonly memoryBytes: number;
+  /** Rejects if the node would refuse to start on this store. */
+  readonly check: (store: MigrationSource) => Promise<void>;
   readonly clock: Clock;
   readonly log: Log;
 }
 
 export async function copyLevel(options: CopyOptions): Promise<void> {
-  const { path, copyPath, makeEngine, memoryBytes, clock, log } = options;
+  const { path, copyPath, makeEngine, memoryBytes, check, clock, log } = options;
   const unopened = fingerprint(path);
   const from = await LevelReader.open(new FileDirectory(path), readText);
   let to = makeEngine();
   try {
+    await check(from);
     const hasCopy = await exists(copyPath);
     if (hasCopy) await to.open();
     if (!hasCopy || sourceFingerprint(to) !== unopened) {
@@ -58,6 +62,8 @@ export async function copyLevel(options: CopyOptions): Promise<void> {
     log.info('migrating data to the log engine; if interrupted, the migration resumes at the next start');
     const { onProgress, done } = progress(clock, log);
     await migrateEngine({ from, to, onProgress, onUnreadable: (slot) => to.recordDropped([slot]) });
+    // The copy can take long, and a member may have started meanwhile.
+    await check(from);
     done();
   } finally {
     await from.close();

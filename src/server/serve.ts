@@ -10,6 +10,7 @@ import { EVENTS_FILE } from '../monitoring/events/event-history.js';
 import { securityStatus } from '../monitoring/security-status.js';
 import { QuoralNode, SHUTDOWN_CAUSE } from '../node/node.js';
 import type { NodeOptions } from '../node/options.js';
+import { checkUnconvertedStore } from '../node/startup/unconverted-store.js';
 import type { ServerOptions } from '../options/table.js';
 import { bootId } from '../os/boot-id.js';
 import { COUNTER_DIRECTORY, CommitCounterFiles } from '../os/commit-counter-files.js';
@@ -200,7 +201,12 @@ async function makeNode(
     options.maxMemory === 'auto'
       ? followContainer(memoryLimitBytes, { clock, log }, containerBytes)
       : () => memoryLimitBytes;
-  const { engine, name: storage } = await openEngine(options, clock, log, memoryLimitBytes);
+  const network = new TcpNetwork({ nodeTls: tls, onSocket });
+  const ports = { clock, random: systemRandom(), network, crypto: systemCrypto, credentials, log };
+  const { engine, name: storage } = await openEngine(options, clock, log, {
+    memoryLimitBytes,
+    checkLevel: (store) => checkUnconvertedStore(store, options, ports),
+  });
   const positionNote = disk && new PositionFile(COUNTER_DIRECTORY, options.data, options.name, log);
   positionNote?.removeOrphans();
   return new QuoralNode(
@@ -230,20 +236,15 @@ async function makeNode(
       descriptorsMax: openFilesMax(),
     },
     {
-      clock,
-      random: systemRandom(),
-      network: new TcpNetwork({ nodeTls: tls, onSocket }),
+      ...ports,
       tlsStatus: tls && (() => tls.status()),
       engine,
       disk,
       minorityFile: disk && new SystemLineFile(options.data, MINORITY_WRITES_FILE),
       eventFile: disk && systemTextFile(options.data, EVENTS_FILE),
-      log,
       hasher: await loadKeyHasher(),
-      crypto: systemCrypto,
       luaBinary: installedLuaBinary,
       worker: new WorkerThread({ file: WORKER_FILE, memory, memoryLimit: presentLimit }),
-      credentials,
       usage: processUsage,
       memory,
       memoryLimit: presentLimit,

@@ -80,7 +80,7 @@ t.test(
     );
     damageLog(data, (log) => log.fill(1, 50, 60));
     for (let attempt = 0; attempt < 3; attempt++) {
-      await t.rejects(openEngine({ storage: 'auto', data }, clock, SILENT, 64_000), {
+      await t.rejects(openEngine({ storage: 'auto', data }, clock, SILENT, { memoryLimitBytes: 64_000 }), {
         code: 'STORAGE_FAILED',
         message: /it has \d+ keys, but .* hold only 100 keys; give the node/,
       });
@@ -98,6 +98,20 @@ t.test(
     await engine.close();
   },
 );
+
+t.test('a check that fails after the copy leaves the data with LevelDB', async (t) => {
+  const data = await levelData(t);
+  let checks = 0;
+  const checkLevel = async () => {
+    if (++checks === 2) throw new Error('refused');
+  };
+  await t.rejects(openEngine({ storage: 'auto', data }, clock, SILENT, { checkLevel }), {
+    message: 'refused',
+  });
+  const level = levelDb(data);
+  t.ok(await level.has(KEY));
+  await level.close();
+});
 
 longTest('a resumed migration still reports the slots that it could not read', async (t) => {
   const data = await levelData(t);

@@ -6,6 +6,7 @@
  * crashed repeats them all.
  */
 import { definite } from '../../base/errors.js';
+import type { OneShotPorts } from '../../links/request-once.js';
 import { memberNamed } from '../../membership/config/cluster-config.js';
 import {
   FLOOR_LEVEL,
@@ -16,6 +17,7 @@ import {
 import { FULL_GRANT } from '../../replication/recovery/recovering-slots.js';
 import { UNSYNCED_KEY } from '../../storage/keyspace.js';
 import type { NodeParts } from '../node-parts.js';
+import type { NodeOptions } from '../options.js';
 import { ringAt, type StoredMembership } from './startup-checks.js';
 
 /**
@@ -26,9 +28,28 @@ export async function prepareForFloor(
   stored: StoredMembership,
   { state, links }: Pick<NodeParts, 'state' | 'links'>,
 ): Promise<void> {
-  const { options, config, address, engine, storage } = stored;
-  if (storedLevelOf(config) >= FLOOR_LEVEL) return;
+  const { options, config, engine, storage } = stored;
+  await requireNoOlderMember(stored, state.guardedLevel, links);
 
+  // Below the level of grants, a directory without recovery state has lost nothing, unless it replaces another. Once the guard is
+  // higher, the same absence means that the state itself was lost. So the grant must be durable before the guard.
+  const isBeforeGrants = Math.max(state.guardedLevel, storedLevelOf(config)) < WITNESS_LEVEL;
+  const isReplacement = memberNamed(config, options.name)?.mustSync === true;
+  if (isBeforeGrants && !isReplacement && engine.getSync(UNSYNCED_KEY) === undefined)
+    await storage.generation.putDurable(UNSYNCED_KEY, FULL_GRANT);
+}
+
+/** @throws KvError `JOIN_REFUSED` if the stored configuration is below the floor, and a member runs below it. */
+export async function requireNoOlderMember(
+  {
+    options,
+    config,
+    address,
+  }: Pick<StoredMembership, 'config' | 'address'> & { readonly options: Pick<NodeOptions, 'join'> },
+  guardedLevel: number,
+  links: OneShotPorts,
+): Promise<void> {
+  if (storedLevelOf(config) >= FLOOR_LEVEL) return;
   // A silent member does not block the start. If it runs an older release after all, the handshake refuses it.
   const addresses = new Set([...config.members.map((member) => member.address), ...options.join]);
   addresses.delete(address);
@@ -39,14 +60,7 @@ export async function prepareForFloor(
     }),
   ).then((found) => found.flat());
   if (older.length > 0)
-    throw definite('JOIN_REFUSED', mixedProblem(older, storedLevelOf(config), state.guardedLevel));
-
-  // Below the level of grants, a directory without recovery state has lost nothing, unless it replaces another. Once the guard is
-  // higher, the same absence means that the state itself was lost. So the grant must be durable before the guard.
-  const isBeforeGrants = Math.max(state.guardedLevel, storedLevelOf(config)) < WITNESS_LEVEL;
-  const isReplacement = memberNamed(config, options.name)?.mustSync === true;
-  if (isBeforeGrants && !isReplacement && engine.getSync(UNSYNCED_KEY) === undefined)
-    await storage.generation.putDurable(UNSYNCED_KEY, FULL_GRANT);
+    throw definite('JOIN_REFUSED', mixedProblem(older, storedLevelOf(config), guardedLevel));
 }
 
 function mixedProblem(addresses: readonly string[], level: number, guard: number): string {
