@@ -52,9 +52,7 @@ export class SettledUpdates {
       return outcome.next;
     };
     for (let refusals = 0; refusals < REFUSALS_MAX; refusals++) {
-      const reading = coordinator.stampClock();
-      if (reading === undefined) break;
-      const open = this.#issuer.open(key, stampAbove(reading));
+      const open = this.#issuer.open(key, stampAbove(coordinator.stampClock()));
       const step = { apply, request: this.#issuer.attempt(open, false), replyBytes: () => APPLIED };
       let answer: Answer | undefined;
       try {

@@ -9,7 +9,7 @@ import { exclusionKey, PROMISE_RANGE, slotOfEngineKey } from '../../src/storage/
 import { REPAIR, SCAN } from '../../src/wire/message-type.js';
 import { patch } from '../simulation/planted/planted-bug.js';
 import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { numberedKeys, slotOfKey, writeKeys } from '../support/many-keys.js';
+import { countStored, numberedKeys, slotOfKey, writeKeys } from '../support/many-keys.js';
 
 const OPTIONS = { tombstoneGraceMs: 4000, excuseAfterMs: 5000, excuseAboveBytes: 0 };
 /** These keys share a slot, and `NEIGHBOUR` is in another slot of its part. */
@@ -122,8 +122,10 @@ t.test('a slot that was left keeps its epoch when the member is excused again', 
 });
 
 t.test('whole parts wait once the mark can list no more slots', async (t) => {
-  const { cluster, damage, start, status } = await duringOutage();
+  const { cluster, damage, start, status, healed } = await duringOutage();
   const keys = numberedKeys(SLOTS_LEFT_MAX + 50);
+  await writeKeys(cluster, 'a', keys);
+  await cluster.eventually(() => countStored(cluster, 'a', keys, '') === keys.length);
   await writeKeys(cluster, 'a', keys, 'new');
   cluster.crash('b');
   await damage('a', KEY);
@@ -132,7 +134,10 @@ t.test('whole parts wait once the mark can list no more slots', async (t) => {
   await cluster.run(40_000);
   const damaged = new Set([KEY, ...keys].map((key) => slotOfKey(cluster, key)));
   const { slotsLeft } = (await status('c')).sync!;
-  t.ok(slotsLeft > damaged.size && slotsLeft < SLOT_COUNT / 2, `${slotsLeft} slots are left`);
+  t.ok(slotsLeft > damaged.size && slotsLeft < SLOT_COUNT, `${slotsLeft} slots are left`);
+  await start('b');
+  await healed('a', 'b', 'c');
+  t.equal(countStored(cluster, 'c', keys, 'new'), keys.length);
 });
 
 t.test('the entry of a deleted key on the returning member is removed', async (t) => {

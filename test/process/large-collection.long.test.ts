@@ -10,7 +10,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
 import type { KvClient } from '../../src/client/index.js';
-import { PAGES_LEVEL } from '../../src/membership/config/feature-level.js';
 import { inFull } from '../support/long.js';
 import { RealCluster } from '../support/real-cluster.js';
 import { run, until } from './program.js';
@@ -28,7 +27,7 @@ const addedField = (turn: number) => `${fieldOf((turn * 179_424_673) % FIELDS)}+
 
 t.test(`a hash of ${MIB} MiB`, { timeout: 5 * BOUND_MS }, async (t) => {
   const options = ['--cache-mb', `${Math.ceil(MIB / 4)}`];
-  const cluster = await startCluster(t, 3, options);
+  const cluster = await RealCluster.start(t, 3, options);
   const kv = await cluster.client();
   for (let from = 0; from < FIELDS; from += FIELDS_PER_CALL) {
     const fields = Array.from({ length: FIELDS_PER_CALL }, (_, i) => fieldOf(from + i));
@@ -68,7 +67,7 @@ t.test(`a hash of ${MIB} MiB`, { timeout: 5 * BOUND_MS }, async (t) => {
   t.equal(await addedIn(t, scanOfOneReplica(kv)), writer.acknowledged, 'n2 has repaired its disk');
   await cluster.kill('n2');
 
-  const target = await startCluster(t, 1, options);
+  const target = await RealCluster.start(t, 1, options);
   await kvcli(t, target, 'restore', file);
   const restored = await addedIn(t, scanOfOneReplica(await target.client()));
   t.ok(
@@ -76,16 +75,6 @@ t.test(`a hash of ${MIB} MiB`, { timeout: 5 * BOUND_MS }, async (t) => {
     `the backup has ${restored} writes, of ${before} to ${after + 1}`,
   );
 });
-
-async function startCluster(t: Test, nodes: number, options: readonly string[]) {
-  const cluster = await RealCluster.start(t, nodes, options);
-  for (const { name } of cluster.nodes)
-    await until(
-      'the feature level allows pages',
-      async () => ((await cluster.status(name)).featureLevel as { current: number }).current >= PAGES_LEVEL,
-    );
-  return cluster;
-}
 
 async function kvcli(t: Test, cluster: RealCluster, ...args: string[]) {
   const { code, stderr } = await run(

@@ -5,12 +5,8 @@ import * as s from '../../wire/schema.js';
 export const BASE_LEVEL = 1;
 /** A member behaves as at least this level, whatever its configuration says. */
 export const FLOOR_LEVEL = 11;
-/** Records may carry retry receipts. */
-export const RECEIPTS_LEVEL = 2;
 /** The configuration names its acceptors, which are spread over zones. */
 export const STORED_ACCEPTORS_LEVEL = 4;
-/** A record may hold the root of a collection whose pages are stored beside it. */
-export const PAGES_LEVEL = 7;
 /** Members store their peers' log positions, and vote only with a stored grant, which older releases do not always write. */
 export const WITNESS_LEVEL = 8;
 /** Members collect tombstones without an absent one, and expire keys in moving slots. An older release would drop its mark. */

@@ -172,7 +172,7 @@ export class RestoreSteps {
     const found = await this.#ownMarker(run);
     const { marker, version } = found;
     if (block < marker.blocks) throw definite('BAD_REQUEST', `block ${block} is already restored`);
-    const ageMs = (executor.coordinator.stampClock()!.logical - version.time) / COUNTER_LIMIT;
+    const ageMs = (executor.coordinator.stampClock().logical - version.time) / COUNTER_LIMIT;
     if (ageMs < RESTORE_LEASE_MS || !mayRenew) return { endMs, timeMax: restoreTimeMax(version.time) };
     await replaceMarker(executor, found, marker).catch((error: unknown) => {
       // Another request may have been faster.
