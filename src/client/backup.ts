@@ -1,4 +1,5 @@
 import type { RedisBehavior } from '../base/redis-version.js';
+import { BACKUP_FLAGS } from '../wire/previous-release.js';
 import { BACKUP_RPC } from '../wire/requests/backup.js';
 import { type RequestOf, type StepReply, stepOf } from '../wire/requests/client-rpc.js';
 import type { Dispatcher } from './dispatcher.js';
@@ -54,7 +55,7 @@ export function beginBackup(dispatcher: Dispatcher): Promise<RunningBackup> {
   const request: Request = callRequest(
     {
       rpc: stepOf(BACKUP_RPC, 'begin'),
-      body: { op: 'begin', anyType: true, parts: true, fieldTtls: true, fieldOrder: true },
+      body: { op: 'begin', ...BACKUP_FLAGS, fieldOrder: true },
       result: (reply) => runningBackup(dispatcher, request.connection!.node, reply),
     },
     BEGIN_MS_MAX,

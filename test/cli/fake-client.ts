@@ -64,7 +64,7 @@ export class FakeClient implements CliClient {
   onStatus: (address: string) => void = () => {};
   /** Tests of backups replace it. */
   beginBackup = (): Promise<RunningBackup> => Promise.reject(definite('UNKNOWN_TYPE', 'unknown type 0x1b'));
-  storeLimits = async () => ({ anyType: true, collectionBytesMax: undefined, nowMs: undefined });
+  storeLimits = async () => ({ collectionBytesMax: undefined, nowMs: undefined });
   getHeader = async (key: Uint8Array) => this.#entryOf(key);
   /** No write of this client takes effect after its error. */
   revoke = async () => true;

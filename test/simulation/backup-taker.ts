@@ -37,14 +37,10 @@ export class BackupTaker {
   }
 
   async #take(node: string): Promise<void> {
-    const { cluster, history, transcript, options } = this.#context;
+    const { cluster, history, transcript } = this.#context;
     const calledAt = cluster.clock.monotonicMs();
-    const begun = await this.#call(node, {
-      op: 'begin',
-      ...((options.pages ?? options.queues) && { anyType: true }),
-      // The hashes are too small to come in parts.
-      ...(options.fields && { anyType: true, parts: true, fieldTtls: true, fieldOrder: true }),
-    });
+    // The collections are too small to come in parts.
+    const begun = await this.#call(node, { op: 'begin', fieldOrder: true });
     const begunAt = cluster.clock.monotonicMs();
     let outcome = begun;
     if (begun.kind === 'result') {

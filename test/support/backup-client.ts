@@ -6,7 +6,7 @@ import { BACKUP } from '../../src/wire/message-type.js';
 import type { Cluster } from './cluster.js';
 
 export class BackupClient {
-  /** The keys and values read so far. */
+  /** The keys and values read so far. The parts of a large collection are concatenated. */
   readonly content = new Map<string, string>();
   readonly bytes = new Map<string, Uint8Array>();
   begun: Body = {};
@@ -20,7 +20,7 @@ export class BackupClient {
   }
 
   async begin(): Promise<this> {
-    this.begun = await this.call({ op: 'begin', anyType: true });
+    this.begun = await this.call({ op: 'begin' });
     return this;
   }
 
@@ -30,9 +30,12 @@ export class BackupClient {
       const page = await this.call({ op: 'page', cursor: this.cursor });
       for (const record of unpackRecords(page.records as Uint8Array)) {
         const key = Buffer.from(record.key).toString();
-        if (this.content.has(key)) throw new Error(`${key} is listed twice`);
-        this.bytes.set(key, encodeValue(record.value));
-        this.content.set(key, Buffer.from(encodeValue(record.value)).toString());
+        const before = record.part?.isFirst === false ? this.bytes.get(key)! : undefined;
+        if (before === undefined && this.content.has(key)) throw new Error(`${key} is listed twice`);
+        const value = encodeValue(record.value);
+        const bytes = before === undefined ? value : Buffer.concat([before, value]);
+        this.bytes.set(key, bytes);
+        this.content.set(key, Buffer.from(bytes).toString());
       }
       this.cursor = page.cursor;
     }

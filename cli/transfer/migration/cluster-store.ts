@@ -45,9 +45,6 @@ export interface ClusterOptions {
 
 /** For a dry run without a cluster. */
 export const DEFAULT_LIMITS: StoreLimits = {
-  anyType: true,
-  parts: true,
-  fieldTtls: true,
   fieldOrder: true,
   collectionBytesMax: undefined,
   nowMs: undefined,

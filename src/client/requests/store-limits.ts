@@ -5,14 +5,7 @@ import type { ReplyOf } from '../../wire/requests/client-rpc.js';
 import type { Request } from '../transport/request.js';
 import { bodyRequest } from './operations.js';
 
-/** A node of an older release reports none of these. */
 export interface StoreLimits {
-  /** Whether the cluster's feature level allows collections and databases other than 0. */
-  readonly anyType: boolean;
-  /** Set if it allows streams, and uploads in parts. */
-  readonly parts?: true;
-  /** Set if it allows TTLs on hash fields. */
-  readonly fieldTtls?: true;
   /** Set if a hash can keep the order of its fields. */
   readonly fieldOrder?: true;
   readonly collectionBytesMax: number | undefined;
@@ -29,11 +22,8 @@ export function limitsRequest(): Request {
 }
 
 function limitsOf({ limits = {} }: ReplyOf<typeof LIMITS_RPC>): StoreLimits {
-  const { anyType = false, parts, fieldTtls, fieldOrder, collectionBytesMax, nowMs } = limits;
+  const { fieldOrder, collectionBytesMax, nowMs } = limits;
   return {
-    anyType,
-    ...(parts && { parts }),
-    ...(fieldTtls && { fieldTtls }),
     ...(fieldOrder && { fieldOrder }),
     collectionBytesMax,
     nowMs,

@@ -209,12 +209,7 @@ async function backup({ store, context, frame }: NativeRequest): Promise<Body> {
   const [backups, request] = [store.backups(), requestIn(frame, BACKUP_RPC)];
   switch (request.op) {
     case 'begin':
-      return backups.begin({
-        anyType: request.anyType === true,
-        parts: request.parts === true,
-        fieldTtls: request.fieldTtls === true,
-        fieldOrder: request.fieldOrder === true,
-      });
+      return backups.begin(request.fieldOrder === true);
     case 'page': {
       const { cursor } = request;
       if (cursor !== undefined && !isPartCursor(cursor) && !isCursor(cursor))

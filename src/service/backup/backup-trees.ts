@@ -6,10 +6,7 @@
  */
 
 import { equalBytes, setU32At, u32At } from '../../base/bytes.js';
-import { definite, KvError } from '../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { type Collection, isPaged, isTimedHash } from '../../collections/collection.js';
-import { formatKey } from '../../replication/coordinator/request.js';
+import { type Collection, isPaged } from '../../collections/collection.js';
 import { inLanes } from '../../replication/pages/batches.js';
 import type { ScanPage } from '../../replication/ranges/by-slot/scan-page.js';
 import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
@@ -19,7 +16,7 @@ import type { Payer } from '../../scheduling/request-terms.js';
 import { ResultMemory } from '../../scheduling/result-memory.js';
 import { after, engineKey } from '../../storage/keyspace.js';
 import type { NewPages } from '../../transactions/protocol/transaction-record.js';
-import { type BackupRecord, isStreamOrPart } from '../../wire/backup-records.js';
+import type { BackupRecord } from '../../wire/backup-records.js';
 import { PinnedCollection, type PinnedContext } from '../reads/pinned-collection.js';
 import { needsFlattening } from '../reads/whole-values.js';
 
@@ -27,9 +24,6 @@ export interface BackupTreesOptions {
   readonly context: PinnedContext;
   /** The owners at the cut. */
   readonly placement: ScanPlacement;
-  /** Whether the client's file can hold parts and streams. */
-  readonly takesParts: boolean;
-  readonly takesFieldTtls: boolean;
   /** The pages of a key's collection that are in the record of a transaction. */
   readonly newPagesOf: (key: Uint8Array) => NewPages | undefined;
 }
@@ -65,18 +59,12 @@ export class BackupTrees {
 
   /** Call it only with the backup's latest page. @throws KvError */
   async recordsOf({ entries, cursor }: ScanPage, payer: Payer): Promise<RecordsPage> {
-    const { takesParts, takesFieldTtls, context } = this.#options;
-    if (!takesParts && entries.some(isStreamOrPart))
-      throw definite('BAD_REQUEST', 'this kvcli is too old to back up streams; upgrade kvcli');
-    if (!takesFieldTtls && entries.some(({ value }) => isTimedHash(value)))
-      throw definite('BAD_REQUEST', 'this kvcli is too old to back up TTLs on hash fields; upgrade kvcli');
-    const flatBytesMax = takesParts ? FLAT_PAGES_MAX * context.coordinator.pages.pageBytes : VALUE_BYTES_MAX;
+    const flatBytesMax = FLAT_PAGES_MAX * this.#options.context.coordinator.pages.pageBytes;
     const at = entries.findIndex(
       ({ value }) => isPaged(value) && !value.isString && value.length > flatBytesMax,
     );
     const record = entries[at];
     if (record === undefined) return { records: await this.#flatten(entries, payer), cursor };
-    if (!takesParts) throw tooOld(record);
     const position = engineKey(slotOf(this.#keyOf(record).hashHi), record.key);
     this.#large = { record, position };
     const first = partCursor(position, sectionFrom(this.#pinned(record), 0), 0);
@@ -109,19 +97,10 @@ export class BackupTrees {
       memory.cover(trees.reduce((sum, { value }) => sum + value.length, 0));
       const flat = new Map<BackupRecord, BackupRecord>();
       await inLanes(CONCURRENT_TREES, trees, async (tree) =>
-        flat.set(tree, await this.#flatRecord(tree, memory)),
+        flat.set(tree, { ...tree, value: await this.#pinned(tree).flatten(memory) }),
       );
       return records.map((record) => flat.get(record) ?? record);
     });
-  }
-
-  async #flatRecord(record: BackupRecord, memory: ResultMemory): Promise<BackupRecord> {
-    try {
-      return { ...record, value: await this.#pinned(record).flatten(memory) };
-    } catch (error) {
-      const needsParts = !this.#options.takesParts && error instanceof KvError && error.code === 'TOO_LARGE';
-      throw needsParts ? tooOld(record) : error;
-    }
   }
 
   #pinned(record: BackupRecord): PinnedCollection {
@@ -158,11 +137,4 @@ function partCursor(position: Uint8Array, section: number, rank: number): Uint8A
   setU32At(cursor, RANK_AT, rank);
   cursor.set(position, POSITION_AT);
   return cursor;
-}
-
-function tooOld({ key }: BackupRecord): KvError {
-  return definite(
-    'BAD_REQUEST',
-    `this kvcli is too old to back up a collection as large as ${formatKey(key)}; upgrade kvcli`,
-  );
 }

@@ -19,9 +19,10 @@ import { SLOT_COUNT } from '../../ring/slot.js';
 import type { Payer } from '../../scheduling/request-terms.js';
 import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
 import { TreeReader } from '../../transactions/protocol/tree-reader.js';
-import { type BackupRecord, isPlainRecord, packRecords } from '../../wire/backup-records.js';
+import { type BackupRecord, packRecords } from '../../wire/backup-records.js';
 import type { Body } from '../../wire/body.js';
 import { callLocally, type PeerRpc } from '../../wire/peer-rpc.js';
+import { BACKUP_FLAGS } from '../../wire/previous-release.js';
 import type { BACKUP_RPC } from '../../wire/requests/backup.js';
 import type { StepReply } from '../../wire/requests/client-rpc.js';
 import { type ClusterReads, notAMember } from '../cluster/cluster-reads.js';
@@ -47,9 +48,7 @@ interface Backup {
   readonly views: CutViews;
   readonly intents: BackupIntents;
   readonly trees: BackupTrees;
-  /** Whether the client's file can hold collections and keys of databases other than 0. */
-  readonly anyType: boolean;
-  /** Whether it can hold ordered hashes. Otherwise it gets them sorted. */
+  /** Whether the client's file can hold ordered hashes. Otherwise it gets them sorted. */
   readonly fieldOrder: boolean;
   /** The members that still have a view. */
   readonly members: Map<string, RangeMember>;
@@ -75,24 +74,15 @@ export class Backups implements BackupMembers {
     this.#reads = reads;
   }
 
-  /** @param takes whether the client can store collections and keys of databases other than 0, parts, and the TTLs and order of fields. */
-  async begin(takes: {
-    readonly anyType: boolean;
-    readonly parts: boolean;
-    readonly fieldTtls: boolean;
-    readonly fieldOrder: boolean;
-  }): Promise<StepReply<typeof BACKUP_RPC, 'begin'>> {
+  /** @param takesOrder whether the client can store the order of fields. */
+  async begin(takesOrder: boolean): Promise<StepReply<typeof BACKUP_RPC, 'begin'>> {
     const { state, coordinator, clock } = this.#parts;
     const { placement } = coordinator;
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
     const { clusterId, redisBehavior } = state.config;
     const id = randomId(this.#ports.random);
     const cut = await new CutAttempt(id, placement, this, clock, coordinator).run();
-    const { anyType } = takes;
-    const parts = anyType && takes.parts;
-    const fieldTtls = parts && takes.fieldTtls;
-    const fieldOrder =
-      fieldTtls && takes.fieldOrder && coordinator.placement.featureLevel >= FIELD_ORDER_LEVEL;
+    const fieldOrder = takesOrder && coordinator.placement.featureLevel >= FIELD_ORDER_LEVEL;
     const members: Map<string, RangeMember> = new Map(
       cut.names.map((name) => [name, this.#scanMember(name, () => members.has(name))] as const),
     );
@@ -116,7 +106,6 @@ export class Backups implements BackupMembers {
     this.#running.set(id, {
       id,
       cut,
-      anyType,
       fieldOrder,
       members,
       views,
@@ -124,8 +113,6 @@ export class Backups implements BackupMembers {
       trees: new BackupTrees({
         context: this.#parts,
         placement: views.placement,
-        takesParts: parts,
-        takesFieldTtls: fieldTtls,
         newPagesOf,
       }),
       cursor,
@@ -144,9 +131,7 @@ export class Backups implements BackupMembers {
       takenAtMs,
       versionTime,
       pauseMs,
-      ...(anyType && { anyType }),
-      ...(parts && { parts }),
-      ...(fieldTtls && { fieldTtls }),
+      ...BACKUP_FLAGS,
       ...(fieldOrder && { fieldOrder }),
       ...(redisBehavior && { redisBehavior }),
     };
@@ -197,11 +182,6 @@ export class Backups implements BackupMembers {
       isPinned: true,
       resolveIntent: (key, intent) => backup.intents.resolve(key, intent),
     });
-    if (!backup.anyType && !page.entries.every(isPlainRecord))
-      throw definite(
-        'BAD_REQUEST',
-        'this kvcli is too old to back up hashes, sets, sorted sets, lists and databases other than 0; upgrade kvcli',
-      );
     // An attempt that the client gave up on must not replace the collection whose parts it is reading.
     if (compareBytes(cursor, backup.cursor) < 0)
       throw definite('BUSY', 'a later page of this backup has already been requested');

@@ -14,6 +14,7 @@ export const BACKUP_RPC = {
   type: BACKUP,
   request: s.steps(
     {
+      /** Only a node of 0.8.0 reads the first three. */
       begin: { anyType: s.flag, parts: s.flag, fieldTtls: s.flag, fieldOrder: s.flag },
       page: { backup, cursor: s.lenient(s.bytes) },
       keep: { backup },

@@ -3,29 +3,10 @@ import t from 'tap';
 import { storedKey } from '../../../src/base/databases.js';
 import { HashEditor } from '../../../src/collections/editors.js';
 import { collectionFromJson } from '../../../src/collections/json.js';
-import { BackupClient } from '../../support/backup-client.js';
-import { Cluster } from '../../support/cluster.js';
-import { clientOf } from '../restore/rig.js';
 import { backupBytes, ORIGIN, record } from './backup-files.js';
 
 const SET = collectionFromJson('set', ['a'], false);
 const OTHER_DATABASE = storedKey(1, Buffer.from('k'));
-
-t.test('an older kvcli gets a backup of strings, and a clear error once the cluster has more', async (t) => {
-  const cluster = await Cluster.formed({ nodes: ['a'] });
-  const client = await clientOf(cluster);
-  const olderBackup = async () => {
-    const backup = new BackupClient(cluster, 'a');
-    backup.begun = await backup.call({ op: 'begin' });
-    return backup.read().finally(() => backup.call({ op: 'end' }));
-  };
-  await cluster.until(client.set('k', 'v'));
-  t.strictSame([...(await olderBackup())], [['k', 'v']]);
-  await cluster.until(client.setCollection('k', SET));
-  await t.rejects(olderBackup(), /too old .* upgrade kvcli/);
-  await cluster.until(Promise.all([client.delete('k'), client.set(OTHER_DATABASE, 'v')]));
-  await t.rejects(olderBackup(), /too old .* upgrade kvcli/);
-});
 
 t.test('a file of format version 1 is never written with a collection or another database', async (t) => {
   for (const each of [{ ...record('k', ''), value: SET }, record(OTHER_DATABASE, 'v')])

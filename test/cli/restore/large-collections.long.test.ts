@@ -6,7 +6,6 @@ import { storedKey } from '../../../src/base/databases.js';
 import { definite, type KvError } from '../../../src/base/errors.js';
 import type { RunningBackup } from '../../../src/client/backup.js';
 import { encodeValue } from '../../../src/collections/collection.js';
-import { parseCollection } from '../../../src/collections/parse.js';
 import { decodePart } from '../../../src/collections/parts.js';
 import { Space } from '../../../src/storage/space/space.js';
 import { isProvisional } from '../../../src/version/record.js';
@@ -69,16 +68,8 @@ const expiresAtMs = Math.floor(source.cluster.clock.wallMs()) + 3_600_000;
 for (const [key, contents] of Object.entries(CONTENT)) await source.write(key, contents, { expiresAtMs });
 let blocks: BackupRecord[][];
 
-t.test('an older kvcli gets whole collections', async (t) => {
+t.test('the cursor of an unknown part is refused', async (t) => {
   const backup = await new BackupClient(source.cluster, 'a').begin();
-  const sizes: Record<string, number> = {};
-  for (let cursor: unknown; cursor !== null;) {
-    const page = await backup.call({ op: 'page', cursor });
-    for (const { key, value } of unpackRecords(page.records as Uint8Array))
-      sizes[latin1(key)] = parseCollection(encodeValue(value)).size;
-    cursor = page.cursor;
-  }
-  t.strictSame(sizes, { hash: 200, zset: 200, list: 200, small: 20 });
   await t.rejects(backup.call({ op: 'page', cursor: Uint8Array.of(0xfd) }), /invalid cursor/);
   await backup.call({ op: 'end' });
 });
@@ -194,19 +185,15 @@ t.test('a cut at any step of a transaction has all of it or none', async (t) => 
   t.strictSame([...seen], ['locked 200', 'locked 201']);
 });
 
-t.test(
-  'a collection beyond a frame is refused to an older kvcli, and a full node does not keep it for a backup',
-  async (t) => {
-    const rig = await Rig.start({ nodes: ['a'] });
-    const { cluster, kv } = rig;
-    await rig.write('huge', { type: 'list', sections: [Array(170).fill('x'.repeat(100_000))] });
-    const backup = await new BackupClient(cluster, 'a').begin();
-    await t.rejects(backup.read(), /too old .*huge.* upgrade kvcli/);
-    const { report } = Space.prototype;
-    t.teardown(patch(Space.prototype, { report() {} }));
-    report.call(cluster.machine('a').node!.space!, 'disk', 'exhausted');
-    await cluster.until(kv.delete('huge'));
-    await t.resolves(rig.freed());
-    t.strictSame(await viewsOf(cluster), [0]);
-  },
-);
+t.test('a full node does not keep a deleted collection for a backup', async (t) => {
+  const rig = await Rig.start({ nodes: ['a'] });
+  const { cluster, kv } = rig;
+  await rig.write('huge', { type: 'list', sections: [Array(170).fill('x'.repeat(100_000))] });
+  await new BackupClient(cluster, 'a').begin();
+  const { report } = Space.prototype;
+  t.teardown(patch(Space.prototype, { report() {} }));
+  report.call(cluster.machine('a').node!.space!, 'disk', 'exhausted');
+  await cluster.until(kv.delete('huge'));
+  await t.resolves(rig.freed());
+  t.strictSame(await viewsOf(cluster), [0]);
+});
