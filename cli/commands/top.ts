@@ -1,12 +1,6 @@
 /** `top`: shows each member's request rates and resource use. Refreshes on a terminal; otherwise prints once. */
 
-import {
-  byName,
-  clientRequestsOf,
-  isNumber,
-  type NodeReport,
-  numberOf,
-} from '../../src/monitoring/status-fields.js';
+import { byName, isNumber, type NodeReport, numberOf } from '../../src/monitoring/status-fields.js';
 import { writeJson } from '../output/output.js';
 import { Repaint } from '../output/repaint.js';
 import { type MemberRates, renderTop } from '../output/top-view.js';
@@ -56,7 +50,7 @@ function stateOf({ status }: NodeReport): unknown {
 
 function sampleOf({ name, status }: NodeReport, atMs: number): [string, Sample][] {
   if (status === undefined) return [];
-  const { reads, writes, failures } = clientRequestsOf(status);
+  const { reads, writes, failures } = status.clientRequests ?? {};
   const { userUs, systemUs } = status.cpu ?? {};
   const counters = {
     reads: numberOf(reads),

@@ -13,16 +13,15 @@ import { conditionOf, reportedCondition } from '../../src/monitoring/member-cond
 import type { MemberCondition } from '../../src/monitoring/member-words.js';
 import { keysUse, memoryUse } from '../../src/monitoring/memory-status.js';
 import { movesLine, repairLine } from '../../src/monitoring/progress-text.js';
-import { releaseOf } from '../../src/monitoring/release.js';
 import {
   byName,
   bytes,
-  clientRequestsOf,
   count,
   duration,
   isNumber,
   type NodeReport,
   numberOf,
+  releaseOf,
   text,
   UNKNOWN,
 } from '../../src/monitoring/status-fields.js';
@@ -76,7 +75,7 @@ export function renderStatusTable(nodes: readonly NodeReport[], style: TableStyl
     const { name, address, status } = report;
     const condition = reportedCondition(report, nodes);
     if (status === undefined) return [name, address, stateCell(condition, colour), ...Array(8).fill(UNKNOWN)];
-    const requests = clientRequestsOf(status);
+    const requests = status.clientRequests ?? {};
     return [
       name,
       address,
@@ -185,7 +184,6 @@ function memoryFacts(memory: ReportedPart<'memory'>, verbose: boolean): Fact[] {
   return keys === undefined ? facts : [['capacity', keys], ...facts];
 }
 
-/** Nothing for a node that predates feature levels. */
 function levelFacts({ current, supported, heldBackBy }: ReportedPart<'featureLevel'> = {}): Fact[] {
   if (!isNumber(current)) return [];
   const blockers = byName(heldBackBy ?? []).map(
@@ -196,8 +194,7 @@ function levelFacts({ current, supported, heldBackBy }: ReportedPart<'featureLev
 }
 
 function upFact(status: ReportedStatus): Fact {
-  const software = status.software?.replace(/[^/]*$/, () => releaseOf(status)!);
-  return ['up', `${duration(status.uptimeMs)}, version ${text(software)}`];
+  return ['up', `${duration(status.uptimeMs)}, version ${text(status.software)}`];
 }
 
 /** Facts about rebalancing, anti-entropy, hints and tombstones. Idle ones appear only with `verbose`. */
@@ -276,7 +273,7 @@ function tombstonesLine({ waiting, collected, expired, waitsFor }: ReportedPart<
 
 function loadFacts(status: ReportedStatus): Fact[] {
   const { storage = {}, requests = {}, connections = {}, cpu = {} } = status;
-  const { reads, writes, failures } = clientRequestsOf(status);
+  const { reads, writes, failures } = status.clientRequests ?? {};
   const totals = status.antiEntropy?.totals ?? {};
   return [
     [

@@ -219,8 +219,7 @@ const STATUS = {
 };
 
 /** `excusal` if the absent members can be excused. Otherwise, what keeps the backlog in place. */
-export type BacklogOutlook =
-  'excusal' | 'disabled' | 'feature-level' | 'no-majority' | 'move' | 'link' | 'room';
+export type BacklogOutlook = 'excusal' | 'disabled' | 'no-majority' | 'move' | 'link' | 'room';
 
 /** This node's own status. */
 export type NodeStatus = Readonly<typeof STATUS>;

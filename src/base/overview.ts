@@ -89,7 +89,7 @@ export interface MoveProgress {
   /** The slot replicas that the current move reassigns, and how many of them their new owners still lack. */
   readonly slots: number;
   readonly slotsLeft: number;
-  /** Those of `slotsLeft` that are copied and cut over, and only lack the writes since the copy. Absent in older releases. */
+  /** Those of `slotsLeft` that are copied and cut over, and only lack the writes since the copy. */
   readonly slotsCatchingUp?: number;
   /** The slot replicas that later moves will reassign. */
   readonly slotsLater: number;
@@ -215,7 +215,7 @@ export interface Traffic {
   readonly startMs: number;
   readonly stepMs: number;
   readonly series: Readonly<Record<TrafficOperation | 'all', TrafficSeries>>;
-  /** One point per step, as in the series; null if no member reported its usage. Releases up to 0.6.0 report none. */
+  /** One point per step, as in the series; null if no member reported its usage. */
   readonly usage?: readonly (UsagePoint | null)[];
 }
 

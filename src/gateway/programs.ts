@@ -10,14 +10,14 @@ import { workerLoader } from '../service/programs/worker-host.js';
 import { withLongReads } from '../service/reads/long-reads.js';
 import { runnerOfTasks } from '../transactions/long/worker-run.js';
 import type { ProgramHost } from '../transactions/program.js';
-import { listLoaders } from './redis/connection/hosted-session.js';
+import { listLoader } from './redis/connection/hosted-session.js';
 import { workerLoaders } from './redis/connection/worker-session.js';
 import type { RedisHost } from './redis/host.js';
 
 const SHARED_LOADERS = [CONDITIONAL_LOADER, COLLECTION_LOADER, OPERATION_LOADER];
 
 export function programHostOf(host: RedisHost): ProgramHost {
-  return programHost(host.service, [...listLoaders(host), ...SHARED_LOADERS]);
+  return programHost(host.service, [listLoader(host), ...SHARED_LOADERS]);
 }
 
 export function workerMain(ports: LuaEnginePorts): WorkerMain {

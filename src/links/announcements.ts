@@ -11,7 +11,6 @@ export interface AnnouncedLink extends RpcPeer {
   readonly isLive: boolean;
   /** Changes with each connection. */
   readonly generation: number;
-  supports(rpc: PeerRpc): boolean;
 }
 
 export interface AnnouncedState<Q> {
@@ -45,12 +44,12 @@ export class Announcements<Q> {
   }
 
   /**
-   * Sends what the peer lacks, unless its link is down or does not support the RPC yet.
+   * Sends what the peer lacks, unless its link is down.
    * @param changes already part of the whole state. Pass them for every link, also a silent one, which may recover without reconnecting.
    * @returns the end of the latest calls on this connection, if any. It never rejects.
    */
   inform(link: AnnouncedLink, changes: readonly Q[] = []): Promise<unknown> | undefined {
-    if (!link.isUp || !link.supports(this.#state.rpc)) return undefined;
+    if (!link.isUp) return undefined;
     const { generation } = link;
     const version = this.#state.version?.();
     const last = this.#told.get(link);

@@ -30,7 +30,6 @@ export async function askMembers<Q, R>(
     const { name } = peer;
     if (skipped.some((member) => member.name === name)) return;
     if (!peer.isLive && !peer.hasFailedStorage) missing.push({ name, problem: 'it cannot be reached' });
-    else if (!peer.supports(rpc)) missing.push({ name, problem: 'it runs an older release' });
     else
       await peer.call(rpc, request, CALL_MS).then(
         (reply) => replies.set(name, reply),

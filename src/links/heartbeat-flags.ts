@@ -1,4 +1,4 @@
-/** The state of a node's storage and clock, and its reach, as the flags of its PING and PONG. Older versions ignore the flags that they do not know. */
+/** The state of a node's storage and clock, and its reach, as the flags of its PING and PONG. A receiver ignores unknown flags. */
 
 import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../membership/reach.js';
 import type { ClockVerdict } from '../membership/time/cluster-time.js';

@@ -10,8 +10,8 @@ import { type OneShotPorts, requestOnce } from './request-once.js';
 /** One node's reply. */
 export interface Sighting {
   readonly name: string;
-  /** The id of its process; undefined for an older version. */
-  readonly run: string | undefined;
+  /** The id of its process. */
+  readonly run: string;
   readonly config: ClusterConfig;
   /** The addresses of the node itself and of its live peers, by name. They may differ from those in `config`. */
   readonly running: ReadonlyMap<string, Address>;

@@ -114,8 +114,6 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   httpAddress = '';
   client: LinkClient | undefined;
   latencyMs = 1;
-  canCompare = false;
-  canLookUp = false;
   shortage: Resource | undefined;
   eviction = NO_EVICTION;
   /** From the peer's last heartbeat on this connection. */
@@ -443,8 +441,6 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     // Requests that wait for this link take their versions before the first heartbeat arrives.
     this.#context.hybridClock.observe(time);
     this.#features = features;
-    this.canCompare = true;
-    this.canLookUp = true;
     this.levelSupport = parseSupport(body);
     this.handshakeEpoch = epoch;
     this.httpAddress = addressProblem(http) === undefined ? http : '';

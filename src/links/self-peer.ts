@@ -13,8 +13,6 @@ export class SelfPeer implements ReplicaPeer {
   readonly isSelf = true;
   readonly isSuspect = false;
   readonly isConnecting = false;
-  readonly canCompare = false;
-  readonly canLookUp = false;
   readonly name: string;
   readonly address: string;
   readonly roundTripMs = 0;

@@ -5,7 +5,7 @@ import { plural } from '../base/quantity.js';
 import { byName, compareNames, type NodeReport, text } from './status-fields.js';
 
 /**
- * The reason is derived from the message, which is all that older releases report. The first match wins, because the
+ * The reason is derived from the message. The first match wins, because the
  * message for a wrong secret also mentions TLS.
  */
 const REASONS = [
@@ -32,13 +32,9 @@ export const DOWN_STATES = ['faulty', 'suspect', 'unreachable'];
 
 const LINES_MAX = 5;
 
-/**
- * Undefined if the link works or is not reported. Older releases lack `reachable`, so their state decides. A suspicion
- * may come from a third member, so it counts only if the link has a problem.
- */
-export function brokenLinkReason({ reachable, state, problem = '' }: ReportedMember): LinkReason | undefined {
-  const isDown = state === 'suspect' ? problem !== '' : DOWN_STATES.includes(text(state));
-  if (reachable ?? !isDown) return undefined;
+/** Undefined if the link works or is not reported. */
+export function brokenLinkReason({ reachable, problem = '' }: ReportedMember): LinkReason | undefined {
+  if (reachable !== false) return undefined;
   return REASONS.find(([, pattern]) => pattern.test(problem))?.[0] ?? 'other';
 }
 

@@ -1,7 +1,7 @@
 /**
  * The definition of a healthy cluster: every member is serving and reaches every other, and every slot has
  * min(N, members) voting replicas. Members that store no data or are leaving do not count towards that minimum. Health
- * is derived from the members' statuses, so the check also works with older nodes.
+ * is derived from the members' statuses.
  */
 
 import { waitingLine } from '../base/join-waits.js';
@@ -84,8 +84,7 @@ export function isServing(status: ReportedStatus | undefined): boolean {
 export function replicationProblems(statuses: readonly ReportedStatus[]): string[] {
   const problems = new Set(statuses.flatMap((status) => missingReplicas(status) ?? []));
   for (const status of statuses) {
-    const { slotsNonVoting, slotsComing } = status.move ?? {};
-    const slots = numberOf(slotsNonVoting ?? slotsComing);
+    const slots = numberOf(status.move?.slotsNonVoting);
     if (slots > 0) problems.add(`${text(status.name)} is not yet voting on ${plural(slots, 'slot')}`);
     // A marked member reports `serving` before it learns of its mark, and while only single keys lack its vote.
     for (const { name, absence } of status.members ?? [])

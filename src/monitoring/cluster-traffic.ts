@@ -46,7 +46,7 @@ export class ClusterTraffic {
     return (this.#members.get(name)?.nextStep ?? 1) - 1;
   }
 
-  /** @param report a `TrafficReport` from a peer; undefined for an older release. */
+  /** @param report a `TrafficReport` from a peer. */
   add(name: string, report: unknown): void {
     const { firstStep, openStep, samples = [] } = conform(REPORT, report) ?? {};
     if (!isNumber(firstStep) || !isNumber(openStep) || openStep > this.#nowStep + LAG_STEPS_MAX) return;

@@ -1,17 +1,16 @@
-/** Describes the `eviction` field of a node's status. Releases up to 0.5.0 report no `outlook`. */
+/** Describes the `eviction` field of a node's status. */
 import type { ReportedStatus } from '../base/node-status.js';
 import { plural } from '../base/quantity.js';
-import { bytes, duration, isNumber, numberOf, text } from './status-fields.js';
+import { bytes, duration, isNumber, numberOf } from './status-fields.js';
 
 /** A node counts as evicting for this long after an eviction. */
 const RECENT_MS = 10_000;
 
 /** The state alone does not tell: a node stays `evicting` while it is near a limit, even if no write makes it evict. */
 export function isEvicting({ eviction = {} }: ReportedStatus): boolean {
-  const { state, outlook, sinceEvictionMs, evicted } = eviction;
+  const { state, outlook, sinceEvictionMs } = eviction;
   if ((state !== 'evicting' && state !== 'behind') || outlook === 'exhausted') return false;
-  // Releases up to 0.6.0 do not report the time.
-  return isNumber(sinceEvictionMs) ? sinceEvictionMs < RECENT_MS : numberOf(evicted) > 0;
+  return isNumber(sinceEvictionMs) && sinceEvictionMs < RECENT_MS;
 }
 
 /** Undefined without a declared cache. */
@@ -25,10 +24,9 @@ export function evictionLine(status: ReportedStatus): string | undefined {
   return `${summary}, ${plural(numberOf(evicted), 'key')} evicted${last}${slowed}`;
 }
 
-/** A line for each pattern of the cache, with its size and fill. Releases up to 0.6.0 list only the patterns that have a size. */
+/** A line for each pattern of the cache, with its size and fill. */
 export function cacheLines({ eviction }: ReportedStatus): string[] {
-  const sizes = eviction?.sizes ?? [];
-  const patterns = eviction?.patterns ?? sizes.map(({ pattern }) => text(pattern));
+  const { patterns = [], sizes = [] } = eviction ?? {};
   return patterns.map((name) => {
     const size = sizes.find(({ pattern }) => pattern === name);
     if (size === undefined) return `${name} has no size, and grows until memory or disk is short`;

@@ -32,7 +32,7 @@ export interface Voter {
   readonly isLive: boolean;
   /** Its mark in the configuration, which may be newer than its status. */
   readonly absence?: Absence | undefined;
-  /** Its last status, with `nonVoting` unless it runs an older release. Undefined if unknown. */
+  /** Its last status, with `nonVoting` only if it was fetched for the overview. Undefined if unknown. */
   readonly status: ReportedStatus | undefined;
 }
 
@@ -159,7 +159,6 @@ function votes({ isLive, absence, status }: Voter, member: number, slot: number,
   // A status from before the cutover says nothing about catch-up.
   if (isNewOwner && !(isNumber(epoch) && epoch >= slots.since(slot))) return false;
   if (nonVoting !== undefined) return ((nonVoting[slot >>> 3] ?? 0) & (1 << (slot & 7))) === 0;
-  // An older release reports only on how many slots it does not vote, so assume the worst.
-  const { slotsNonVoting, slotsComing } = status.move ?? {};
-  return state === 'serving' && !(isNewOwner && numberOf(slotsNonVoting ?? slotsComing) > 0);
+  // A plain status says only on how many slots the member does not vote, so assume the worst.
+  return state === 'serving' && !(isNewOwner && numberOf(status.move?.slotsNonVoting) > 0);
 }

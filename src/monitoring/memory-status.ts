@@ -1,4 +1,4 @@
-/** Describes the `memory` field of a node's status. Older nodes report only `rssBytes`. */
+/** Describes the `memory` field of a node's status. */
 
 import type { ReportedPart } from '../base/node-status.js';
 import { formatCountOf } from '../base/quantity.js';

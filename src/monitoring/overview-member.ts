@@ -3,8 +3,7 @@
 import type { ReportedPart, ReportedStatus } from '../base/node-status.js';
 import type { OverviewMember, SpaceState } from '../base/overview.js';
 import { isEvicting } from './eviction-status.js';
-import { releaseOf } from './release.js';
-import { isNumber, numberOf, text } from './status-fields.js';
+import { isNumber, numberOf, releaseOf, text } from './status-fields.js';
 
 export function reportedFields(status: ReportedStatus): Partial<OverviewMember> {
   const version = releaseOf(status);

@@ -52,7 +52,7 @@ export function isNumber(value: unknown): value is number {
   return typeof value === 'number' && Number.isFinite(value);
 }
 
-/** The requests of a node's clients. Releases up to 0.4.0 count only their plain reads and writes. */
-export function clientRequestsOf(status: ReportedStatus): NonNullable<ReportedStatus['clientRequests']> {
-  return status.clientRequests ?? status.requests ?? {};
+/** Such as `0.9.0`. Undefined if the status has no version. */
+export function releaseOf({ software }: ReportedStatus): string | undefined {
+  return software?.replace(/^.*\//, '');
 }

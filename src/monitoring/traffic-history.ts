@@ -35,7 +35,6 @@ export interface TrafficReport {
   /** The step in which the history begins, and the first one that is not complete. */
   readonly firstStep: number;
   readonly openStep: number;
-  /** Releases up to 0.6.0 send no `usage`, and leave out the steps without requests. */
   readonly samples: readonly {
     readonly step: number;
     readonly counts: SparseSample;

@@ -49,7 +49,7 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly namedRecordBytesMin?: number | undefined;
   /** A read of more than this many bytes of a large collection is streamed, in pieces of this size; 256 KiB by default. */
   readonly pieceBytes?: number | undefined;
-  /** The highest feature level that the node supports; `FEATURE_LEVEL_MAX` by default. Tests lower it to model an older version. */
+  /** The highest feature level that the node supports; `FEATURE_LEVEL_MAX` by default. Tests lower it to the floor, to model the last release. */
   readonly featureLevelMax?: number;
   /** The maximum number of stored hints; 1,000,000 by default. Anti-entropy repairs writes beyond it. */
   readonly hintsMax?: number;

@@ -13,7 +13,6 @@ import { LAG_MEMORY_MS, LATE_FACTOR } from './lag.js';
 import type { RemotePeer, ReplicaPeer } from './peer.js';
 
 export const LAGGING = peerRpc('LAGGING', 0xac, {
-  feature: 'lag',
   request: s.map({ disks: s.array(s.string), receiver: s.flag }),
   reply: s.map({}),
 });
@@ -68,7 +67,7 @@ export class LagDetection {
     );
     for (const peer of peers) {
       const receiver = lagging.includes(peer);
-      if ((receiver || disks.length > 0) && peer.isLive && peer.supports(LAGGING))
+      if ((receiver || disks.length > 0) && peer.isLive)
         peer.call(LAGGING, { disks, receiver }, HEARTBEAT_INTERVAL_MS).catch(() => {});
     }
   }

@@ -12,7 +12,7 @@ import type { RequestTerms } from '../scheduling/request-terms.js';
 import type { EvictionNotice } from '../storage/space/eviction-notice.js';
 import type { Resource } from '../storage/space/space.js';
 import type { Outbox } from '../wire/outbox.js';
-import type { PeerRpc, RpcPeer } from '../wire/peer-rpc.js';
+import type { RpcPeer } from '../wire/peer-rpc.js';
 import type { ReplyTimes } from './reply-times.js';
 
 export interface ReplicaPeer {
@@ -28,9 +28,6 @@ export interface ReplicaPeer {
   /** The resource that the replica is short of, as of its last heartbeat. It refuses growth meanwhile. */
   readonly shortage?: Resource | undefined;
   readonly eviction?: EvictionNotice;
-  /** Whether the replica supports REPLICA_COMPARE, and REPLICA_LOOKUP. */
-  readonly canCompare: boolean;
-  readonly canLookUp: boolean;
   /** Buffers requests to the replica. Valid only while `isLive`, and unused for the local node. */
   readonly outbox: Outbox;
   /** The network's round trip, without queues, pauses and jitter; 0 until known, and for the local node. */
@@ -46,10 +43,7 @@ export interface ReplicaPeer {
 }
 
 /** A replica on another node, which also accepts peer RPCs. */
-export interface RemotePeer extends ReplicaPeer, RpcPeer {
-  /** Whether the RPC's link feature and feature level allow sending it to this peer. */
-  supports(rpc: PeerRpc): boolean;
-}
+export interface RemotePeer extends ReplicaPeer, RpcPeer {}
 
 /** Receives the results of requests: exactly one per token. Byte ranges are valid only during the call. */
 export interface Responder {

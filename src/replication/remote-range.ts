@@ -2,6 +2,7 @@
 import { definite } from '../base/errors.js';
 import type { ClusterState } from '../membership/cluster-state.js';
 import type { KeyHasher } from '../ring/hash.js';
+import { TAKES_DAMAGED } from '../wire/previous-release.js';
 import type { Coordinator } from './coordinator.js';
 import type { RemotePeer } from './peer.js';
 import { hasArrivedIntact } from './replica/record-check.js';
@@ -17,7 +18,11 @@ export async function fetchRange(
   member: RemotePeer,
   range: ScanRangeRequest,
 ): Promise<ScanRangeResult> {
-  const result = await member.call(REPLICA_SCAN, { ...range, epoch: state.epoch }, TIMEOUT_MS);
+  const result = await member.call(
+    REPLICA_SCAN,
+    { ...range, ...TAKES_DAMAGED, epoch: state.epoch },
+    TIMEOUT_MS,
+  );
   for (const [engineKey, record] of result.entries) {
     if (hasArrivedIntact(hasher, engineKey, range.values ? record : undefined)) continue;
     coordinator.counters.damagedRecords++;

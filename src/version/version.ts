@@ -6,13 +6,13 @@
  * not hold.
  *
  * `node` is a u32. Its upper 31 bits are the number that the cluster assigned to the node's identity, or a hash of the
- * name for members that joined under 0.1.0. Its lowest bit is 0 in every issued version. Setting that bit gives the
+ * name for members whose stored entry has no number. Its lowest bit is 0 in every issued version. Setting that bit gives the
  * *expired form* of a record: a tombstone that sorts immediately after the record and before any other version. The
  * first reader that finds a record expired can therefore commit that fact with an ordinary write-back (see
  * `src/docs/expiry.md`).
  *
  * A plain write whose W is below a majority sets bit 29, which lies between the numbered nodes and the chains. A resync
- * saves such a record before it drops it (see `src/docs/outages.md`). Older releases take the value for a name hash.
+ * saves such a record before it drops it (see `src/docs/outages.md`).
  *
  * Atomic operations use `node` values above those of all numbered nodes. For each time, a node has a *chain* of 64
  * consecutive versions, separated only by their expired forms. No other write can sort between two neighbours in a

@@ -58,10 +58,7 @@ export const EVENT = 0x24;
 export const MESSAGE = 0x25;
 export const WAITING = 0x26;
 
-// Cluster configuration, between peers.
-/** FREEZE and RELEASE are obsolete. Version 0.1.0 used them, when nodes could join only an empty cluster. */
-export const FREEZE = 0x43;
-export const RELEASE = 0x44;
+// Cluster configuration, between peers. The numbers 0x43 and 0x44 are reserved.
 export const FORM = 0x55;
 
 // Replica requests and replies, between peers.
@@ -127,11 +124,11 @@ export const FLAG_FENCE = 8;
 export const FLAG_PASSED = 1;
 /** STALE: blocked by a promise, not superseded by a record. The replica may still accept the version later. */
 export const FLAG_BARRED = 2;
-/** UNSURE, and a granted REPLICA_PROMISE: the replica is non-voting on the key. Older versions ignore the flag. */
+/** UNSURE, and a granted REPLICA_PROMISE: the replica is non-voting on the key. */
 export const FLAG_NON_VOTING = 2;
 /** PING, PONG: the sender's storage has failed, so it is excluded from quorums. */
 export const FLAG_NOT_SERVING = 1;
-/** PING: no PONG is needed. Older versions ignore the flag and reply anyway. */
+/** PING: no PONG is needed. */
 export const FLAG_UNANSWERED = 2;
 /** PING, PONG: the sender is short of disk space, or of memory, and refuses growth. */
 export const FLAG_NO_DISK = 4;
@@ -186,8 +183,6 @@ const NAMES: Record<number, string> = {
   [MESSAGE]: 'MESSAGE',
   [WAITING]: 'WAITING',
   [FORM]: 'FORM',
-  [FREEZE]: 'FREEZE',
-  [RELEASE]: 'RELEASE',
   [REPLICA_READ]: 'REPLICA_READ',
   [REPLICA_APPLY]: 'REPLICA_APPLY',
   [REPLICA_PROMISE]: 'REPLICA_PROMISE',

@@ -37,6 +37,12 @@ export const BACKUP_FLAGS = { anyType: true, parts: true, fieldTtls: true } as c
 /** In an anti-entropy reply to a request that names a report. */
 export const VOUCHED = { vouched: true } as const;
 
+/** In the reply to BARRIER. Without it, a peer ignores the collected times of weak slots. */
+export const OLD_RECORDS = { hasOldRecords: true } as const;
+
+/** In REPLICA_SCAN. Without it, a replica ends its reply before a corrupt record instead of listing it. */
+export const TAKES_DAMAGED = { takesDamaged: true } as const;
+
 /** In the settings of a forwarded collection command. */
 export const CONSUMER_TIMES = { hasConsumerTimes: true } as const;
 

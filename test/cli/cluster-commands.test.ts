@@ -28,7 +28,7 @@ const STATUS = {
   members: [
     { ...MEMBERS[0], state: 'self', rttMs: null, clockOffsetMs: null, share: 0.3333 },
     { ...MEMBERS[2], state: 'alive', rttMs: 0.21, clockOffsetMs: -3.4, share: 0.3334 },
-    { ...MEMBERS[1], state: 'unreachable', problem: 'timeout', rttMs: 12, clockOffsetMs: 250, share: 0.3333 },
+    { ...MEMBERS[1], state: 'unreachable', reachable: false, problem: 'timeout', rttMs: 12, clockOffsetMs: 250, share: 0.3333 },
   ],
   storage: {
     engine: 'log',
@@ -44,6 +44,7 @@ const STATUS = {
     isMerging: true,
   },
   requests: { reads: 1000, writes: 200, readRepairs: 3, hedges: 4, resends: 5, failures: 6, inFlight: 7 },
+  clientRequests: { reads: 1000, writes: 200, failures: 6 },
   connections: { clients: 2, peers: 4 },
   cpu: { userUs: 1_500_000, systemUs: 250_000 },
   memory: { rssBytes: 88_187_085 },

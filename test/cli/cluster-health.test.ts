@@ -60,11 +60,6 @@ t.test('the target is min(N, members that keep data)', async (t) => {
       },
       twoOfThree,
     ],
-    [
-      'an older version, which does not tell copying from non-voting',
-      { members: [holder, holder], move: { slotsComing: 5 } },
-      ['n1 is not yet voting on 5 slots'],
-    ],
   ];
   for (const [name, status, problems] of cases)
     t.strictSame(

@@ -153,6 +153,7 @@ test('top: rates of each member and of all, redirected once', async (t) => {
     const requests = { reads: 5000 + 1000 * seconds * n, writes: 10 * seconds, failures: 0 };
     setStatus(client, n, {
       requests,
+      clientRequests: requests,
       cpu: { userUs: 5e5 * seconds, systemUs: 0 },
       uptimeMs: 1000 * seconds + 1,
     });

@@ -17,6 +17,7 @@ const member = (name: string, state = 'alive', more: ReportedMember = {}): Repor
   name,
   address: `10.0.0.${name.slice(1)}:7400`,
   state,
+  ...(state === 'faulty' && { reachable: false }),
   incarnation: 1,
   sinceMs: state === 'self' ? null : 90_000,
   clockOffsetMs: state === 'self' ? null : 0,
@@ -192,21 +193,6 @@ test('each problem adds one line to the status', async (t) => {
         'cache     0:b:* may use 4.0 KiB; measuring its fill',
         'cache     1:* has no size, and grows until memory or disk is short',
         'eviction  idle near the memory limit, 0 keys evicted',
-      ],
-    ],
-    [
-      'an older release evicts',
-      healthy('n1', {
-        eviction: {
-          state: 'evicting',
-          resource: 'size',
-          evicted: 2,
-          sizes: [{ pattern: '1:*', usedBytes: 4096, limitBytes: 4096 }],
-        },
-      }),
-      [
-        'cache     1:* uses 4.0 KiB of 4.0 KiB (100 %)',
-        'eviction  evicting at the size limit, 2 keys evicted',
       ],
     ],
     [

@@ -8,7 +8,7 @@ const GIB = 2 ** 30;
 
 export const HOSTILE_ZONE = '<b>zone</b>\u202e';
 
-/** `n9` runs an older release, `n80` is low on disk, and `n99` is leaving. */
+/** `n9` reports few fields, `n80` is low on disk, and `n99` is leaving. */
 function memberOf(name: string, i: number): OverviewMember {
   const known = {
     name,
@@ -17,7 +17,7 @@ function memberOf(name: string, i: number): OverviewMember {
     share: 0.01,
   };
   if (DOWN.includes(name)) return { ...known, state: 'down' };
-  if (name === 'n9') return { ...known, state: 'serving', version: '0.2.0' };
+  if (name === 'n9') return { ...known, state: 'serving', version: '0.8.0' };
   const isLow = name === 'n80';
   return {
     ...known,

@@ -116,7 +116,6 @@ await consoleTest(
         /<b>zone<\/b>\\/,
         'a zone is text, with its control characters escaped',
       );
-      await page.getByText('without 1 member on an older release').waitFor();
       await page.getByText('Busiest 110 % (n64)').waitFor();
       await rig.screenshot(page, 'overview-100');
       await page.getByRole('button', { name: 'Show all 6 warnings' }).click();

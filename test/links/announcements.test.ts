@@ -10,7 +10,6 @@ function rig(state: Partial<AnnouncedState<string>> = {}) {
     isUp: true,
     isLive: true,
     generation: 1,
-    supports: (): boolean => true,
     call(_rpc: unknown, message: unknown) {
       sent.push(message);
       return new Promise<never>((_resolve, reject) => rejects.push(reject));
@@ -57,14 +56,6 @@ t.test('a restarted peer gets the whole state once, also if an earlier call fail
   t.equal(inform(), 'all');
   await failCalls(1);
   t.equal(inform(), '');
-});
-
-t.test('an older peer gets nothing until its link supports the message', async (t) => {
-  const { link, inform } = rig();
-  link.supports = () => false;
-  t.equal(inform('a'), '');
-  link.supports = () => true;
-  t.equal(inform('b'), 'all');
 });
 
 t.test('a second caller waits for the calls in flight, and their failure does not reject', async (t) => {

@@ -17,12 +17,7 @@ export const SOURCE_RULES = {
   'a slot that was reported as lost is pulled without vouching': STUCK,
 };
 
-export const OLDER_SOURCE_RULES = {
-  'an older source reports again before a removal': REMOVED,
-  'an older source reports again before it counts': OVERRATED,
-};
-
-type Rule = keyof typeof SOURCE_RULES | keyof typeof OLDER_SOURCE_RULES;
+type Rule = keyof typeof SOURCE_RULES;
 
 const [LOST, WEAK, SURE] = [0, 1, 2];
 /** `NEW` is the acknowledged write. */
@@ -52,11 +47,7 @@ type Step = readonly [string, Partial<State>];
 
 const NOTHING: Report = { kind: LOST, hasCollected: false };
 
-/**
- * @param isOlder the source checks nothing, like release 0.5.0. Its second report cannot show a loss from which it has already
- *   recovered, so it does not recover during a copy here.
- */
-export function sourceModel(isOlder: boolean, broken?: Rule): Model<State> {
+export function sourceModel(broken?: Rule): Model<State> {
   const holds = (rule: Rule) => broken !== rule;
 
   function isCurrent({ source, report }: State): boolean {
@@ -71,8 +62,7 @@ export function sourceModel(isOlder: boolean, broken?: Rule): Model<State> {
   function passes(state: State, check: Rule): boolean {
     const isExempt =
       state.report.kind === LOST && holds('a slot that was reported as lost is pulled without vouching');
-    const isChecked = check in (isOlder ? OLDER_SOURCE_RULES : SOURCE_RULES) && holds(check);
-    return isExempt || !isChecked || isCurrent(state);
+    return isExempt || !holds(check) || isCurrent(state);
   }
 
   function* losses(state: State): Iterable<Step> {
@@ -96,12 +86,11 @@ export function sourceModel(isOlder: boolean, broken?: Rule): Model<State> {
     if (phase === 'idle') yield ['report', { phase: 'reported', report: source }];
     if (phase === 'reported')
       yield ask('list', 'a listing vouches for the slot', { phase: 'listed', listed: held });
-    if (phase === 'copied')
-      yield ask('count', 'an older source reports again before it counts', { phase: 'counted' });
+    if (phase === 'copied') yield ['count', { phase: 'counted' }];
     if (phase !== 'listed') return;
     if (listed === NONE && own !== NONE && report.hasCollected) {
       const removal = { phase: 'copied', own: NONE, hasRemoved: own === NEW } as const;
-      yield ask('remove', 'an older source reports again before a removal', removal);
+      yield ['remove', removal];
     } else if (listed <= own) yield ['fetch nothing', { phase: 'copied' }];
     else if (held === NONE) yield ['fetch an empty record', { phase: 'idle' }];
     else
@@ -134,7 +123,7 @@ export function sourceModel(isOlder: boolean, broken?: Rule): Model<State> {
       }
       if (phase === 'counted') return;
       if (state.lossesLeft > 0) yield* losses(state);
-      if (source.kind !== SURE && (!isOlder || phase === 'idle'))
+      if (source.kind !== SURE)
         yield ['recover the source', { source: { kind: SURE, hasCollected: state.isSynced }, held: NEW }];
       yield* copies(state);
     },

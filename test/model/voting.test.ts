@@ -4,7 +4,7 @@ import { checkRules } from './check-rules.js';
 import { search } from './search.js';
 import { VOTING_RULES, votingModel } from './voting.js';
 import { GATE_RULES, gateModel } from './voting-gate.js';
-import { OLDER_SOURCE_RULES, SOURCE_RULES, sourceModel } from './voting-source.js';
+import { SOURCE_RULES, sourceModel } from './voting-source.js';
 
 for (const isThirdWitness of [true, false]) {
   const { states, violation, trace } = search(votingModel(isThirdWitness));
@@ -22,5 +22,4 @@ for (const rule of Object.keys(VOTING_RULES) as (keyof typeof VOTING_RULES)[]) {
 }
 
 checkRules(t, 'a majority recovers beside an outstanding promise', GATE_RULES, gateModel);
-checkRules(t, 'a source loses the slot after its report', SOURCE_RULES, (rule) => sourceModel(false, rule));
-checkRules(t, 'a source of an older release does', OLDER_SOURCE_RULES, (rule) => sourceModel(true, rule));
+checkRules(t, 'a source loses the slot after its report', SOURCE_RULES, sourceModel);

@@ -121,7 +121,7 @@ function linesOf(names: string, links: Record<string, ReportedMember[]>): string
   return brokenLinkLines(brokenLinks(reports));
 }
 
-t.test('a link is judged by the fields that the release reports', async (t) => {
+t.test('a link is judged by whether it works, and by its problem', async (t) => {
   const foreign = 'this node belongs to another cluster';
   const cases: [link: ReportedMember, label?: string][] = [
     [{}],
@@ -129,12 +129,12 @@ t.test('a link is judged by the fields that the release reports', async (t) => {
     [{ state: 'suspect', reachable: true }],
     [{ state: 'suspect', problem: '' }],
     [{ state: 'suspect', reachable: false }, 'network'],
-    [{ state: 'suspect', problem: 'connection closed' }, 'network'],
-    [{ state: 'faulty', problem: '' }, 'network'],
-    [{ state: 'faulty', problem: 'connect EHOSTUNREACH 10.0.0.2:7400' }, 'network'],
-    [{ state: 'faulty', problem: 'the TLS certificate of b:7400 has expired; renew it' }, 'TLS'],
-    [{ state: 'faulty', problem: 'the TLS handshake with b:7400 failed: read ECONNRESET' }, 'network'],
-    [{ state: 'unreachable', problem: foreign }, foreign],
+    [{ reachable: false, problem: 'connection closed' }, 'network'],
+    [{ reachable: false, problem: '' }, 'network'],
+    [{ reachable: false, problem: 'connect EHOSTUNREACH 10.0.0.2:7400' }, 'network'],
+    [{ reachable: false, problem: 'the TLS certificate of b:7400 has expired; renew it' }, 'TLS'],
+    [{ reachable: false, problem: 'the TLS handshake with b:7400 failed: read ECONNRESET' }, 'network'],
+    [{ reachable: false, problem: foreign }, foreign],
   ];
   for (const [link, label] of cases)
     t.strictSame(

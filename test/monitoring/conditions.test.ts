@@ -18,8 +18,7 @@ t.test('a score that cannot fall, because all peers are faulty, is no warning', 
 });
 
 const withPeer = (peer: ReportedMember, more: ReportedStatus): ReportedStatus => ({
-  featureLevel: { supported: 9 },
-  members: [{ name: 'c', state: 'faulty', ...peer }],
+  members: [{ name: 'c', state: 'faulty', reachable: peer.state === 'alive', ...peer }],
   ...more,
 });
 const linesOf = (status: ReportedStatus) => ownConditionTexts(status).join('\n');
@@ -27,7 +26,6 @@ const linesOf = (status: ReportedStatus) => ownConditionTexts(status).join('\n')
 t.test('a full node is advised to delete keys or add a node only if that helps', async (t) => {
   const [memory, disk] = [{ state: 'full' }, { state: 'full' }];
   const backlog = { members: ['c'], tombstones: 8000, hints: 1, outlook: 'excusal' };
-  const older = { featureLevel: { supported: 8 }, tombstones: { waiting: 5 } };
   const cases: [ReportedMember, ReportedStatus, advice: string[], line: RegExp][] = [
     [{ state: 'alive' }, { memory }, ['delete keys', 'add a node'], /--max-memory/],
     [{ share: 0 }, { disk }, ['delete keys', 'add a node'], /enlarge the disk/],
@@ -44,7 +42,6 @@ t.test('a full node is advised to delete keys or add a node only if that helps',
     [{}, { memory, backlog: { ...backlog, members: ['b', 'c'], full: ['b'] } }, [], /restart or remove c,/],
     [{ leaving: 'dead' }, { memory, backlog }, [], /wait for the rebalance/],
     [{ absence: 'excused' }, { memory }, ['delete keys'], /c is down; it is excused/],
-    [{}, { memory, ...older }, [], /5 tombstones .* below feature level 9/],
     [{}, { backlog }, [], /^c is down: start it.*$/],
   ];
   for (const [peer, more, advice, line] of cases) {
@@ -96,8 +93,8 @@ t.test('each state of a member has one word', async (t) => {
     [{ ...cutOff, state: 'suspect', absence: 'excused' }, undefined, 'down for 13 minutes'],
     [{ ...cutOff, outage: { forMs: 3 * 3_600_000, isPlanned: true } }, undefined, 'stopped for 3 hours'],
     // Without `outage`, `sinceMs` is the age of the failure detector's verdict, which for `unreachable` is still "alive".
-    [{ state: 'faulty', sinceMs: 90_000 }, undefined, 'down for at least 90 seconds'],
-    [{ state: 'unreachable', sinceMs: 90_000 }, undefined, 'down'],
+    [{ state: 'faulty', reachable: false, sinceMs: 90_000 }, undefined, 'down for at least 90 seconds'],
+    [{ state: 'unreachable', reachable: false, sinceMs: 90_000 }, undefined, 'down'],
   ];
   for (const [view, state, phrase] of cases) {
     const report = { name: 'c', address: '', ...(state && { status: { state } }) };

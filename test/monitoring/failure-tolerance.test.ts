@@ -14,7 +14,7 @@ const SILENT: Voter = { isLive: true, status: undefined };
 const RECOVERING_ODD = serving({ state: 'syncing', nonVoting: Uint8Array.of(0b1010) });
 const RECOVERING_EVEN = serving({ state: 'syncing', nonVoting: Uint8Array.of(0b0001) });
 const BEHIND_IN_ONE_PART = { epoch: 9, behindSince: [8, ...new Array<number>(15).fill(0)], returning: 1 };
-const older = (fields: object): Voter => serving({ nonVoting: undefined, ...fields });
+const plain = (fields: object): Voter => serving({ nonVoting: undefined, ...fields });
 
 interface Case {
   readonly name: string;
@@ -81,8 +81,8 @@ const CASES: readonly Case[] = [
   { name: 'one recovering, one down', voters: [UP, DOWN, RECOVERING_ODD], expected: [0, 2] },
   { name: 'two recovering different slots', voters: [UP, RECOVERING_EVEN, RECOVERING_ODD], expected: [0, 0] },
   {
-    name: 'an older release recovering',
-    voters: [UP, DOWN, older({ state: 'syncing' })],
+    name: 'a plain status, recovering',
+    voters: [UP, DOWN, plain({ state: 'syncing' })],
     expected: [0, 4096],
   },
   { name: 'a new owner has caught up', voters: [UP, UP, UP, UP], ...MOVED, expected: [1, 0] },
@@ -101,14 +101,14 @@ const CASES: readonly Case[] = [
   },
   { name: 'a new owner without a status', voters: [UP, UP, UP, SILENT], ...MOVED, expected: [0, 0] },
   {
-    name: 'an older release catching up',
-    voters: [DOWN, UP, UP, older({ move: { slotsComing: 1 } })],
+    name: 'a plain status, catching up',
+    voters: [DOWN, UP, UP, plain({ move: { slotsNonVoting: 1 } })],
     ...MOVED,
     expected: [0, 2048],
   },
   {
-    name: 'an older release that has caught up',
-    voters: [UP, UP, UP, older({ move: { slotsComing: 0 } })],
+    name: 'a plain status, caught up',
+    voters: [UP, UP, UP, plain({ move: { slotsNonVoting: 0 } })],
     ...MOVED,
     expected: [1, 0],
   },

@@ -3,7 +3,7 @@ import t from 'tap';
 import { readStatus } from '../../src/base/node-status.js';
 import { reportedFields } from '../../src/monitoring/overview-member.js';
 
-t.test('an older release lacks fields, and a field of the wrong type is left out', async (t) => {
+t.test('a missing field, or one of the wrong type, is left out', async (t) => {
   const status = {
     software: 'quoral/0.1.0',
     memory: { rssBytes: 5 },

@@ -159,7 +159,7 @@ t.test('a member without a memory limit is the fullest only if no member has one
   );
 });
 
-t.test('a sample of 0.6.0, or one with invalid usage, adds only its requests', async (t) => {
+t.test('a sample without valid usage adds only its requests', async (t) => {
   const [a, traffic] = [member(0), new ClusterTraffic()];
   a.use(0.4, 1, 2);
   gather(traffic, 1, { a });

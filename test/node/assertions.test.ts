@@ -4,7 +4,7 @@ import { assert, indefinite } from '../../src/base/errors.js';
 import { KEY_BYTES_MAX } from '../../src/base/limits.js';
 import { Agreement } from '../../src/membership/agreement.js';
 import { SlotOwners } from '../../src/membership/config/slot-owners.js';
-import { Vouching } from '../../src/replication/anti-entropy/vouching.js';
+import { SourceReports } from '../../src/replication/anti-entropy/vouching.js';
 import { HintCredit } from '../../src/replication/hints/hint-credit.js';
 import { HintSession } from '../../src/replication/hints/hint-session.js';
 import { RecoveryQuorum } from '../../src/replication/recovery/recovery-quorum.js';
@@ -120,7 +120,7 @@ const CASES: [
   ["a reader's resolution of an intent", Resolver.prototype, 'outcomeOf', meetIntent, ['a']],
   ["a reader's cleanup of a transaction", Resolver.prototype, 'cleanUp', meetIntent, ['a']],
   ['the transaction sweeper', Resolver.prototype, 'sweep', leaveIntents, ['a']],
-  ['an anti-entropy exchange', Vouching.prototype, 'confirm', loseDisk],
+  ['an anti-entropy exchange', SourceReports.prototype, 'split', loseDisk],
   ['the building of Merkle trees', SlotTrees.prototype, 'finishBuilding', crashWithData],
   ['a build of the ordered index', OrderedKeys.prototype, 'completeIndex', loseIndex],
   ['replica recovery', RecoveryQuorum.prototype, 'decide', loseDisk],

@@ -113,25 +113,3 @@ t.test('large values expire a few at a time', async (t) => {
   t.ok(large.every((key) => cluster.stored('b', key)?.tombstone));
   t.equal(Math.max(...calls.map(({ args }) => args[0].length)), 16);
 });
-
-t.test('peers without the feature get small rounds, and expired forms from anti-entropy', async (t) => {
-  const { call } = PeerLink.prototype;
-  const sent = { expiries: 0, slotsMax: 0 };
-  t.intercept(PeerLink.prototype, 'supports', { value: (rpc: PeerRpc) => rpc !== EXPIRE_SLOTS });
-  t.intercept(PeerLink.prototype, 'call', {
-    value(this: PeerLink, ...args: Parameters<PeerLink['call']>) {
-      if (args[0] === EXPIRE_SLOTS) sent.expiries++;
-      if (args[0] === COLLECT_PROMISE)
-        sent.slotsMax = Math.max(sent.slotsMax, (args[1] as RequestOf<typeof COLLECT_PROMISE>).slots.length);
-      return call.apply(this, args);
-    },
-  });
-  const cluster = await Cluster.formed({ options: { tombstoneGraceMs: GRACE_MS } });
-  await cluster.run(15_000);
-  const [deleted, expiring] = [keys('deleted', 500), keys('expiring', 500)];
-  await deleteAll(cluster, deleted);
-  await setAll(cluster, expiring, { ttlMs: 1000 });
-  await cluster.run(60_000);
-  t.equal(stored(cluster, [...deleted, ...expiring]), 0);
-  t.strictSame(sent, { expiries: 0, slotsMax: 32 });
-});

@@ -84,7 +84,7 @@ t.test(
 
 await testWithRelease(
   t,
-  '0.2.0',
+  '0.8.0',
   'a node with --bootstrap-expect joins through a member of the release',
   async (t, release) => {
     const cluster = await RealCluster.start(t, 1, [], join(release, 'dist/cli/kvd.js') as ProgramName);

@@ -8,7 +8,7 @@ import { type ProgramName, run, until } from './program.js';
 
 await testWithRelease(
   t,
-  '0.3.0',
+  '0.8.0',
   'health names TLS until the members trust each other',
   async (t, release) => {
     const cluster = await RealCluster.start(t, 2, [], join(release, 'dist/cli/kvd.js') as ProgramName);

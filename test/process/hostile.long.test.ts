@@ -12,12 +12,10 @@ import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
 import { encodeBody } from '../../src/wire/body.js';
 import {
   ERROR,
-  FREEZE,
   GET,
   HELLO,
   PING,
   PONG,
-  RELEASE,
   REPLICA_APPLY,
   REPLICA_READ,
   VALUE,
@@ -127,7 +125,7 @@ t.test('hostile clients', async (t) => {
 
   await attacked('peer messages from non-members are refused', async (t) => {
     const raw = await open(t);
-    const types = [REPLICA_APPLY, REPLICA_READ, REPLICA_SCAN.type, CONFIG_PUSH.type, FREEZE, RELEASE];
+    const types = [REPLICA_APPLY, REPLICA_READ, REPLICA_SCAN.type, CONFIG_PUSH.type];
     types.forEach((type, i) => {
       raw.frame({ type, id: i + 1, key: Buffer.from('key'), body: encodeBody({ epoch: 3 }) });
     });

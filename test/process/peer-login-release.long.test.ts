@@ -1,4 +1,4 @@
-/** `--auth-optional` with nodes of the last release, which know no peer login. */
+/** `--auth-optional` with nodes of the last release, which have no secret. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
@@ -9,7 +9,7 @@ import type { ProgramName } from './program.js';
 
 await testWithRelease(
   t,
-  '0.2.0',
+  '0.8.0',
   'a node with an optional secret joins, admits and links with the release',
   async (t, release) => {
     const program = join(release, 'dist/cli/kvd.js') as ProgramName;

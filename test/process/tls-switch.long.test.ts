@@ -10,7 +10,7 @@ import { Writers } from './writers.js';
 
 await testWithRelease(
   t,
-  '0.3.0',
+  '0.8.0',
   'restart with --tls-optional, move the clients, restart without it',
   async (t, release) => {
     const cluster = await RealCluster.start(t, 3, [], join(release, 'dist/cli/kvd.js') as `/${string}`);

@@ -47,8 +47,6 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
       isSelf: false,
       isLive: true,
       isSuspect: false,
-      canCompare: false,
-      canLookUp: false,
       outbox,
     },
     ...{ isConnecting: false, latencyMs: 1, unsureUntilMs: 0, replyTimes: new ReplyTimes(clock) },

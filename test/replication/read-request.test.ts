@@ -84,7 +84,8 @@ async function hedged() {
       error = message;
     },
   };
-  coordinator.get(keyRef('k'), 0, 1000, responder, 1);
+  // An explicit R keeps the read out of a batch.
+  coordinator.get(keyRef('k'), 2, 1000, responder, 1);
   await clock.advanceAsync(500);
   const { id } = sent()[0]!;
   return {

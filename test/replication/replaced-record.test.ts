@@ -30,6 +30,7 @@ const CASES: Record<string, readonly [Reply[], boolean]> = {
   'a tombstone that differs from the value only in its node': [[value(5, 2), tombstone(5, 3)], false],
   'a value and no record': [[value(5), tombstone(0)], true],
   'no record at all': [[tombstone(0), tombstone(0)], false],
+  'a tombstone and a value without a version': [[tombstone(6), value(0)], true],
 };
 
 for (const [name, [replies, expected]] of Object.entries(CASES))

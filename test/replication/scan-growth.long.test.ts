@@ -2,7 +2,6 @@
 import t, { type Test } from 'tap';
 import { loadKeyHasher } from '../../src/ring/hash.js';
 import { slotOf } from '../../src/ring/slot.js';
-import { ReplicaScan } from '../../src/service/cluster/replica-scan.js';
 import { EntryReader } from '../../src/storage/log/entry-reader.js';
 import { SCAN } from '../../src/wire/message-type.js';
 import { Cluster } from '../support/cluster.js';
@@ -102,20 +101,6 @@ t.test('a slot that changes between two pages is read again', async (t) => {
     if (page === 1) await cluster.until(client.delete(deleted));
   });
   t.strictSame(found, keys.slice(0, -1));
-});
-
-t.test('replicas of older releases, which ignore the end of a range, give the same keys', async (t) => {
-  const keys = keysIn(6, 150);
-  const cluster = await filled([...THREE, 'd', 'e'], keys);
-  const { onScan } = ReplicaScan.prototype;
-  ReplicaScan.prototype.onScan = function ({ to: _to, finishesSlot: _finishesSlot, ...known }) {
-    return onScan.call(this, known);
-  };
-  t.teardown(() => {
-    ReplicaScan.prototype.onScan = onScan;
-  });
-  t.strictSame(await redisScan(cluster), keys);
-  t.strictSame(await nativeScan(cluster), keys);
 });
 
 t.test('when a chosen replica stops answering, the page asks the others', async (t) => {

@@ -19,7 +19,7 @@ t.test('corrupt keys count against the size limit of a page', async (t) => {
     close: async () => {},
   };
   const store = { iterate: () => iterator } as unknown as RecordStore;
-  const bounds = { limit: 10_000, bytesMax: 64_000, values: false, takesDamaged: true };
+  const bounds = { limit: 10_000, bytesMax: 64_000, values: false };
   const request = { from: keys[0]!, prefix: new Uint8Array(0), ...bounds };
   const { damaged, upTo } = await scanRange(store, request, () => false);
   t.equal(damaged?.length, 9);
@@ -36,7 +36,7 @@ t.test('a run keeps no read buffer alive for the data that it omits', async (t) 
     const left = [...stored];
     const iterator = { next: async (count: number) => left.splice(0, count), close: async () => {} };
     const store = { iterate: () => iterator } as unknown as RecordStore;
-    const bounds = { limit: 100, bytesMax: 1 << 20, values, takesDamaged: true };
+    const bounds = { limit: 100, bytesMax: 1 << 20, values };
     const request = { from: new Uint8Array(2), prefix: Uint8Array.from(prefix), ...bounds };
     const { entries, damaged = [] } = await scanRange(store, request, () => isIntact);
     const buffers = new Set([...entries.flat(), ...damaged].map((bytes) => bytes.buffer));
@@ -56,7 +56,7 @@ t.test('a search among large values ends after a bounded number of bytes', async
     close: async () => {},
   };
   const store = { iterate: () => iterator } as unknown as RecordStore;
-  const bounds = { limit: 100, bytesMax: 1 << 20, values: false, takesDamaged: true };
+  const bounds = { limit: 100, bytesMax: 1 << 20, values: false };
   const { upTo } = await scanRange(
     store,
     { from: new Uint8Array(2), prefix: Uint8Array.of(7), ...bounds },

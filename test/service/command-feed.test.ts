@@ -14,7 +14,7 @@ function withPeer() {
   const outbox = { pendingBytes: 0 };
   const call = async (_rpc: unknown, { wanted = false, lines = '' }) =>
     sent.push(...(lines || `wanted: ${wanted}`).split('\n'));
-  const link = { isUp: true, generation: 1, supports: () => true, outbox, call } as unknown as Link;
+  const link = { isUp: true, generation: 1, outbox, call } as unknown as Link;
   const ports = { clock: { wallMs: () => 0 } as never, log: {} as never, flusher: { beforeFlush() {} } };
   const feed = new CommandFeed({ ...ports, name: 'a', links: () => [link] });
   const announce = () =>

@@ -27,7 +27,6 @@ function rig() {
     isUp: true,
     isLive: true,
     generation: 1,
-    supports: () => true,
     isClosed: false,
     heardAtMs: 0,
     rttMs: 1,

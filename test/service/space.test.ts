@@ -1,7 +1,6 @@
 /** Space reports on virtual clusters, with limits so low that a few thousand keys are sampled. */
 import t, { type Test } from 'tap';
 import { withGrowth } from '../../cli/text/space-text.js';
-import { PeerLink } from '../../src/links/peer-link.js';
 import type { SpaceReport } from '../../src/wire/requests/space.js';
 import { HttpRig } from '../gateway/http/rig.js';
 import type { ClusterOptions } from '../support/cluster.js';
@@ -100,16 +99,13 @@ await t.test('one cluster, as it fills', async (t) => {
     t.matchStrict((await space()).prefixes[0], { keysWithoutTtl: 2, bytesWithoutTtl });
   });
 
-  await t.test('other replicas answer for a member that is old, or freezes', async (t) => {
-    const { supports } = PeerLink.prototype;
-    t.teardown(() => void Object.assign(PeerLink.prototype, { supports }));
-    PeerLink.prototype.supports = function (rpc) {
-      return (this.name !== 'b' || rpc.feature !== 'space') && supports.call(this, rpc);
-    };
+  await t.test('other replicas answer for a member that is down, or freezes', async (t) => {
+    cluster.crash('b');
+    await cluster.run(100);
     cluster.pause('c');
     t.matchStrict(await space('prefix=cart:&db=0'), {
       total: { keys: 30, isExact: true },
-      warnings: [/^b was left out: it runs an older release; other/, /^c was left out/],
+      warnings: [/^b was left out: it is down or unreachable; other/, /^c was left out/],
     });
   });
 });

@@ -7,7 +7,7 @@ import { patch } from './planted/planted-bug.js';
 export interface Call {
   readonly rpc: PeerRpc;
   readonly to: string;
-  readonly request: { readonly task?: string; readonly vouch?: boolean };
+  readonly request: { readonly task?: string; readonly reported?: unknown };
 }
 
 /** @param before the RPC waits for its promise, and fails with it. @returns a function that ends the interception. */

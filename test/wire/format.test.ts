@@ -83,8 +83,6 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   FORM: 0x55,
   CONFIG_PUSH: 0x41,
   CONFIG_PULL: 0x42,
-  FREEZE: 0x43,
-  RELEASE: 0x44,
   PROBE: 0x45,
   PROBE_REQUEST: 0x46,
   GOSSIP: 0x47,

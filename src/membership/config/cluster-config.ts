@@ -33,8 +33,8 @@ export interface Member extends Share {
   readonly address: string;
   /**
    * The node number in the versions that the member issues. It is assigned to one identity and never reused, so neither
-   * another node nor a replacement can issue the same version. Absent for members created by 0.1.0, which use a hash of
-   * their name.
+   * another node nor a replacement can issue the same version. A stored member without one uses a hash of
+   * its name.
    */
   readonly number?: number;
   /** The target weight and zone, which take effect once the data has moved. Absent if no change is pending. */
@@ -83,7 +83,7 @@ export interface ClusterConfig {
   readonly redisBehavior?: '7.4';
 }
 
-/** Member numbers stay far below the name hashes that members created by 0.1.0 use instead. */
+/** Member numbers stay far below the name hashes that members without one use instead. */
 export const NUMBER_MAX = 0xffffff;
 export const IDENTITY_LENGTH_MAX = 64;
 const NAME_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
@@ -199,8 +199,8 @@ export function parseConfig(body: Body | undefined): ClusterConfig | undefined {
 }
 
 /**
- * Whether a configuration may have this `acceptors` field. Older versions drop the field when they parse a configuration,
- * so it must be absent at their levels, and a configuration that has lost it must not be used.
+ * Whether a configuration may have this `acceptors` field. A stored vote below its level must be proposed again
+ * unchanged, so the field stays absent there. From that level on, a configuration that has lost it must not be used.
  */
 export function areValidAcceptors(
   acceptors: unknown,

@@ -4,7 +4,7 @@
  * All proposers of an epoch must use the same acceptors, or their majorities could be disjoint. So the acceptors are a
  * function of the preceding configuration alone, and never of a node's version:
  *
- * - Below {@link STORED_ACCEPTORS_LEVEL} every node computes them by age. Older versions do so too: never change that rule.
+ * - Below {@link STORED_ACCEPTORS_LEVEL} every node computes them by age. Stored votes were cast by that rule: never change it.
  * - From that level on the configuration names them. Its proposer chooses them, spread over zones, and the other nodes
  *   only read the result. The first configuration has no proposer: each founder computes it (`founders.ts`), so another
  *   rule for that choice needs another feature level.

@@ -178,7 +178,6 @@ function doubtFindings(doubt: ReportedPart<'doubt'> | undefined): Finding[] {
   ];
 }
 
-/** Releases up to 0.7.0 report only how often they have met a corrupt record. */
 function corruptionFindings({ corruptRecords, corruption }: ReportedPart<'storage'> = {}): Finding[] {
   const pending = numberOf(corruption?.pending);
   if (numberOf(corruptRecords) === 0 || (pending === 0 && numberOf(corruption?.sinceMs) > CORRUPT_SHOWN_MS))

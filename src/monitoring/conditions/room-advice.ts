@@ -1,7 +1,6 @@
 /** Says what holds a node's memory or disk during an outage, and what gives it room (`src/docs/outages.md`). */
-import type { BacklogOutlook, ReportedPart, ReportedStatus } from '../../base/node-status.js';
+import type { BacklogOutlook, ReportedStatus } from '../../base/node-status.js';
 import { plural } from '../../base/quantity.js';
-import { ABSENCE_LEVEL } from '../../membership/config/feature-level.js';
 import { DOWN_STATES } from '../broken-links.js';
 import { bytes, isNumber, numberOf, text } from '../status-fields.js';
 import { type Finding, finding } from './kinds.js';
@@ -11,7 +10,6 @@ const OUTLOOKS: ReadonlyMap<unknown, string> = new Map(
   Object.entries({
     excusal: 'they are dropped automatically once the outage has lasted for --excuse-after',
     disabled: 'they stay, because --excuse-after is 0',
-    'feature-level': `they stay, because the cluster is below feature level ${ABSENCE_LEVEL}`,
     'no-majority': 'they stay, because too few other replicas are up',
     move: 'they stay until their slots have moved',
     link: 'they stay until the link works again',
@@ -21,7 +19,7 @@ const OUTLOOKS: ReadonlyMap<unknown, string> = new Map(
 
 /** A small backlog is normal during a restart, and matters only to a node that is low on room. */
 export function backlogFindings(status: ReportedStatus): Finding[] {
-  const backlog = backlogOf(status);
+  const { backlog } = status;
   const isLow = [status.memory, status.disk].some((each) => each?.state === 'low' || each?.state === 'full');
   if (backlog === undefined || !(isLow || backlog.isLarge === true)) return [];
   const { members = [], tombstones, hints, memoryBytes, outlook } = backlog;
@@ -37,7 +35,7 @@ export function backlogFindings(status: ReportedStatus): Finding[] {
  */
 export function roomAdvice(status: ReportedStatus, resource: 'disk' | 'memory', otherwise: string): string {
   const absent = absentMembers(status).join(', ');
-  const backlog = backlogOf(status);
+  const { backlog } = status;
   const full = backlog?.full ?? [];
   const down = backlog?.members?.filter((name) => !full.includes(name));
   if (full.length > 0 && down?.length === 0) {
@@ -66,13 +64,4 @@ function absentMembers({ members = [] }: ReportedStatus): string[] {
     .filter(({ share, leaving }) => share !== 0 && leaving !== 'dead')
     .filter(({ state, absence }) => absence !== undefined || DOWN_STATES.some((down) => down === state))
     .map(({ name }) => text(name));
-}
-
-/** Releases up to 0.5.0 report only their totals. */
-function backlogOf(status: ReportedStatus): ReportedPart<'backlog'> | undefined {
-  if (numberOf(status.featureLevel?.supported) >= ABSENCE_LEVEL) return status.backlog;
-  const members = absentMembers(status);
-  const tombstones = numberOf(status.tombstones?.waiting);
-  if (members.length === 0 || tombstones === 0) return undefined;
-  return { members, tombstones, hints: numberOf(status.hints?.hints), outlook: 'feature-level' };
 }

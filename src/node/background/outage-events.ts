@@ -26,7 +26,6 @@ const FREEZE_MS = 5000;
 const FREEZE_SHOWN_MS = 120_000;
 
 export const STOPPING = peerRpc('STOPPING', 0xbb, {
-  feature: 'events',
   request: s.map({ cause: s.where(s.string, ({ length }) => length <= CAUSE_LENGTH_MAX) }),
   reply: s.map({}),
 });
@@ -118,7 +117,7 @@ export class OutageEvents implements BackgroundTask {
   /** Does not wait for replies. A peer that misses the notice reports this node as down. */
   announceStop(cause: string): void {
     for (const link of this.#options.peers.links())
-      if (link.isUp && link.supports(STOPPING))
+      if (link.isUp)
         link
           .call(STOPPING, { cause: cause.slice(0, CAUSE_LENGTH_MAX) }, HEARTBEAT_INTERVAL_MS)
           .catch(() => {});
@@ -169,9 +168,12 @@ export class OutageEvents implements BackgroundTask {
     ) {
       contact.absence = hasMajority ? 'down' : 'unreached';
       const cause = reasonIn(link.problem) || 'it does not respond';
-      const remark = link.supports(STOPPING) ? ', and it announced no stop' : '';
       if (hasMajority)
-        log.audit(`${member} is down: ${cause}${remark}`, { event: 'down', member, incarnation });
+        log.audit(`${member} is down: ${cause}, and it announced no stop`, {
+          event: 'down',
+          member,
+          incarnation,
+        });
       else log.audit(`this node cannot reach ${member}: ${cause}`, { member });
     }
   }

@@ -109,7 +109,6 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
 
   #report(link: PeerLink): void {
     const { run } = this.#options.history;
-    // Version 0.1.0 does not support REMEMBER.
     link.call(REMEMBER, { run, step: this.#stored }, TIMEOUT_MS).catch((error) => {
       this.#options.log.debug('could not report the log position to a peer', {
         peer: link.name,

@@ -161,7 +161,7 @@ function unsyncedSteps(ports: RunPorts): number {
 
 /**
  * Without a run marker, the log ends with a graceful shutdown, or in the fsynced writes of a start.
- * A run of an older version kept no counter, and is judged by the boot id alone.
+ * A run whose marker lacks `isCounted` kept no counter, and is judged by the boot id alone.
  */
 function evidenceOfLastRun({ engine, bootId, commitCounters }: RunPorts): RunEvidence {
   const last = lastRun(engine);

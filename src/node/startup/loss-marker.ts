@@ -3,8 +3,7 @@
  * before anything else, even if its start or reopen then fails. It stays until `replication/recovery/recovering-slots.ts` has stored the
  * non-voting slots in its place.
  *
- * It holds one bit per slot, or nothing for all slots. For a full loss, one more byte follows the bits. An older release takes
- * that for a lost tail in all slots.
+ * It holds one bit per slot, or nothing for all slots. For a full loss, one more byte follows the bits.
  */
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { lossInRecovery } from '../../replication/recovery/recovering-slots.js';

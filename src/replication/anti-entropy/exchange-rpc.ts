@@ -15,7 +15,7 @@ import type { ExchangeTask } from './exchange-task.js';
 import { RPC_TIMEOUT_MS } from './limits.js';
 import type { KeyedRecord } from './packed.js';
 import { RECORDS_PUSH } from './rpcs.js';
-import type { Vouching } from './vouching.js';
+import type { SourceReports } from './vouching.js';
 
 /** The link to the other replica. */
 export interface ExchangePeer extends RpcPeer {
@@ -37,28 +37,28 @@ export class ExchangeRpc {
   readonly peer: ExchangePeer;
   readonly task: ExchangeTask;
   readonly #ports: ExchangeRpcPorts;
-  readonly #vouching: Vouching;
+  readonly #reports: SourceReports;
   readonly #generation: Generation;
   /** Approximate bytes sent and received. */
   bytesMoved = 0;
 
-  constructor(ports: ExchangeRpcPorts, peer: ExchangePeer, task: ExchangeTask, vouching: Vouching) {
-    this.#vouching = vouching;
+  constructor(ports: ExchangeRpcPorts, peer: ExchangePeer, task: ExchangeTask, reports: SourceReports) {
+    this.#reports = reports;
     this.peer = peer;
     this.task = task;
     this.#ports = ports;
     this.#generation = ports.storage.generation;
   }
 
-  /** Asks for the peer's hashes, keys or records of these slots. */
+  /** Asks for the peer's hashes, keys or records of these slots. A reply that does not vouch for the peer's report fails. */
   async read<Q, R extends { readonly vouched?: boolean | undefined }>(
     rpc: PeerRpc<Q, R>,
     slots: readonly Slot[],
     fields: Omit<Q, 'epoch' | 'task'>,
   ): Promise<R> {
-    const report = this.#vouching.fieldsFor(slots);
+    const report = this.#reports.fieldsFor(slots);
     const reply = await this.#request(rpc, { ...report, ...fields });
-    this.#vouching.onReply(report, reply.vouched === true);
+    if (report.reported !== undefined && reply.vouched !== true) throw this.malformedResponse(rpc);
     return reply;
   }
 

@@ -27,7 +27,7 @@ import type { LeafKeysPorts } from './leaf-keys.js';
 import type { SlotLeaves } from './packed.js';
 import { RecordMover, type RecordMoverPorts } from './record-mover.js';
 import { type Comparison, type LeafDifference, TreeComparison } from './tree-comparison.js';
-import { LOST_SLOT, type SlotReport, SourceReports, type Vouching } from './vouching.js';
+import { LOST_SLOT, type SlotReport, SourceReports } from './vouching.js';
 
 export type { ExchangePeer } from './exchange-rpc.js';
 export type { ExchangeDirection } from './key-comparison.js';
@@ -115,7 +115,7 @@ export interface ExchangeResult {
   readonly problem: string | undefined;
 }
 
-const NO_REPORTS: SourceReports = new SourceReports(new Map(), async () => NO_REPORTS);
+const NO_REPORTS = new SourceReports(new Map());
 
 /** Slots per batch of leaf and key comparisons. Must not exceed `SLOTS_MAX` in `limits.ts`. */
 const SLOTS_PER_BATCH = 64;
@@ -140,7 +140,6 @@ export async function exchange(
   if (ports.space.refusesCopies && options.vouched?.deadUpTo !== undefined && options.equalOnly !== true)
     await new ExchangeRun(ports, peer, { ...options, bulkCopy: false }, true).dropDead(slots).catch(onError);
   if (problem === undefined) await run.run(ascending(slots)).catch(onError);
-  await generation.guard(run.vouching.confirm()).catch(onError);
   return run.result(slots.length, problem, !generation.hasEnded);
 }
 
@@ -154,7 +153,7 @@ export function causeOfFailure({ unreadable, problem }: ExchangeResult, peer: st
 }
 
 class ExchangeRun {
-  readonly vouching: Vouching;
+  readonly #reports: SourceReports;
   readonly #ports: ExchangePorts;
   readonly #peer: ExchangePeer;
   readonly #options: ExchangeOptions;
@@ -174,9 +173,8 @@ class ExchangeRun {
     this.#ports = ports;
     this.#peer = peer;
     this.#options = options;
-    const vouching = (options.vouched?.reports ?? NO_REPORTS).begin();
-    this.vouching = vouching;
-    this.#rpc = new ExchangeRpc(ports, peer, options.task ?? 'antiEntropy', vouching);
+    this.#reports = options.vouched?.reports ?? NO_REPORTS;
+    this.#rpc = new ExchangeRpc(ports, peer, options.task ?? 'antiEntropy', this.#reports);
     this.#trees = new TreeComparison(ports.trees, ports.committer, this.#rpc);
     this.#mover = new RecordMover(ports, this.#rpc);
     const { direction = 'both', resync, onListed } = options;
@@ -184,7 +182,6 @@ class ExchangeRun {
     const rules = {
       direction,
       deadUpTo: (slot: Slot) => this.#deadUpTo(slot),
-      vouching,
       dropsOnly,
       resync,
       onListed,
@@ -196,7 +193,7 @@ class ExchangeRun {
   }
 
   async run(slots: readonly Slot[]): Promise<void> {
-    for (const group of this.vouching.split(slots)) if (group.length > 0) await this.#runGroup(group);
+    for (const group of this.#reports.split(slots)) if (group.length > 0) await this.#runGroup(group);
   }
 
   dropDead(slots: readonly Slot[]): Promise<void> {
@@ -204,7 +201,7 @@ class ExchangeRun {
   }
 
   #deadUpTo(slot: Slot): number {
-    const report = this.vouching.reportOn(slot);
+    const report = this.#reports.reportOn(slot);
     return report.kind === 'lost' ? 0 : (this.#options.vouched?.deadUpTo?.(slot, report) ?? 0);
   }
 
@@ -235,9 +232,7 @@ class ExchangeRun {
   }
 
   result(slotsCompared: number, problem: string | undefined, isLogged: boolean): ExchangeResult {
-    const finished = new Set(
-      [...this.#completed].filter((slot) => isLogged && this.vouching.isConfirmed(slot)),
-    );
+    const finished = new Set(isLogged ? this.#completed : []);
     return {
       slotsCompared,
       slotsDiffering: this.#differing,
@@ -247,7 +242,7 @@ class ExchangeRun {
       bytesMoved: this.#rpc.bytesMoved,
       completed: [...finished].filter((slot) => !this.#mover.failed.has(slot)),
       finished: [...finished],
-      reportOn: (slot) => (finished.has(slot) ? this.vouching.reportOn(slot) : LOST_SLOT),
+      reportOn: (slot) => (finished.has(slot) ? this.#reports.reportOn(slot) : LOST_SLOT),
       unreadable: this.#keys.unreadable,
       suspect: this.#suspect,
       unsettled: this.#unsettled,

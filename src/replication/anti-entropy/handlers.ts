@@ -75,7 +75,7 @@ export class AntiEntropyHandlers {
   async onDigest(request: RequestOf<typeof TREE_DIGEST>): Promise<ReplyOf<typeof TREE_DIGEST>> {
     requireEpochReached(request, this.#options.epoch());
     const { task, slots, digest } = request;
-    const vouched = this.vouchFor(request, slots);
+    const vouched = this.vouchFor(request);
     const { trees } = this.#options;
     const unbuilt = this.#unbuilt(task, slots);
     if (unbuilt.length === 0 && equalBytes(trees.digest(slots), digest)) {
@@ -92,7 +92,7 @@ export class AntiEntropyHandlers {
     const { task, slots, groups: masks } = request;
     if (slots !== undefined) {
       await scheduler.turn(task, { read: slots.length });
-      const vouched = this.vouchFor(request, slots);
+      const vouched = this.vouchFor(request);
       const groups = Buffer.concat(slots.map((slot) => trees.groups(slot)));
       return this.#onceLogged({ groups, unbuilt: this.#unbuilt(task, slots), ...vouched });
     }
@@ -102,7 +102,7 @@ export class AntiEntropyHandlers {
       masks.flatMap(({ slot, groups }) => bitsOf(groups).map((group) => trees.leaves(slot, group))),
     );
     const requested = masks.map(({ slot }) => slot);
-    const vouched = this.vouchFor(request, requested);
+    const vouched = this.vouchFor(request);
     return this.#onceLogged({ leaves, unbuilt: this.#unbuilt(task, requested), ...vouched });
   }
 
@@ -114,7 +114,7 @@ export class AntiEntropyHandlers {
     this.#checkStorage();
     const slots = leaves.map(({ slot }) => slot);
     this.requireResynced(slots);
-    const vouched = this.vouchFor(request, slots);
+    const vouched = this.vouchFor(request);
     const withRecords = request.records === true;
     // An unordered listing that has expired repeats its slot. Its successor is ordered, so that this happens once.
     const isUnordered = request.unordered === true && withRecords && cursor === 0;
@@ -129,7 +129,7 @@ export class AntiEntropyHandlers {
         ? withDeadline(this.#options.clock, PAGE_MS, (deadline) => listing.nextPage(undefined, deadline))
         : listing.nextPage();
     const page = await reading
-      .finally(() => this.vouchFor(request, slots))
+      .finally(() => this.vouchFor(request))
       .catch(async (error) => {
         await listing.close();
         throw error;
@@ -150,8 +150,8 @@ export class AntiEntropyHandlers {
     this.#checkStorage();
     const slots = keys.map(slotOfEngineKey);
     this.requireResynced(slots);
-    this.vouchFor(request, slots);
-    return { records: await this.#readRecords(task, keys), ...this.vouchFor(request, slots) };
+    this.vouchFor(request);
+    return { records: await this.#readRecords(task, keys), ...this.vouchFor(request) };
   }
 
   async #readRecords(task: ExchangeTask, keys: readonly Uint8Array[]): Promise<Uint8Array[]> {
@@ -202,8 +202,8 @@ export class AntiEntropyHandlers {
   }
 
   /** The initiator may remove what this node lacks, and this node may have lost data since it reported on the slots. */
-  vouchFor(request: VouchRequest, slots: readonly Slot[]): { readonly vouched?: true } {
-    return vouchFor(request, slots, this.#options.reportOn);
+  vouchFor(request: VouchRequest): { readonly vouched?: true } {
+    return vouchFor(request, this.#options.reportOn);
   }
 
   #validOrEmpty(engineKey: Uint8Array, record: Uint8Array | undefined): Uint8Array {

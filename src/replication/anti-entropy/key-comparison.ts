@@ -20,7 +20,6 @@ import type { KeyVersion, SlotLeaves } from './packed.js';
 import type { RecordApplier } from './record-applier.js';
 import type { RecordMover } from './record-mover.js';
 import { TREE_KEYS } from './rpcs.js';
-import type { Vouching } from './vouching.js';
 
 /** The direction of record transfers: from the peer, to the peer, or both. */
 export type ExchangeDirection = 'pull' | 'push' | 'both';
@@ -33,7 +32,6 @@ export interface ResyncOptions {
 interface ComparisonRules {
   readonly direction: ExchangeDirection;
   readonly deadUpTo: (slot: Slot) => number;
-  readonly vouching: Vouching;
   /** Fetch nothing. */
   readonly dropsOnly: boolean;
   readonly resync: ResyncOptions | undefined;
@@ -61,7 +59,6 @@ export class KeyComparison {
   readonly #mover: RecordMover;
   readonly #direction: ExchangeDirection;
   readonly #deadUpTo: ComparisonRules['deadUpTo'];
-  readonly #vouching: Vouching;
   readonly #dropsOnly: boolean;
   readonly #resync: ResyncOptions | undefined;
   readonly #onListed: ComparisonRules['onListed'];
@@ -76,7 +73,7 @@ export class KeyComparison {
     ports: KeyComparisonPorts,
     rpc: ExchangeRpc,
     mover: RecordMover,
-    { direction, deadUpTo, vouching, dropsOnly, resync, onListed }: ComparisonRules,
+    { direction, deadUpTo, dropsOnly, resync, onListed }: ComparisonRules,
     beforeNextPage: () => void,
   ) {
     this.#ports = ports;
@@ -84,7 +81,6 @@ export class KeyComparison {
     this.#mover = mover;
     this.#direction = direction;
     this.#deadUpTo = deadUpTo;
-    this.#vouching = vouching;
     this.#dropsOnly = dropsOnly;
     this.#resync = resync;
     this.#onListed = onListed;
@@ -180,7 +176,6 @@ export class KeyComparison {
   }
 
   async #drop(dead: readonly KeyVersion[]): Promise<void> {
-    await this.#vouching.confirm();
     await this.#resync?.beforeDrop(dead);
     this.#markDiffering(dead.map(({ engineKey }) => engineKey));
     for (const slot of await this.#ports.applier.dropDead(dead, this.#rpc.task)) this.#mover.failed.add(slot);

@@ -36,9 +36,9 @@ function packed<T>(
 }
 
 const slots = packed(unpackSlots, packSlots);
-/** In every request. An older node names no task, and paces its requests itself. */
+/** In every request. A task that this release lacks is paced as a move. */
 const exchange = { epoch: senderEpoch, task: s.fallback(s.oneOf(...EXCHANGE_TASKS), 'move'), ...vouchFields };
-/** In the replies to requests that repeat a report, unless the node is older than 0.8.0. */
+/** In the replies to requests that repeat a report. */
 const vouched = s.flag;
 
 /** The reply has either `same`, or `roots` and `unbuilt`. */
@@ -75,7 +75,7 @@ export const TREE_KEYS = peerRpc('TREE_KEYS', 0x63, {
     records: s.flag,
     cursor: s.lenient(s.count),
     from: s.optional(s.bytes),
-    /** With `cursor`: a page may be empty, and end where it began. Older nodes ignore it, like the next. */
+    /** With `cursor`: a page may be empty, and end where it began. */
     mayWait: s.flag,
     /** With `cursor` and `records`: the records of a slot may come in any order. */
     unordered: s.flag,

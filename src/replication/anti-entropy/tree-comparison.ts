@@ -44,7 +44,7 @@ export class TreeComparison {
   readonly #trees: SlotTrees;
   readonly #committer: Commits;
   readonly #rpc: ExchangeRpc;
-  /** The peer's number of records in differing slots, if {@link roots} asked for it. Older nodes do not report it. */
+  /** The peer's number of records in differing slots, if {@link roots} asked for it. */
   readonly peerRecords = new Map<Slot, number>();
 
   constructor(trees: SlotTrees, committer: Commits, rpc: ExchangeRpc) {

@@ -3,10 +3,11 @@
  *
  * A report says how complete the source's copy of a slot is. The source can lose the slot afterwards, by a purge, a power loss or an
  * operator's release, and would then list fewer keys. So each request repeats the report, and the source refuses it unless the report
- * still holds. An older release does not check that, so it is asked for a new report before its replies are relied on.
+ * still holds.
  */
-import { assert, definite, type KvError } from '../../base/errors.js';
+import { assert, definite } from '../../base/errors.js';
 import type { Slot } from '../../ring/slot.js';
+import { VOUCHED } from '../../wire/previous-release.js';
 import * as s from '../../wire/schema.js';
 import { slotSchema } from '../slot-schemas.js';
 
@@ -22,8 +23,6 @@ export interface SlotReport {
 export const LOST_SLOT: SlotReport = { kind: 'lost', collected: 0 };
 
 export const vouchFields = {
-  /** Releases 0.6.0 and 0.7.0 understand only this, and check that the slots are not lost. */
-  vouch: s.flag,
   /** Slot, kind and collected time. */
   reported: s.optional(s.array(s.tuple(slotSchema, s.oneOf('sure', 'weak'), s.count))),
 };
@@ -41,29 +40,22 @@ function stillHolds(earlier: SlotReport, current: SlotReport): boolean {
  * @returns the field with which the reply vouches. @throws KvError `SYNCING`.
  */
 export function vouchFor(
-  { vouch, reported }: VouchRequest,
-  slots: readonly Slot[],
+  { reported }: VouchRequest,
   reportOn: (slot: Slot) => SlotReport,
 ): { readonly vouched?: true } {
-  if (vouch === true && slots.some((slot) => reportOn(slot).kind === 'lost')) throw outdatedReport();
   if (reported === undefined) return {};
   if (reported.every(([slot, kind, collected]) => stillHolds({ kind, collected }, reportOn(slot))))
-    return { vouched: true };
-  throw outdatedReport();
+    return VOUCHED;
+  throw definite('SYNCING', 'the source may have lost records of these slots since its report');
 }
 
 /** A source's reports. They count for nothing by themselves: only the result of an exchange gives one out. */
 export class SourceReports {
   readonly #reports: ReadonlyMap<Slot, SlotReport>;
-  readonly #renew: (slots: readonly Slot[]) => Promise<SourceReports>;
 
-  /** @param reports without the lost slots. @param renew asks the source again. */
-  constructor(
-    reports: ReadonlyMap<Slot, SlotReport>,
-    renew: (slots: readonly Slot[]) => Promise<SourceReports>,
-  ) {
+  /** @param reports without the lost slots. */
+  constructor(reports: ReadonlyMap<Slot, SlotReport>) {
     this.#reports = reports;
-    this.#renew = renew;
   }
 
   isLost(slot: Slot): boolean {
@@ -73,27 +65,6 @@ export class SourceReports {
   /** For preparing the copy only. */
   claimsSure(slot: Slot): boolean {
     return this.#reports.get(slot)?.kind === 'sure';
-  }
-
-  /** For one exchange. */
-  begin(): Vouching {
-    return new Vouching(this.#reports, async (slots) => (await this.#renew(slots)).#reports);
-  }
-}
-
-/** The initiator's side of one exchange. */
-export class Vouching {
-  readonly #reports: ReadonlyMap<Slot, SlotReport>;
-  readonly #renew: (slots: readonly Slot[]) => Promise<ReadonlyMap<Slot, SlotReport>>;
-  /** The slots of the replies that did not vouch, until a later report has confirmed them. */
-  readonly #unconfirmed = new Set<Slot>();
-
-  constructor(
-    reports: ReadonlyMap<Slot, SlotReport>,
-    renew: (slots: readonly Slot[]) => Promise<ReadonlyMap<Slot, SlotReport>>,
-  ) {
-    this.#reports = reports;
-    this.#renew = renew;
   }
 
   /** The slots for which the source can vouch, and the lost ones. One of the latter would fail a whole vouched request. */
@@ -109,33 +80,11 @@ export class Vouching {
     });
     if (reported.length === 0) return {};
     assert(reported.length === slots.length, 'lost slots are requested separately');
-    return { vouch: true, reported };
+    return { reported };
   }
 
-  onReply({ reported = [] }: VouchRequest, hasVouched: boolean): void {
-    if (!hasVouched) for (const [slot] of reported) this.#unconfirmed.add(slot);
-  }
-
-  /** Call it before relying on the replies so far. @throws KvError if the source no longer confirms its report. */
-  async confirm(): Promise<void> {
-    if (this.#unconfirmed.size === 0) return;
-    const slots = [...this.#unconfirmed];
-    const current = await this.#renew(slots);
-    if (!slots.every((slot) => stillHolds(this.#reports.get(slot)!, current.get(slot) ?? LOST_SLOT)))
-      throw outdatedReport();
-    this.#unconfirmed.clear();
-  }
-
-  isConfirmed(slot: Slot): boolean {
-    return !this.#unconfirmed.has(slot);
-  }
-
-  /** The report that the replies about this slot count under, once they are {@link confirm}ed. */
+  /** The report that the replies about this slot have vouched for. */
   reportOn(slot: Slot): SlotReport {
     return this.#reports.get(slot) ?? LOST_SLOT;
   }
-}
-
-function outdatedReport(): KvError {
-  return definite('SYNCING', 'the source may have lost records of these slots since its report');
 }

@@ -171,7 +171,7 @@ export class Proposer extends Request {
     this.#succeed(step.found.version, false);
   }
 
-  /** The time of a flush's fence between the base and the ballot. Acceptors of release 0.6.0 name none, so this node's own count too. */
+  /** The time of a flush's fence between the base and the ballot. This node's own fences count too. */
   #fenceAbove(base: Version): number | undefined {
     const { fence, ballot } = this.#prepare;
     if (fence !== 0 && base.time <= fence) return fence;

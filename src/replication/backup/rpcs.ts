@@ -3,31 +3,25 @@ import { senderEpoch } from '../../wire/epoch.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 
-/** It also covers REPLICA_SCAN of a view. */
-const feature = 'backup';
 const backup = s.described('the request names no backup', s.string);
 const MALFORMED_REPLY = 'sent a malformed reply';
 
 export const BACKUP_HOLD = peerRpc('BACKUP_HOLD', 0x70, {
-  feature,
   request: s.map({ backup, epoch: senderEpoch }),
   reply: s.described(MALFORMED_REPLY, s.map({ voteless: s.array(s.count) })),
 });
 
 export const BACKUP_RESUME = peerRpc('BACKUP_RESUME', 0x71, {
-  feature,
   request: s.map({ backup }),
   reply: s.described(MALFORMED_REPLY, s.map({ versionTime: s.count })),
 });
 
 export const BACKUP_KEEP = peerRpc('BACKUP_KEEP', 0x72, {
-  feature,
   request: s.map({ backup, cursor: s.lenient(s.bytes) }),
   reply: s.empty,
 });
 
 export const BACKUP_RELEASE = peerRpc('BACKUP_RELEASE', 0x73, {
-  feature,
   request: s.map({ backup, takenAtMs: s.lenient(s.integer()) }),
   reply: s.empty,
 });

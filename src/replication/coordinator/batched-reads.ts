@@ -100,7 +100,7 @@ export class BatchedReads implements BatchListener {
     const startMs = nowMs - responder.terms.waitedMs;
     if (!hasLiveSelf(owners)) return this.#tryLookUp(key, owners, startMs, timeoutMs, responder, token);
     const peer = pickPeer(owners, undefined, this.#isExploring);
-    if (peer?.canCompare !== true) return false;
+    if (peer === undefined) return false;
     this.waiting++;
     this.#openFor(this.#comparisons, peer).add(key, startMs, timeoutMs, responder, token);
     return true;
@@ -118,7 +118,7 @@ export class BatchedReads implements BatchListener {
     if (responder.onWatermark !== undefined || expectedBytes > LOOKED_UP_BYTES_MAX) return false;
     const first = pickPeer(owners, undefined, this.#isExploring);
     const second = pickPeer(owners, first, this.#isExploring);
-    if (first?.canLookUp !== true || second?.canLookUp !== true) return false;
+    if (first === undefined || second === undefined) return false;
     const read = this.#remoteReads.take(key, startMs, timeoutMs, responder, token);
     this.waiting++;
     this.#openFor(this.#lookups, first).add(read, true);

@@ -112,7 +112,7 @@ export class Comparison extends ReadBatch {
     if (isProvisional(bytes, start)) {
       if (responder.onIntent === undefined) return false;
     } else if (isTombstone(bytes, start)) {
-      // A peer of 0.5.0 would confirm a shared version from another key's tombstone.
+      // Another key's tombstone may have the same version, so an individual read decides.
       if (isSharedVersion(node)) return false;
       if (responder.onWatermark !== undefined) watermark = held.watermarkOf(key.hashHi);
     }

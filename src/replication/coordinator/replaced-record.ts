@@ -17,7 +17,7 @@ export class ReplacedRecord {
     this.#node = 0;
   }
 
-  /** A value without a version, as older releases report it, cannot be ruled out and so counts as the newest. */
+  /** A value that is reported without its version cannot be ruled out and so counts as the newest. */
   onApplied({ existed, time, node }: Reply): void {
     const rank = existed && time === 0 ? Number.MAX_SAFE_INTEGER : time;
     if (compareVersions(rank, node, this.#time, this.#node) <= 0) return;

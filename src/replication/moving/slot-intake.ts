@@ -38,6 +38,7 @@ import { VOTES_KEY } from '../../storage/keyspace.js';
 import { readMetadata } from '../../storage/read-metadata.js';
 import type { Space } from '../../storage/space/space.js';
 import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
+import { BARRIER_CALLS } from '../../wire/previous-release.js';
 import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.js';
 import type { SlotReport } from '../anti-entropy/vouching.js';
 import {
@@ -296,7 +297,7 @@ export class SlotIntake {
     const { generation } = this.#options.storage;
     const isFirst = !this.#comparedSinceCutover.has(peer.name);
     const slots = isFirst ? all : all.slice(0, CATCH_UP_SLOTS_MAX);
-    const answer = await requestReports(peer, state.epoch, slots, { calls: true });
+    const answer = await requestReports(peer, state.epoch, slots, BARRIER_CALLS);
     const { reports, hasUnlistedPromises, promisesOn } = answer;
     const kept = new Set(slots.filter((slot) => this.#wasOwner(slot)));
     const deadUpTo = (slot: Slot, { collected }: SlotReport): number => (kept.has(slot) ? 0 : collected);

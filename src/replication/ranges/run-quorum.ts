@@ -18,7 +18,7 @@ export interface RangePlacement<Member = RangeMember> {
 export interface VotingRun {
   /** The slots on which the run does not count. */
   readonly nonVoting: ReadonlySet<number>;
-  /** The member's count of tombstone collections, after the run. Older nodes omit it. */
+  /** The member's count of tombstone collections, after the run. */
   readonly collections?: number | undefined;
 }
 

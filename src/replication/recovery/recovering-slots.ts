@@ -18,6 +18,7 @@ import type { CommitWriter } from '../../storage/commit/group-committer.js';
 import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
 import { epochMismatch } from '../../wire/epoch.js';
 import type { ReplyOf } from '../../wire/peer-rpc.js';
+import { OLD_RECORDS } from '../../wire/previous-release.js';
 import { LOST_SLOT, type SlotReport, type SourceReports } from '../anti-entropy/vouching.js';
 import type { Coordinator } from '../coordinator.js';
 import { isBehind, isReplicaOf, type Placement, type ReplicaPeer, replicaSets } from '../peer.js';
@@ -373,7 +374,7 @@ export class RecoveringSlots {
     return {
       slots,
       weak,
-      hasOldRecords: true,
+      ...OLD_RECORDS,
       collected,
       watermarks,
       promising,

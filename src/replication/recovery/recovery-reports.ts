@@ -24,16 +24,15 @@ export const BARRIER = peerRpc('BARRIER', 0x67, {
     /** Without those that the peer has lost. */
     slots: s.fallback(slotList, []),
     weak: markedSlots,
-    /** A node of version 0.1.0 omits this field. */
     collected: s.fallback(s.array(s.count), []),
     watermarks: s.lenient(s.array(s.count)),
     /** Slot, epoch and horizon. */
     exclusions: s.optional(s.array(s.tuple(slotSchema, s.count, s.count), SLOT_COUNT)),
     promising: markedSlots,
     promisingBefore: markedSlots,
-    /** `collected` is valid for the weak slots too. Before 0.8.0, only a new fork sets it. */
+    /** Always set: `collected` is valid for the weak slots too. */
     hasOldRecords: s.flag,
-    /** Missing if the list is too long, or from an older release. */
+    /** Missing if the list is too long. */
     promises: s.lenient(s.array(promiseSchema)),
   }),
 });
@@ -70,8 +69,7 @@ export async function requestReports(
   more: { readonly calls?: true } = {},
 ): Promise<RecoveryReports> {
   const response = await peer.call(BARRIER, { epoch, slots, ...more }, TIMEOUT_MS);
-  const renew = async (again: readonly Slot[]) => (await requestReports(peer, epoch, again)).reports;
-  return { ...detailsOf(response), reports: new SourceReports(slotReportsOf(response), renew) };
+  return { ...detailsOf(response), reports: new SourceReports(slotReportsOf(response)) };
 }
 
 function slotReportsOf(response: ReplyOf<typeof BARRIER>): Map<Slot, SlotReport> {
@@ -79,8 +77,7 @@ function slotReportsOf(response: ReplyOf<typeof BARRIER>): Map<Slot, SlotReport>
   return new Map(
     response.slots.map((slot, i) => {
       const kind = weak.has(slot) ? 'weak' : 'sure';
-      const provesDeletes = kind === 'sure' || response.hasOldRecords === true;
-      return [slot, { kind, collected: provesDeletes ? (response.collected[i] ?? 0) : 0 }];
+      return [slot, { kind, collected: response.collected[i] ?? 0 }];
     }),
   );
 }

@@ -91,7 +91,6 @@ export class VersionAudit {
       limit,
       bytesMax: BYTES_MAX,
       values: false,
-      takesDamaged: true,
       isAudit: true,
     };
     try {

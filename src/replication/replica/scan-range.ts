@@ -1,8 +1,7 @@
 /** The replica's side of a scan: a bounded run of its records, ordered by slot and key. */
 
-import { compareBytes, copyBytes, hasPrefix, latin1 } from '../../base/bytes.js';
+import { copyBytes, hasPrefix, latin1 } from '../../base/bytes.js';
 import { hasUserPrefix } from '../../base/databases.js';
-import { definite } from '../../base/errors.js';
 import type { EngineIterator } from '../../ports/storage-engine.js';
 import { isInPart } from '../../ring/scan-position.js';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
@@ -152,8 +151,6 @@ class Run {
     this.#slot = slotOfEngineKey(key);
     if (!this.#isWanted(key)) return undefined;
     if (!this.#isIntact(key, record)) {
-      // End the run before the corrupt record, or fail if it is the first.
-      if (!request.takesDamaged) return requireProgress(request, key);
       this.damaged.push(copyBytes(key));
       this.#bytes += key.length;
       return this.#bytes > request.bytesMax ? after(key) : undefined;
@@ -168,9 +165,4 @@ class Run {
     else this.entries.push([key, record]);
     return undefined;
   }
-}
-
-function requireProgress(request: ScanRangeRequest, key: Uint8Array): Uint8Array {
-  if (compareBytes(key, request.from) > 0) return key;
-  throw definite('STORAGE_FAILED', 'a record stored on this replica fails its checksum');
 }

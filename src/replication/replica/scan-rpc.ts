@@ -31,13 +31,13 @@ export const REPLICA_SCAN = peerRpc('REPLICA_SCAN', 0x52, {
     epoch: senderEpoch,
     /** The engine key (slot and key) to start at, inclusive. */
     from: positionSchema,
-    /** The engine key to end before. Like `finishesSlot`, it only saves work, and older nodes ignore it. */
+    /** The engine key to end before. Like `finishesSlot`, it only saves work. */
     to: end,
     /** Only keys with this prefix are returned. */
     prefix: s.fallback(s.bytes, new Uint8Array(0)),
-    /** The prefix applies to the user keys of all databases. Older nodes ignore it, and have only database 0. */
+    /** The prefix applies to the user keys of all databases. */
     inAnyDatabase: s.flag,
-    /** Only keys under these watched prefixes are needed. Older nodes ignore it. */
+    /** Only keys under these watched prefixes are needed. */
     watched: s.optional(s.array(s.bytes, LISTED_PREFIXES_MAX)),
     /** Only the keys of this part of a slot are needed. */
     part: s.optional(s.map({ slot: s.integer(0, SLOT_COUNT - 1), from: tag, to: tag })),
@@ -54,8 +54,8 @@ export const REPLICA_SCAN = peerRpc('REPLICA_SCAN', 0x52, {
     backup: s.lenient(s.string),
     /** With `backup`: return only the system key at `from`, wherever the view has been read up to. */
     isLookup: s.flag,
-    /** The coordinator accepts a list of keys with corrupt records. Nodes of version 0.1.0 do not. */
-    takesDamaged: s.fallback(s.boolean, false),
+    /** Always set between nodes, and never read. */
+    takesDamaged: s.flag,
   }),
   reply: s.described(
     'malformed scan response from a replica',
@@ -67,7 +67,7 @@ export const REPLICA_SCAN = peerRpc('REPLICA_SCAN', 0x52, {
       voteless: s.optional(s.array(s.number)),
       /** Engine keys in the run whose records are corrupt. The replica does not vote on them. */
       damaged: s.optional(s.array(engineKey)),
-      /** See `SlotWatermarks.collections`. Older nodes omit it. */
+      /** See `SlotWatermarks.collections`. */
       collections: s.optional(s.count),
     }),
   ),

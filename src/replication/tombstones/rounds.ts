@@ -31,7 +31,7 @@ export async function expiryRound(
 ): Promise<number> {
   const { epoch } = round.placement;
   const calls = slotsByPeer(round, slots)
-    .filter(([peer]) => peer.isLive && peer.supports(EXPIRE_SLOTS))
+    .filter(([peer]) => peer.isLive)
     .map(([peer, shared]) =>
       peer.call(EXPIRE_SLOTS, { epoch, slots: shared, untilMs: shared.map(() => untilMs) }, RPC_TIMEOUT_MS),
     );

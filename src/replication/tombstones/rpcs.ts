@@ -29,9 +29,7 @@ export const COLLECT_EXCLUDE = peerRpc('COLLECT_EXCLUDE', 0xbe, {
   reply: s.map({ slots: round.slots }),
 });
 
-/** A peer without the feature also refuses GC rounds of more than 64 slots, and reads every slot that it collects. */
 export const EXPIRE_SLOTS = peerRpc('EXPIRE_SLOTS', 0x6f, {
-  feature: 'expire',
   request: s.where(
     s.map({ ...round, untilMs: s.array(s.count) }),
     ({ slots, untilMs }) => untilMs.length === slots.length,

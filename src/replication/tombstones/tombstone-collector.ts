@@ -75,8 +75,6 @@ const RECORDS_PER_ROUND = 4096;
 const KEY_BYTES_PER_ROUND = 512 * 1024;
 /** This many reads in search of tombstones count as one record. */
 const READS_PER_RECORD = 8;
-/** Slots per pass if a replica is of an older release, which reads them whole and without pauses. */
-const SLOTS_PER_OLD_PASS = 32;
 /** The minimum time between two attempts to collect a slot. */
 const BACKOFF_MS = 5000;
 /** A record must have been expired for this long before it is turned into a tombstone. */
@@ -198,7 +196,6 @@ export class TombstoneCollector {
     const untilMs = this.#expiredUntilMs();
     const toExpire: DueSlot[] = [];
     const toCollect: DueSlot[] = [];
-    let hasOldPeer = false;
     let waitsFor = '';
     for (let [slot, searched] = [0 as Slot, dueIndex.searched]; slot < SLOT_COUNT; slot++) {
       if (dueIndex.searched - searched > SEARCHED_PER_STEP) {
@@ -219,14 +216,11 @@ export class TombstoneCollector {
       if (old === 0 || absent !== undefined || isMoving(placement, slot)) continue;
       const due = trees.tombstonesUpTo(slot, horizon);
       toCollect.push({ slot, records: due === undefined ? records : Math.max(due, old / READS_PER_RECORD) });
-      hasOldPeer ||= collectorsOf(placement, slot).some(
-        ({ name }) => this.#options.peer(name)?.supports(EXPIRE_SLOTS) === false,
-      );
     }
     this.#waitsFor = waitsFor;
     // The slots that have waited longest come first.
     toCollect.sort((a, b) => this.#backoffUntilMs[a.slot]! - this.#backoffUntilMs[b.slot]!);
-    return { toExpire, toCollect: hasOldPeer ? toCollect.slice(0, SLOTS_PER_OLD_PASS) : toCollect };
+    return { toExpire, toCollect };
   }
 
   /** Nothing expires in the background while the time is unknown. */

@@ -128,7 +128,7 @@ export class BackupIntents {
   /** @throws KvError if the member's view does not count for this key. */
   async #lookUp(member: RangeMember, from: Uint8Array, values: boolean): Promise<Uint8Array | undefined> {
     if (!member.isLive) throw definite('CONNECT_FAILED', 'it is down, or has no view');
-    const range = { from, to: after(from), prefix: NO_PREFIX, limit: 1, bytesMax: 1, takesDamaged: true };
+    const range = { from, to: after(from), prefix: NO_PREFIX, limit: 1, bytesMax: 1 };
     const {
       entries,
       voteless = [],

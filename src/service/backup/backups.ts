@@ -10,7 +10,7 @@ import { FIELD_ORDER_LEVEL } from '../../membership/config/feature-level.js';
 import { randomId } from '../../ports/random-id.js';
 import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
 import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.js';
-import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE } from '../../replication/backup/rpcs.js';
+import { BACKUP_KEEP, BACKUP_RELEASE } from '../../replication/backup/rpcs.js';
 import type { Placement } from '../../replication/peer.js';
 import { scanPage } from '../../replication/ranges/by-slot/scan-page.js';
 import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
@@ -230,8 +230,8 @@ export class Backups implements BackupMembers {
   problemOf(name: string): string | undefined {
     const { self, peers } = this.#parts;
     const link = peers.get(name);
-    if ((name === self.name ? self : link)?.isLive !== true) return 'is down, or its storage has failed';
-    return link?.supports(BACKUP_HOLD) === false ? 'runs a release without backups' : undefined;
+    const isLive = (name === self.name ? self : link)?.isLive === true;
+    return isLive ? undefined : 'is down, or its storage has failed';
   }
 
   call<Q, R>(name: string, rpc: PeerRpc<Q, R>, request: NoInfer<Q>, timeoutMs: number): Promise<R> {

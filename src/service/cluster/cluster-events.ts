@@ -9,7 +9,6 @@ import { handle, peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 
 export const EVENT_HISTORY = peerRpc('EVENT_HISTORY', 0xba, {
-  feature: 'events',
   request: s.map({}),
   reply: s.map({ events: s.array(RECORDED_EVENT, HISTORY_MAX) }),
 });

@@ -3,8 +3,6 @@ import { latin1, latin1Bytes } from '../../base/bytes.js';
 import { peerRpc } from '../../wire/peer-rpc.js';
 import * as s from '../../wire/schema.js';
 
-const feature = 'monitor';
-
 /** Monitors receive the lines unchanged, so a control character could break their protocol. */
 const lines = s.where(
   s.convert(s.bytes, (bytes) => latin1(bytes), latin1Bytes),
@@ -12,13 +10,11 @@ const lines = s.where(
 );
 
 export const MONITOR_INTEREST = peerRpc('MONITOR_INTEREST', 0xb8, {
-  feature,
   request: s.map({ wanted: s.boolean }),
   reply: s.empty,
 });
 
 export const MONITOR_LINES = peerRpc('MONITOR_LINES', 0xb9, {
-  feature,
   request: s.map({ lines }),
   reply: s.empty,
 });

@@ -19,13 +19,11 @@ export const HOLDER = s.map({
 });
 
 export const LOAD_TABLE = peerRpc('LOAD_TABLE', 0xbc, {
-  feature: 'top',
   request: s.map({ by: s.oneOf(...DIMENSIONS), windowMs: s.integer(1, WINDOW_MS_MAX) }),
   reply: NODE_LOAD,
 });
 
 export const LOAD_WAITS = peerRpc('LOAD_WAITS', 0xbd, {
-  feature: 'top',
   request: s.map({ keys }),
   reply: s.map({
     waited: s.array(s.tuple(s.string, s.count), WAITED_KEYS_MAX),

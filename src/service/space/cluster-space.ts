@@ -73,7 +73,6 @@ export class ClusterSpace {
     const absent = new Map<string, string>();
     for (const link of peers.links()) {
       if (!link.isLive) absent.set(link.name, 'it is down or unreachable');
-      else if (!link.supports(SURVEY_SPACE)) absent.set(link.name, 'it runs an older release');
     }
     return askOneReplicaEach(coordinator.placement, slots, absent, ask);
   }

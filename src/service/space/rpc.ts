@@ -8,8 +8,6 @@ import { LIST_LIMIT_MAX } from '../../wire/requests/list.js';
 import { databaseNumber, delimiterSet, keyPrefix, LARGEST_KEYS } from '../../wire/requests/space.js';
 import * as s from '../../wire/schema.js';
 
-const feature = 'space';
-
 const slots = s.array(
   s.matching((wire): wire is Slot => typeof wire === 'number' && isSlot(wire)),
   SLOT_COUNT,
@@ -20,7 +18,6 @@ const amount = s.where(s.number, (value) => value >= 0 && Number.isFinite(value)
 const sums = s.tuple(amount, amount, amount, amount, amount);
 
 export const SURVEY_SPACE = peerRpc('SURVEY_SPACE', 0xb4, {
-  feature,
   mayWait: true,
   request: s.map({
     slots,
@@ -53,7 +50,6 @@ export type Survey = ReplyOf<typeof SURVEY_SPACE>;
 export type SpaceQuery = Omit<SurveyRequest, 'slots'>;
 
 export const VALUE_SIZES = peerRpc('VALUE_SIZES', 0xb5, {
-  feature,
   request: s.map({ keys: s.array(keyPrefix, LIST_LIMIT_MAX) }),
   reply: s.map({ skipped: slots, sizes: s.array(s.nullable(s.count)) }),
 });

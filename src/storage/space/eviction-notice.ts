@@ -2,7 +2,7 @@
 
 /**
  * `working`: eviction makes room when needed. `exhausted`: it finds no key to evict. `none`: it is off, paused or failing. `files`: it
- * is not working, and the disk's shortage is one of data files. Releases before 0.8.0 read that as `none`.
+ * is not working, and the disk's shortage is one of data files.
  */
 const OUTLOOKS = ['none', 'working', 'exhausted', 'files'] as const;
 export type EvictionOutlook = (typeof OUTLOOKS)[number];

@@ -94,7 +94,6 @@ export class Running {
     });
   }
 
-  /** An older member ignores `releasing`, and finishes the transaction too. */
   async onAwait(id: TransactionId): Promise<Reply> {
     const name = latin1(id);
     const own = this.#own.get(name);

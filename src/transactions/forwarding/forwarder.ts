@@ -75,8 +75,7 @@ export class Forwarder {
   targetOf(job: Job<unknown>, hashes: readonly number[]): RemotePeer | undefined {
     const { contention } = this.#parts;
     if (!job.mayBeForwarded || !contention.isContended(hashes)) return undefined;
-    const { arbiter } = contention.members;
-    return arbiter?.supports(FORWARD) ? arbiter : undefined;
+    return contention.members.arbiter;
   }
 
   /**

@@ -20,8 +20,6 @@ export const ticketSchema = s.tuple(s.string, s.integer(1), s.integer(1));
 export type Ticket = s.Infer<typeof ticketSchema>;
 
 export const FORWARD = peerRpc('FORWARD', 0x7e, {
-  // Only a run shows which commands a script calls. An older member would fail the newer ones, and commit the rest.
-  feature: 'commands-8',
   mayWait: true,
   request: s.map({
     call: s.string,

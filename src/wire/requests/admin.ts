@@ -91,7 +91,7 @@ export const LOCATE_RPC = {
   request: ring,
   reply: s.map({
     self: s.string,
-    run: s.lenient(s.string),
+    run: s.string,
     running: s.fallback(s.validItems(s.map({ name: s.fallback(s.string, ''), address: s.string })), []),
   }),
 };

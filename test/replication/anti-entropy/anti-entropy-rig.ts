@@ -230,10 +230,7 @@ export class Side implements ExchangePeer {
   /** Its reports as of now. */
   reports(): SourceReports {
     const reports = ALL_SLOTS.map((slot) => [slot, this.reportOn(slot)] as const);
-    return new SourceReports(new Map(reports.filter(([, { kind }]) => kind !== 'lost')), async () => {
-      this.asked.push('BARRIER');
-      return this.reports();
-    });
+    return new SourceReports(new Map(reports.filter(([, { kind }]) => kind !== 'lost')));
   }
 
   /** Has it collected tombstones up to this time. @returns the options of an exchange that relies on that. */

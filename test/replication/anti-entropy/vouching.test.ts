@@ -25,42 +25,39 @@ async function pair(): Promise<[Side, Side]> {
   return [here, there];
 }
 
-/** Like release 0.5.0, it ignores the report in a request. */
-function makeOlder(side: Side): void {
-  const answer = side.answer.bind(side);
-  side.answer = (type, { vouch: _vouch, reported: _reported, ...body }: Body) => answer(type, body);
-}
-
 t.test('a source whose report still holds counts, and its lack of a key removes the record', async (t) => {
-  for (const isOlder of [false, true]) {
-    const [here, there] = await pair();
-    if (isOlder) makeOlder(there);
-    const result = await here.exchange(there, { ...PULL, vouched: there.vouchesUpTo(10) }, SLOTS);
-    t.strictSame(here.times(['mine', 'theirs']), [0, 6]);
-    t.strictSame(SLOTS.map(result.reportOn), Array(2).fill({ kind: 'sure', collected: 10 }));
-    t.equal(there.asked.includes('BARRIER'), isOlder, 'only an older source is asked again');
-  }
+  const [here, there] = await pair();
+  const result = await here.exchange(there, { ...PULL, vouched: there.vouchesUpTo(10) }, SLOTS);
+  t.strictSame(here.times(['mine', 'theirs']), [0, 6]);
+  t.strictSame(SLOTS.map(result.reportOn), Array(2).fill({ kind: 'sure', collected: 10 }));
+});
+
+t.test('a reply that does not vouch neither counts nor causes a removal', async (t) => {
+  const [here, there] = await pair();
+  const answer = there.answer.bind(there);
+  there.answer = (type, { reported: _reported, ...body }: Body) => answer(type, body);
+  const result = await here.exchange(there, { ...PULL, vouched: there.vouchesUpTo(10) }, SLOTS);
+  t.strictSame([result.completed, here.times(['mine'])], [[], [5]]);
+  t.matchStrict(result.problem, /malformed response to TREE_DIGEST/);
 });
 
 t.test('a source that has lost something since its report neither counts nor causes a removal', async (t) => {
-  for (const isOlder of [false, true])
-    for (const [name, loss] of Object.entries(LOSSES))
-      for (const rpc of [TREE_DIGEST, TREE_LEAVES, TREE_KEYS, RECORDS]) {
-        const [here, there] = await pair();
-        if (isOlder) makeOlder(there);
-        const vouched = there.vouchesUpTo(10);
-        there.interfere = (type, answer) => {
-          if (type === rpc.type) there.reportOn = () => loss;
-          return answer();
-        };
-        const { completed, reportOn } = await here.exchange(there, { ...PULL, vouched }, SLOTS);
-        t.strictSame(
-          [completed.includes(slotOfKey('theirs')), reportOn(slotOfKey('theirs')), here.times(['mine'])],
-          // RECORDS follows a listing that did vouch for the lack of the key.
-          [false, LOST_SLOT, [rpc === RECORDS ? 0 : 5]],
-          `${isOlder ? 'an older' : 'a'} source loses ${name} before ${rpc.name}`,
-        );
-      }
+  for (const [name, loss] of Object.entries(LOSSES))
+    for (const rpc of [TREE_DIGEST, TREE_LEAVES, TREE_KEYS, RECORDS]) {
+      const [here, there] = await pair();
+      const vouched = there.vouchesUpTo(10);
+      there.interfere = (type, answer) => {
+        if (type === rpc.type) there.reportOn = () => loss;
+        return answer();
+      };
+      const { completed, reportOn } = await here.exchange(there, { ...PULL, vouched }, SLOTS);
+      t.strictSame(
+        [completed.includes(slotOfKey('theirs')), reportOn(slotOfKey('theirs')), here.times(['mine'])],
+        // RECORDS follows a listing that did vouch for the lack of the key.
+        [false, LOST_SLOT, [rpc === RECORDS ? 0 : 5]],
+        `a source loses ${name} before ${rpc.name}`,
+      );
+    }
 });
 
 t.test('equal trees count only if the reply vouches for them', async (t) => {

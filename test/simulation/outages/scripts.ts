@@ -198,7 +198,7 @@ export const sourceLosesData = scripted(async (s) => {
   await s.outage();
   const mend = s.lose(({ rpc, to }) => rpc === BARRIER && to !== 'a');
   loseRepairs(s);
-  const listing = s.delay(({ request }) => request.vouch === true);
+  const listing = s.delay(({ request }) => request.reported !== undefined);
   await s.start('c');
   await cluster.eventually(() => listing.isReached);
   cluster.crash('a');

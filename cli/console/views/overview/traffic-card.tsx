@@ -1,7 +1,6 @@
 /** The charts of requests and latency, for all operations or one, of CPU and memory, and the same values as a table. */
 import { useState } from 'preact/hooks';
 import type { Overview, Traffic } from '../../../../src/base/overview.js';
-import { plural } from '../../format.js';
 import { formatLatency, formatRate } from '../../live/figures.js';
 import { Button } from '../../ui/button.js';
 import { Card } from '../../ui/card.js';
@@ -23,7 +22,7 @@ const OPERATIONS: Readonly<Record<Operation, string>> = {
 /** A young cluster's history fills the chart sooner if the axis starts this short. */
 const MINUTES_MIN = 2;
 
-export function TrafficCard({ overview: { traffic, members } }: { overview: Overview }) {
+export function TrafficCard({ overview: { traffic } }: { overview: Overview }) {
   const [operation, setOperation] = useState<Operation>('all');
   const [isTable, setTable] = useState(false);
   const { startMs, stepMs, usage = [] } = traffic;
@@ -46,8 +45,6 @@ export function TrafficCard({ overview: { traffic, members } }: { overview: Over
   const isIdle = requestsPerSecond.every((rate) => rate === 0);
   const waiting = timesMs.length === 0 ? `The first values take ${stepMs / 1000} s` : undefined;
   const empty = waiting ?? (isIdle ? 'No requests in this period' : undefined);
-  const uncounted = members.filter(({ version, load }) => version !== undefined && load === undefined).length;
-  const omission = uncounted === 0 ? '' : `, without ${plural(uncounted, 'member')} on an older release`;
   const columns: Column<number>[] = [
     { header: 'Time', cell: (i) => new Date(timesMs[i]!).toLocaleTimeString() },
     ...rates.map(({ label, values }) => ({
@@ -81,7 +78,7 @@ export function TrafficCard({ overview: { traffic, members } }: { overview: Over
   return (
     <Card
       title="Traffic"
-      note={`Last ${minutes} minutes in steps of ${stepMs / 1000} s${omission}`}
+      note={`Last ${minutes} minutes in steps of ${stepMs / 1000} s`}
       actions={actions}
       isFlush={isTable}
       class="traffic"

@@ -51,7 +51,7 @@ function writePage(writer: ReplyWriter, reply: Uint8Array, session: Session): vo
   writer.raw(reply.subarray(end));
 }
 
-/** Older members cannot ask each other for handles, so a forwarded transaction that uses one runs on its client's node instead. */
+/** A forwarded transaction that uses a handle runs on its client's node instead, where the client's next call looks for it. */
 function handlesOf({ host, store }: Session): Handles {
   if (store.forwarded !== undefined) store.forwarded.needsSender = true;
   return host.service.collections.scanHandles;

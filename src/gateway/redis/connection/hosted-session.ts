@@ -13,7 +13,7 @@ import { Transaction } from '../clients/transaction.js';
 import { COMMANDS } from '../commands/all.js';
 import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.js';
 import { type ListedCommand, runList } from '../execution/command-list.js';
-import { EARLIER_LIST_NAMES, isForwardable, LIST_PROGRAM, libraryOf } from '../execution/list-program.js';
+import { isForwardable, LIST_PROGRAM, libraryOf } from '../execution/list-program.js';
 import { MessageOrder } from '../execution/message-order.js';
 import { type RunStatistics, runCounted } from '../execution/run-statistics.js';
 import type { RedisHost } from '../host.js';
@@ -28,13 +28,8 @@ const NO_CONNECTION: Connection = {
   destroy() {},
 };
 
-export function listLoaders(host: RedisHost): Loader<Caller>[] {
-  const loader = listLoader(host);
-  return [loader, ...EARLIER_LIST_NAMES.map((name) => ({ ...loader, name }))];
-}
-
 /** The sender has authorized the listed commands. The user's rules decide on their keys, and on the calls of scripts. */
-function listLoader(host: RedisHost): Loader<Caller> {
+export function listLoader(host: RedisHost): Loader<Caller> {
   const flusher = new Flusher(host.clock);
   return loaderOf(LIST_PROGRAM, async (input, caller: Caller) => {
     if (input.collectionBytesMax !== host.service.collections.bytesMax)

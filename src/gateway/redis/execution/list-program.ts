@@ -3,6 +3,7 @@
 import { DATABASE, malformedResult, programOf, RESP_VERSION } from '../../../service/programs/encoding.js';
 import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
 import type { Program } from '../../../transactions/request.js';
+import { REDIS_PROGRAM_NAME } from '../../../wire/previous-release.js';
 import type { RequestArguments } from '../../../wire/resp/request-parser.js';
 import * as s from '../../../wire/schema.js';
 import type { Rest, ScriptCall } from '../catalog/command.js';
@@ -13,15 +14,12 @@ import type { CommandList } from './command-list.js';
 import { type Counted, RunStatistics } from './run-statistics.js';
 import { longList, longScript } from './worker-programs.js';
 
-/** The names that earlier releases give to {@link LIST_PROGRAM}. */
-export const EARLIER_LIST_NAMES = ['redis', 'redis-2'];
-
 /**
  * A release that adds a command, an option or a Lua function gives it a new name. An older receiver then returns the program to its
  * sender, instead of failing in the middle of a script or MULTI and committing the other writes.
  */
 export const LIST_PROGRAM = {
-  name: 'redis-3',
+  name: REDIS_PROGRAM_NAME,
   input: s.map({
     commands: s.array(
       s.map({

@@ -28,7 +28,7 @@ export const REPLICA_LIST = peerRpc('REPLICA_LIST', 0x56, {
     limit: s.integer(1, RUN_KEYS_MAX),
     values: s.boolean,
     tombstones: s.boolean,
-    /** Without `tombstones`: send them if there are few. Older nodes ignore it. */
+    /** Without `tombstones`: send them if there are few. */
     fewTombstones: s.flag,
   }),
   reply: s.map({
@@ -41,7 +41,7 @@ export const REPLICA_LIST = peerRpc('REPLICA_LIST', 0x56, {
     crc: s.count,
     /** The run has granted `fewTombstones`. */
     hasTombstones: s.flag,
-    /** See `SlotWatermarks.collections`. Older nodes omit it. */
+    /** See `SlotWatermarks.collections`. */
     collections: s.optional(s.count),
   }),
 });

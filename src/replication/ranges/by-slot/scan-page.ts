@@ -271,7 +271,6 @@ async function collectRuns(
     finishesSlot,
     bytesMax: BYTES_MAX,
     values,
-    takesDamaged: true,
   };
   const fetch = (member: RangeMember) =>
     ask(member, range).then(runOf, (error: unknown) => Promise.reject(asKvError(error)));
