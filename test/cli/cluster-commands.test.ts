@@ -28,7 +28,15 @@ const STATUS = {
   members: [
     { ...MEMBERS[0], state: 'self', rttMs: null, clockOffsetMs: null, share: 0.3333 },
     { ...MEMBERS[2], state: 'alive', rttMs: 0.21, clockOffsetMs: -3.4, share: 0.3334 },
-    { ...MEMBERS[1], state: 'unreachable', reachable: false, problem: 'timeout', rttMs: 12, clockOffsetMs: 250, share: 0.3333 },
+    {
+      ...MEMBERS[1],
+      state: 'unreachable',
+      reachable: false,
+      problem: 'timeout',
+      rttMs: 12,
+      clockOffsetMs: 250,
+      share: 0.3333,
+    },
   ],
   storage: {
     engine: 'log',
@@ -70,6 +78,7 @@ function cluster(): FakeClient {
     state: 'joining',
     members: [],
     requests: 'none',
+    clientRequests: 'none',
   });
   return client;
 }

@@ -62,7 +62,7 @@ class Nodes {
   update(by: string): void {
     const members = NAMES.map((name): StatusView => {
       const state = name === by ? 'self' : this.states[by]![name];
-      return { name, address: addressOf(name), state, incarnation: 1 };
+      return { name, address: addressOf(name), state, incarnation: 1, reachable: state !== 'faulty' };
     });
     this.client.statusOf.set(addressOf(by), { name: by, address: addressOf(by), state: 'serving', members });
   }

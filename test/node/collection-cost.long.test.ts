@@ -1,10 +1,7 @@
 /** Tombstone GC and expiry read only the records that they remove, and keep up with writes. */
 import t, { type Test } from 'tap';
-import { PeerLink } from '../../src/links/peer-link.js';
-import { COLLECT_PROMISE, EXPIRE_SLOTS } from '../../src/replication/tombstones/rpcs.js';
 import { Generation } from '../../src/storage/generation.js';
 import { RecordStore } from '../../src/storage/records/record-store.js';
-import type { PeerRpc, RequestOf } from '../../src/wire/peer-rpc.js';
 import { Cluster } from '../support/cluster.js';
 
 const GRACE_MS = 4000;

@@ -8,7 +8,7 @@ import { FEATURE_LEVEL_MAX, FLOOR_LEVEL } from '../../src/membership/config/feat
 import { IS_LONG, inLong } from '../support/long.js';
 import { projectRoot } from '../support/project-root.js';
 import { type Launch, ProxiedCluster } from '../support/proxied-cluster.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
+import { RealCluster } from '../support/real-cluster.js';
 import { testWithRelease } from '../support/released-build.js';
 import { CounterLoad } from './counter-load.js';
 import { type ProgramName, run, until } from './program.js';
@@ -21,34 +21,34 @@ const CURRENT: Launch = { program: 'kvd', options: [] };
 const HOLDING: Launch = { program: 'kvd', options: ['--hold-feature-level'] };
 const LAST_RELEASE = '0.8.0';
 
-  await testWithRelease(
-    t,
-    LAST_RELEASE,
-    `a held upgrade from ${LAST_RELEASE}, its rollback and a final upgrade count every increment once`,
-    async (t, release) => {
-      const { cluster, load } = await startUnderLoad(t, release);
-      const level = FLOOR_LEVEL;
-      await untilLevel(cluster, level);
-      await restartEach(cluster, load, HOLDING, NAMES);
-      t.strictSame(await levelsOf(cluster, NAMES), [level, level, level], 'the level is held');
-      await restartEach(cluster, load, launchOf(release), inLong(NAMES, ['n3']));
-      await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
-      t.strictSame(
-        await levelsOf(cluster, NAMES),
-        [level, level, level],
-        'the level stays while a released node runs',
-      );
-      const address = cluster.real.node('n1').address;
-      const { stdout } = await run(t, 'kvcli', ['-h', address, '--timeout', '10s', 'status', '--all']);
-      const current = versionOf(SOFTWARE);
-      t.strictSame(`${stdout}`.match(/\d+\.\d+\.\d+$/gm), [current, current, LAST_RELEASE]);
-      await restartEach(cluster, load, CURRENT, ['n3']);
-      await untilLevel(cluster, FEATURE_LEVEL_MAX);
-      await load.progress();
-      await load.verify(t);
-      await refusesDowngrade(t, cluster, release);
-    },
-  );
+await testWithRelease(
+  t,
+  LAST_RELEASE,
+  `a held upgrade from ${LAST_RELEASE}, its rollback and a final upgrade count every increment once`,
+  async (t, release) => {
+    const { cluster, load } = await startUnderLoad(t, release);
+    const level = FLOOR_LEVEL;
+    await untilLevel(cluster, level);
+    await restartEach(cluster, load, HOLDING, NAMES);
+    t.strictSame(await levelsOf(cluster, NAMES), [level, level, level], 'the level is held');
+    await restartEach(cluster, load, launchOf(release), inLong(NAMES, ['n3']));
+    await restartEach(cluster, load, CURRENT, ['n1', 'n2']);
+    t.strictSame(
+      await levelsOf(cluster, NAMES),
+      [level, level, level],
+      'the level stays while a released node runs',
+    );
+    const address = cluster.real.node('n1').address;
+    const { stdout } = await run(t, 'kvcli', ['-h', address, '--timeout', '10s', 'status', '--all']);
+    const current = versionOf(SOFTWARE);
+    t.strictSame(`${stdout}`.match(/\d+\.\d+\.\d+$/gm), [current, current, LAST_RELEASE]);
+    await restartEach(cluster, load, CURRENT, ['n3']);
+    await untilLevel(cluster, FEATURE_LEVEL_MAX);
+    await load.progress();
+    await load.verify(t);
+    await refusesDowngrade(t, cluster, release);
+  },
+);
 
 if (IS_LONG)
   await testWithRelease(

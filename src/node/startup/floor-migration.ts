@@ -67,5 +67,5 @@ function mixedProblem(addresses: readonly string[], level: number, guard: number
   const cause = `the cluster is at feature level ${level}, and an older release still runs at ${addresses.join(', ')}`;
   const remedy = 'stop all nodes, and then start them with this release';
   if (guard >= FLOOR_LEVEL) return `${cause}: ${remedy}`;
-  return `${cause}: ${remedy}; or start this node with its earlier release again, and first upgrade node by node to 0.8.0`;
+  return `${cause}: ${remedy}; or start this node with its earlier release again, and first upgrade node by node to 0.8.0, without --hold-feature-level`;
 }

@@ -18,7 +18,7 @@ export interface RangePlacement<Member = RangeMember> {
 export interface VotingRun {
   /** The slots on which the run does not count. */
   readonly nonVoting: ReadonlySet<number>;
-  /** The member's count of tombstone collections, after the run. */
+  /** The member's count of tombstone collections, after the run. A node of 0.8.0 omits it. */
   readonly collections?: number | undefined;
 }
 

@@ -67,7 +67,7 @@ export const REPLICA_SCAN = peerRpc('REPLICA_SCAN', 0x52, {
       voteless: s.optional(s.array(s.number)),
       /** Engine keys in the run whose records are corrupt. The replica does not vote on them. */
       damaged: s.optional(s.array(engineKey)),
-      /** See `SlotWatermarks.collections`. */
+      /** See `SlotWatermarks.collections`. A node of 0.8.0 omits it. */
       collections: s.optional(s.count),
     }),
   ),

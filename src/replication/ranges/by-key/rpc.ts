@@ -41,7 +41,7 @@ export const REPLICA_LIST = peerRpc('REPLICA_LIST', 0x56, {
     crc: s.count,
     /** The run has granted `fewTombstones`. */
     hasTombstones: s.flag,
-    /** See `SlotWatermarks.collections`. */
+    /** See `SlotWatermarks.collections`. A node of 0.8.0 omits it. */
     collections: s.optional(s.count),
   }),
 });
