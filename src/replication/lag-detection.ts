@@ -19,7 +19,7 @@ export const LAGGING = peerRpc('LAGGING', 0xac, {
 
 type Member = Pick<ReplicaPeer, 'name' | 'isLive' | 'roundTripMs' | 'replyTimes'>;
 type Peer = Member &
-  Pick<RemotePeer, 'supports' | 'call'> & {
+  Pick<RemotePeer, 'call'> & {
     /** The latest heartbeat's round trip; −1 until known. */
     readonly rttMs: number;
   };
