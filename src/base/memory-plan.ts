@@ -44,8 +44,6 @@ export interface MemoryPlan {
   readonly fastPathBytes: number;
   /** The ordered index's journal, beyond the part that {@link KEY_BYTES} includes. */
   readonly journalBytes: number;
-  /** For each queue of the due index, if the engine has no due marks. */
-  readonly dueTableBytes: number;
 }
 
 /** @param limitBytes 0 for none. */
@@ -68,7 +66,6 @@ export function planMemory(limitBytes = 0): MemoryPlan {
     promiseBytes: share(64),
     fastPathBytes: share(128),
     journalBytes: share(64),
-    dueTableBytes: share(16),
   };
 }
 

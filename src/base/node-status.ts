@@ -136,7 +136,7 @@ const STATUS = {
   },
   copied: newCounters(COPY_COUNTERS),
   purged: 0,
-  tombstones: { waiting: 0, collected: 0, expired: 0, waitsFor: '', indexBytes: 0 },
+  tombstones: { waiting: 0, collected: 0, expired: 0, waitsFor: '' },
   /** `state` is `off`, `idle`, `evicting`, `behind` or `paused`. In the last three, `resource` is `memory`, `disk` or `size`. */
   eviction: {
     state: '',
@@ -173,7 +173,7 @@ const STATUS = {
     isHeapLow: false,
     limitBytes: 0,
     cacheLimitBytes: 0,
-    /** Records including tombstones, and pages. The capacity is 0 without a limit, or without the log engine. */
+    /** Records including tombstones, and pages. The capacity is 0 without a limit, or for a store in memory. */
     keys: 0,
     capacityKeys: 0,
     state: '',

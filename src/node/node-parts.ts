@@ -73,7 +73,7 @@ export interface NodeParts extends ClusterParts, PageCopyParts {
   readonly clock: CheckedClock;
   readonly memory: MemoryMonitor;
   readonly cache: RecordCache;
-  readonly versions: LoggedVersions | undefined;
+  readonly versions: LoggedVersions;
   readonly diskWatch: DiskWatch;
   readonly descriptors: Descriptors;
   /** This run has created the node's identity. */

@@ -54,8 +54,7 @@ export interface NodeStorage
   /** The data directory was empty. */
   readonly isNew: boolean;
   readonly cache: RecordCache;
-  /** Only with the log engine. LevelDB is chosen to need no memory per key. */
-  readonly versions: LoggedVersions | undefined;
+  readonly versions: LoggedVersions;
   readonly history: LogHistory;
   readonly flushFences: FlushFences;
 }
@@ -74,7 +73,7 @@ export async function openStorage(
   const { clock, random, engine, log, hasher } = ports;
   const { fsync } = options;
   const plan = planMemory(options.memoryLimitBytes);
-  engine.tagKeys?.((key) => {
+  engine.tagKeys((key) => {
     hasher.hashRange(key, SLOT_BYTES, Math.max(0, key.length - SLOT_BYTES));
     return tagOf(hasher.hi);
   });
@@ -133,14 +132,14 @@ export async function openStorage(
     storedBound,
     persist: (bound, done) => clockWriter.putDurable(CLOCK_KEY, encodeU64(bound), done),
   });
-  const versions = engine.use === undefined ? undefined : new LoggedVersions(random);
+  const versions = new LoggedVersions(random);
   const cache = new RecordCache({
     bytes: options.cacheBytes,
     bytesMax: options.cacheGrowthBytes,
     recordBytesMax: options.cachedRecordBytesMax,
-    onEvict: versions && ((key, bytes, start) => versions.set(key, bytes, start)),
+    onEvict: (key, bytes, start) => versions.set(key, bytes, start),
     // The version loader then fills the new rings.
-    onOutgrown: () => versions?.clear(),
+    onOutgrown: () => versions.clear(),
   });
   const store = new RecordStore({
     clock,
@@ -160,7 +159,7 @@ export async function openStorage(
   const hasLoss = storedLoss(engine) !== undefined;
   const trees = await openTrees(storage, store, hasLoss, young);
   // Whichever reader meets such an entry, the next build of the slot's tree then puts the slot in doubt.
-  engine.watchNameless?.((slot) => {
+  engine.watchNameless((slot) => {
     trees.forget(slot);
     store.forgetLogged(slot);
   });
@@ -179,11 +178,7 @@ export async function openStorage(
     pages,
     orderedKeys,
   };
-  const dueIndex = new DueIndex(trees, {
-    engine,
-    hasher,
-    tableBytesMax: plan.dueTableBytes,
-  });
+  const dueIndex = new DueIndex(trees, { engine, hasher });
   storage.mirror(dueIndex);
   return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex };
 }

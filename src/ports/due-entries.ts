@@ -1,4 +1,4 @@
-/** What an engine that indexes every entry in memory can tell about the records that are due, without holding their names. */
+/** What the engine's index can tell about the records that are due, without holding their names. */
 import type { EntryHead } from './entry-sizes.js';
 
 /** A record is due by its key's deadline, by an earlier one of its hash fields, or as a tombstone by its version time. */

@@ -1,4 +1,4 @@
-/** What an engine that indexes every entry in memory can tell about sizes without reading whole values. */
+/** What the engine's index can tell about sizes without reading whole values. */
 
 export interface EntryHead {
   /** Both are views of a large shared buffer. */

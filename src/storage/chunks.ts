@@ -49,11 +49,7 @@ export async function readChunks(
       if (isFirst || entries.length > 0)
         isComplete = (await onChunk(entries, { read: entries.length, bytes })) !== 'stop';
     }
-    return {
-      isComplete,
-      nameless: iterator.nameless ?? [],
-      corruptSlots: iterator.corruptSlots ?? new Set(),
-    };
+    return { isComplete, nameless: iterator.nameless, corruptSlots: iterator.corruptSlots };
   } finally {
     await iterator.close();
   }

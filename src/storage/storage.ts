@@ -175,7 +175,7 @@ export class Storage {
 
   /** Fails the storage if someone has deleted, renamed or replaced one of its files. */
   async watchFiles(): Promise<void> {
-    if (this.#isWatching || this.#state !== 'open' || this.engine.hasItsFiles === undefined) return;
+    if (this.#isWatching || this.#state !== 'open') return;
     this.#isWatching = true;
     const hasFiles = await this.engine.hasItsFiles();
     this.#isWatching = false;
@@ -239,17 +239,17 @@ export class Storage {
 
   #inspect(lost: LostCommits | undefined): void {
     const { engine } = this;
-    const isReported = lost !== undefined || engine.hasDroppedWrites === true;
+    const isReported = lost !== undefined || engine.hasDroppedWrites;
     this.#opening = { hasLoss: isReported || engine.getSync(LOSS_KEY) !== undefined };
   }
 
   async #checkFiles(): Promise<void> {
-    const found = (await this.engine.findFiles?.()) ?? 'complete';
+    const found = await this.engine.findFiles();
     const obstacle = await obstacleOf(found, this.hasSources);
     if (obstacle !== undefined) this.#stayFailed(obstacle);
     // Only the opened store can show whether it has this run's marker.
     if (this.#obstacle !== OTHER_STORE) this.#obstacle = undefined;
-    if (found === 'incomplete') this.engine.giveUpFiles?.();
+    if (found === 'incomplete') this.engine.giveUpFiles();
   }
 
   #stayFailed(obstacle: Obstacle): never {
@@ -280,7 +280,7 @@ export class Storage {
     this.#options.log.info('storage reopened', { event: 'storage' });
     this.#resume();
     for (const name of KEPT_STATE) this.#kept.get(name)?.(this.#opening);
-    if (this.#marker !== undefined && this.engine.hasDroppedWrites === true)
+    if (this.#marker !== undefined && this.engine.hasDroppedWrites)
       this.#committer.putDurable(this.#marker.key, this.#marker.value, () => {});
   }
 
@@ -289,6 +289,6 @@ export class Storage {
     const found = marker === undefined ? undefined : this.engine.getSync(marker.key);
     if (marker === undefined || (found !== undefined && equalBytes(found, marker.value))) return true;
     // The marker may have been in the dropped part of the log. An empty replacement store reports no dropped writes.
-    return this.engine.hasDroppedWrites === true;
+    return this.engine.hasDroppedWrites;
   }
 }

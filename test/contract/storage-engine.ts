@@ -1,6 +1,5 @@
 /**
- * What every storage engine must do, as tests over a factory: run on the memory engine, on LevelDB, and on the
- * simulator's disk. An engine that passes may stand behind the group committer.
+ * What the storage engine must do, as tests over a factory, so that they run on each kind of directory.
  */
 import type { Test } from 'tap';
 import { compareBytes } from '../../src/base/bytes.js';

@@ -5,6 +5,7 @@ const SLOT_7 = { hasDroppedWrites: true, droppedSlots: new Set([7]) };
 const [TORN, HOLE] = [{ lostTail: 'one write' }, { lostTail: 'several writes' }] as const;
 
 /** The engine's report, what the store lacks of the run, and the loss with `always` and with the other modes. */
+const INTACT = { hasDroppedWrites: false, droppedSlots: undefined, lostTail: undefined };
 const CASES = [
   ['a kill', {}, undefined, 'none', 'none'],
   ['a power loss', {}, 'unknown', 'none', 'end 4096'],
@@ -19,7 +20,7 @@ const CASES = [
 ] as const;
 
 for (const [name, engine, lacks, ...expected] of CASES) {
-  const losses = [true, false].map((isSynced) => classifyLoss(engine, { isSynced, lacks }));
+  const losses = [true, false].map((isSynced) => classifyLoss({ ...INTACT, ...engine }, { isSynced, lacks }));
   t.strictSame(
     losses.map((lost) => (lost ? `${lost.loss} ${lost.slots.length}` : 'none')),
     expected,

@@ -25,7 +25,7 @@ async function startScrub(recordsPerSlot: number, recordBytes: number, requestsP
       reads.counts.push(found);
       return new Array(found).fill(entry);
     };
-    return { next, close: async () => {} };
+    return { next, close: async () => {}, nameless: [], corruptSlots: new Set() };
   };
   const nodeClock = {
     wallMs: () => clock.wallMs() + reads.stallMs,

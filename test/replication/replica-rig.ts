@@ -27,7 +27,7 @@ import type { Storage } from '../../src/storage/storage.js';
 import { SlotTrees } from '../../src/storage/trees/slot-trees.js';
 import { YoungHashes } from '../../src/storage/trees/young-hashes.js';
 import { RecordedLog } from '../storage/fixtures/recorded-log.js';
-import { testStorage } from '../storage/fixtures/test-storage.js';
+import { noVersions, testStorage } from '../storage/fixtures/test-storage.js';
 import { decodeRecord } from '../support/decoded-record.js';
 import { type LogDisk, steadyDisk } from '../support/log-disk.js';
 import { VirtualClock } from '../support/virtual-clock.js';
@@ -107,7 +107,7 @@ export async function replicaRig(
   const { storage, committer } = testStorage({ engine, clock, log });
   const hasher = await loadKeyHasher();
   const cache = new RecordCache({ bytes: options.cacheBytes ?? 65536 });
-  const store: RecordStore = new RecordStore({ clock, storage, cache, log });
+  const store: RecordStore = new RecordStore({ clock, storage, cache, versions: noVersions(), log });
   const pages: PageStore = new PageStore({ clock, engine, storage, cache, store });
   const corruptKeys: string[] = [];
   const onCorrupt = (key: KeyRef): void => void corruptKeys.push(new TextDecoder().decode(key.key()));
@@ -115,7 +115,7 @@ export async function replicaRig(
   const incomplete = new IncompleteKeys();
   const gcWatermarks = new SlotWatermarks(storage);
   const trees = new SlotTrees(new YoungHashes(HORIZON_STEP, 0));
-  const dueIndex = new DueIndex(trees);
+  const dueIndex = new DueIndex(trees, { engine, hasher });
   for (const mirror of [trees, dueIndex]) storage.mirror(mirror);
   const promises = new KeyPromises({ clock, storage, hasher });
   const accepted = new AcceptedBound(0, () => {});

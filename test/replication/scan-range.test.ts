@@ -1,7 +1,16 @@
 /** One scan run of a replica's records, over a stub store. */
 import t from 'tap';
-import { scanRange } from '../../src/replication/replica/scan-range.js';
-import type { RecordStore } from '../../src/storage/records/record-store.js';
+import { type RunIterator, scanRange } from '../../src/replication/replica/scan-range.js';
+
+function storeOf(iterator: { next(count: number): Promise<Uint8Array[][]> }) {
+  const rest = {
+    close: async () => {},
+    buffered: 0,
+    awaitsSharedWork: false,
+    corruptSlots: new Set<number>(),
+  };
+  return { iterate: () => ({ ...rest, next: iterator.next as RunIterator['next'] }) };
+}
 
 t.test('corrupt keys count against the size limit of a page', async (t) => {
   const keys = Array.from({ length: 100 }, (_, i) => {
@@ -16,9 +25,8 @@ t.test('corrupt keys count against the size limit of a page', async (t) => {
       read += some.length;
       return some;
     },
-    close: async () => {},
   };
-  const store = { iterate: () => iterator } as unknown as RecordStore;
+  const store = storeOf(iterator);
   const bounds = { limit: 10_000, bytesMax: 64_000, values: false };
   const request = { from: keys[0]!, prefix: new Uint8Array(0), ...bounds };
   const { damaged, upTo } = await scanRange(store, request, () => false);
@@ -34,8 +42,8 @@ t.test('a run keeps no read buffer alive for the data that it omits', async (t) 
   });
   const heldBytes = async (values: boolean, prefix: number[], isIntact: boolean): Promise<number> => {
     const left = [...stored];
-    const iterator = { next: async (count: number) => left.splice(0, count), close: async () => {} };
-    const store = { iterate: () => iterator } as unknown as RecordStore;
+    const iterator = { next: async (count: number) => left.splice(0, count) };
+    const store = storeOf(iterator);
     const bounds = { limit: 100, bytesMax: 1 << 20, values };
     const request = { from: new Uint8Array(2), prefix: Uint8Array.from(prefix), ...bounds };
     const { entries, damaged = [] } = await scanRange(store, request, () => isIntact);
@@ -53,9 +61,8 @@ t.test('a search among large values ends after a bounded number of bytes', async
   const iterator = {
     next: async (count: number) =>
       Array.from({ length: count }, () => [Uint8Array.of(0, 0, 1, read >> 8, read++), record]),
-    close: async () => {},
   };
-  const store = { iterate: () => iterator } as unknown as RecordStore;
+  const store = storeOf(iterator);
   const bounds = { limit: 100, bytesMax: 1 << 20, values: false };
   const { upTo } = await scanRange(
     store,

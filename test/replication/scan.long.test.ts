@@ -239,7 +239,9 @@ t.test('a run that waits for its turn while slots move away omits no key', async
   const restore = patch(RecordStore.prototype, {
     iterate(...range) {
       const iterator = iterate.apply(this, range);
-      return { next: (count) => stall.then(() => iterator.next(count)), close: () => iterator.close() };
+      const next = iterator.next.bind(iterator);
+      iterator.next = (count) => stall.then(() => next(count));
+      return iterator;
     },
   });
   const calls = Array.from({ length: 9 }, () => cluster.client('a').call(SCAN, { limit: 1000 }));

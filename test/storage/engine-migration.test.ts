@@ -2,19 +2,15 @@ import t from 'tap';
 import { compareBytes } from '../../src/base/bytes.js';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { SystemClock } from '../../src/os/system-clock.js';
-import type {
-  EngineEntry,
-  EngineIterator,
-  EngineRange,
-  StorageEngine,
-} from '../../src/ports/storage-engine.js';
+import type { EngineEntry, EngineRange, StorageEngine } from '../../src/ports/storage-engine.js';
 import {
   beginMigration,
   migrateEngine,
+  type SourceIterator,
   sourceFingerprint,
 } from '../../src/storage/level/engine-migration.js';
 import { LogEngine } from '../../src/storage/log/log-engine.js';
-import { MemoryEngine } from '../../src/storage/memory-engine.js';
+import { memoryStore } from '../support/memory-store.js';
 import { VirtualFiles } from '../support/virtual-directory.js';
 
 const clock = new SystemClock();
@@ -22,7 +18,7 @@ const clock = new SystemClock();
 t.test('migration copies everything despite repeated kills and power losses', async (t) => {
   const seed = Number(process.env.SEED ?? 20260103);
   const random = new SeededRandom(seed);
-  const from = new MemoryEngine(clock);
+  const from = memoryStore(clock);
   await from.open();
   const batch = from.batch();
   for (let i = 0; i < 20_000; i++) {
@@ -69,7 +65,7 @@ t.test('migration copies everything despite repeated kills and power losses', as
 });
 
 t.test('an unreadable record loses its slot, and not the store', async (t) => {
-  const from = new MemoryEngine(clock);
+  const from = memoryStore(clock);
   await from.open();
   const batch = from.batch();
   for (let slot = 0; slot < 10; slot++) {
@@ -84,7 +80,7 @@ t.test('an unreadable record loses its slot, and not the store', async (t) => {
   };
   const damaged: StorageEngine = Object.create(from, {
     iterate: {
-      value: (range: EngineRange): EngineIterator => {
+      value: (range: EngineRange): SourceIterator => {
         const iterator = from.iterate(range);
         return {
           next: async (count) => {
@@ -97,7 +93,7 @@ t.test('an unreadable record loses its slot, and not the store', async (t) => {
       },
     },
   });
-  const to = new MemoryEngine(clock);
+  const to = memoryStore(clock);
   await to.open();
   const unreadable: number[] = [];
   await migrateEngine({ from: damaged, to, onUnreadable: async (slot) => void unreadable.push(slot) });
@@ -114,7 +110,7 @@ t.test('an unreadable record loses its slot, and not the store', async (t) => {
 });
 
 t.test('corruption at the end of a slot is detected, also after an interrupted copy', async (t) => {
-  const from = new MemoryEngine(clock);
+  const from = memoryStore(clock);
   await from.open();
   const batch = from.batch();
   for (let i = 0; i < 1100; i++) batch.put(Uint8Array.of(0, 7, i >>> 8, i), new Uint8Array(1000));
@@ -122,7 +118,7 @@ t.test('corruption at the end of a slot is detected, also after an interrupted c
   /** As LevelDB does, it leaves out what it cannot read, here a key before the others of slot 7, and says so behind the last one. */
   const damaged: StorageEngine = Object.create(from, {
     iterate: {
-      value: (range: EngineRange): EngineIterator => {
+      value: (range: EngineRange): SourceIterator => {
         const iterator = from.iterate(range);
         const hasLeftOut = compareBytes(range.from, Uint8Array.of(0, 7, 0)) < 0;
         return {
@@ -137,7 +133,7 @@ t.test('corruption at the end of a slot is detected, also after an interrupted c
       },
     },
   });
-  const to = new MemoryEngine(clock);
+  const to = memoryStore(clock);
   await to.open();
   const unreadable: number[] = [];
   const onUnreadable = async (slot: number): Promise<void> => void unreadable.push(slot);

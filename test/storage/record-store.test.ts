@@ -139,7 +139,7 @@ t.test('the engine is asked once for a key that is not there, until it is writte
   const rig = await replicaRig();
   const { store, engine } = rig;
   let asked = 0;
-  const [borrow, getMany] = [engine.borrow!.bind(engine), engine.getMany.bind(engine)];
+  const [borrow, getMany] = [engine.borrow.bind(engine), engine.getMany.bind(engine)];
   engine.borrow = (key, mayBlock) => {
     asked++;
     return borrow(key, mayBlock);

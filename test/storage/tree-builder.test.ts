@@ -21,7 +21,7 @@ import { type LogDisk, steadyDisk } from '../support/log-disk.js';
 import { inLong } from '../support/long.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 import { RecordedLog } from './fixtures/recorded-log.js';
-import { testStorage } from './fixtures/test-storage.js';
+import { noVersions, testStorage } from './fixtures/test-storage.js';
 
 const hasher = await loadKeyHasher();
 const NONE = new Uint8Array(0);
@@ -54,7 +54,13 @@ class Rig {
     this.committer = committer;
     const { trees } = this;
     storage.mirror(trees);
-    this.store = new RecordStore({ clock, storage, cache: new RecordCache({ bytes: 65536 }), log });
+    this.store = new RecordStore({
+      clock,
+      storage,
+      cache: new RecordCache({ bytes: 65536 }),
+      versions: noVersions(),
+      log,
+    });
     const onCorrupt = (key: Uint8Array): void =>
       void this.corrupt.push(Buffer.from(key.subarray(2)).toString());
     const scheduler = new Scheduler(clock, () => this.requests());

@@ -142,14 +142,16 @@ export class PageAudit {
 
   #observeBatch(batch: EngineBatch): EngineBatch {
     const changed = new Set<string>();
+    const put: EngineBatch['put'] = (place, value) => {
+      const owner = ownerOfPage(place);
+      if (owner !== undefined) this.#written.set(latin1(place), owner);
+      else if (isSlot(slotOfEngineKey(place)) && recordRoot(value) !== undefined)
+        changed.add(latin1(keyOfEngineKey(place)));
+      batch.put(place, value);
+    };
     return {
-      put: (place, value) => {
-        const owner = ownerOfPage(place);
-        if (owner !== undefined) this.#written.set(latin1(place), owner);
-        else if (isSlot(slotOfEngineKey(place)) && recordRoot(value) !== undefined)
-          changed.add(latin1(keyOfEngineKey(place)));
-        batch.put(place, value);
-      },
+      put,
+      putWithin: (place, { bytes, start, length }) => put(place, bytes.subarray(start, start + length)),
       delete: (place) => {
         const owner = ownerOfPage(place);
         if (owner !== undefined) {
@@ -158,7 +160,7 @@ export class PageAudit {
         }
         batch.delete(place);
       },
-      deleteNameless: (entry) => batch.deleteNameless!(entry),
+      deleteNameless: (entry) => batch.deleteNameless(entry),
       abandon: () => batch.abandon(),
       write: (sync, done) => {
         for (const key of changed) this.#keys.add(key);

@@ -216,7 +216,7 @@ export function createBackgroundTasks(
       new ConfigEvents({ ...parts, name, log }),
       parts.memory,
       indexTask,
-      ...(versions === undefined ? [] : [new VersionLoader({ ...parts, versions, engine, hasher, log })]),
+      new VersionLoader({ ...parts, versions, engine, hasher, log }),
       new PageListing({ ...parts, log, hasher }),
       new PageSweeper(parts),
       antiEntropy,

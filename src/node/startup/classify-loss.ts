@@ -30,7 +30,7 @@ export function classifyLoss(
 ): LostSlots | undefined {
   const isBehind = lacks === 'unsynced' || lostTail === 'several writes';
   if (lacks === 'synced' || (isSynced && isBehind)) return LOST_EVERYTHING;
-  const damaged = hasDroppedWrites === true ? [...(droppedSlots ?? ALL_SLOTS)] : [];
+  const damaged = hasDroppedWrites ? [...(droppedSlots ?? ALL_SLOTS)] : [];
   const mayLackTail = !isSynced && (lacks !== undefined || lostTail !== undefined);
   return combineLosses({ loss: 'everything', slots: damaged }, mayLackTail ? LOST_TAIL : undefined);
 }

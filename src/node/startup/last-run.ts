@@ -154,7 +154,8 @@ export function disownLastRun({ engine, generation }: Storage, mayLackWrites: bo
 /** How many steps of the previous run may be missing with the tail of its log. */
 function unsyncedSteps(ports: RunPorts): number {
   const { engine, bootId } = ports;
-  if (classifyLoss({ lostTail: engine.lostTail }, evidenceOfLastRun(ports))?.loss !== 'end') return 0;
+  const tail = { hasDroppedWrites: false, droppedSlots: undefined, lostTail: engine.lostTail };
+  if (classifyLoss(tail, evidenceOfLastRun(ports))?.loss !== 'end') return 0;
   const last = lastRun(engine) ?? {};
   return last.bootId !== bootId && last.fsync === 'never' ? ANY_STEPS : UNSYNCED_STEPS;
 }

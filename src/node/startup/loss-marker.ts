@@ -56,7 +56,7 @@ export async function storeLosses(
   await new Promise<void>((resolve, reject) => {
     batch.write(true, (error) => (error === undefined ? resolve() : reject(error)));
   });
-  if (engine.hasDroppedWrites === true) await engine.onDamageStored?.();
+  if (engine.hasDroppedWrites) await engine.onDamageStored();
 }
 
 /** The marker's stored form. */

@@ -150,8 +150,7 @@ export class LeafListing {
       }
       const iterator = this.#iterator;
       const chunk = await iterator.next(this.#chunkSize);
-      for (const slot of iterator.corruptSlots ?? [])
-        if (this.#leaves.has(slot)) this.#corrupt.add(slot as Slot);
+      for (const slot of iterator.corruptSlots) if (this.#leaves.has(slot)) this.#corrupt.add(slot as Slot);
       if (chunk.length === 0) {
         await this.#closeIterator();
         continue;

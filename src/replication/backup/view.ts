@@ -15,6 +15,7 @@ import type { SystemSnapshot } from '../../storage/records/system-snapshot.js';
 import { headerOf } from '../../version/record.js';
 import {
   type RecordCheck,
+  type RunIterator,
   type ScanRangeRequest,
   type ScanRangeResult,
   scanRange,
@@ -46,9 +47,9 @@ export class View {
     return this.#isValid;
   }
 
-  /** The space that the view takes because of later changes, in bytes. Undefined if the engine cannot know. */
-  get retained(): { readonly memory: number; readonly disk: number | undefined } {
-    const { retainedMemoryBytes = 0, retainedDiskBytes } = this.#snapshot;
+  /** The space that the view takes because of later changes, in bytes. */
+  get retained(): { readonly memory: number; readonly disk: number } {
+    const { retainedMemoryBytes, retainedDiskBytes } = this.#snapshot;
     return { memory: retainedMemoryBytes + this.#system.bytes, disk: retainedDiskBytes };
   }
 
@@ -104,11 +105,10 @@ export class View {
     this.#start = start;
     this.#buffer = this.#buffer.slice(firstFrom(this.#buffer, start));
     if (this.#buffer.length === 0 && !this.#isExhausted && this.#filling === undefined)
-      this.#snapshot.skipTo?.(start);
+      this.#snapshot.skipTo(start);
   }
 
-  #iterate(to: Uint8Array | undefined): EngineIterator {
-    const snapshot = this.#snapshot;
+  #iterate(to: Uint8Array | undefined): RunIterator {
     let [at, isClosed] = [0, false];
     return {
       next: async (count) => {
@@ -124,9 +124,8 @@ export class View {
         return entries;
       },
       awaitsSharedWork: true,
-      get corruptSlots() {
-        return snapshot.corruptSlots ?? new Set<number>();
-      },
+      buffered: Infinity,
+      corruptSlots: this.#snapshot.corruptSlots,
       close: async () => {
         isClosed = true;
       },

@@ -53,8 +53,6 @@ interface Lease {
   readonly generation: Generation;
   /** What the node was already short of at the hold. */
   readonly shortages: readonly Resource[];
-  /** The committer's total at the hold. */
-  readonly writtenBytes: number;
   endsAtMs: number;
 }
 
@@ -102,7 +100,6 @@ export class BackupViews {
         trees,
         generation,
         shortages: RESOURCES.filter((resource) => !hasRoom(space.levelOf(resource))),
-        writtenBytes: committer.writtenBytes,
         endsAtMs: clock.monotonicMs() + VIEW_LEASE_MS,
       });
       return { voteless };
@@ -171,13 +168,11 @@ export class BackupViews {
    * A view keeps old data from being freed, and the clients' writes matter more than one backup. A view that retains
    * little stays however full the node is, because releasing it would make no room.
    */
-  #mustFree({ view, trees, shortages, writtenBytes }: Lease, resource: Resource): boolean {
-    const { space, committer, holdsStore } = this.#options;
+  #mustFree({ view, trees, shortages }: Lease, resource: Resource): boolean {
+    const { space, holdsStore } = this.#options;
     const level = space.levelOf(resource);
     if (hasRoom(level) || (level === 'short' && shortages.includes(resource))) return false;
-    const retainedIn = (place: Resource) =>
-      (view.retained[place] ?? committer.writtenBytes - writtenBytes) +
-      trees.bytes * COST_PER_PAGE_BYTE[place];
+    const retainedIn = (place: Resource) => view.retained[place] + trees.bytes * COST_PER_PAGE_BYTE[place];
     const retainedBytes = retainedIn(resource) + (holdsStore ? retainedIn('disk') : 0);
     return retainedBytes > RETAINED_BYTES_MAX[resource] / this.#leases.size;
   }

@@ -30,13 +30,19 @@ export const EXAMINED_BYTES_MAX = 32 * 1024 * 1024;
 /** A run reads at most this much more to finish a slot. */
 const FINISHING_BYTES_MAX = 16 * 1024 * 1024;
 
+/** What a run needs of an iterator. */
+export type RunIterator = Pick<
+  EngineIterator,
+  'next' | 'close' | 'buffered' | 'awaitsSharedWork' | 'corruptSlots'
+>;
+
 /**
  * Returns only committed records, because it reads the engine directly.
  * @param deadline ends the run where it is, which may be where it began. The engine goes on with its sort of a large slot, from which a
  *   later run then profits.
  */
 export async function scanRange(
-  store: Pick<RecordStore, 'iterate'>,
+  store: { iterate(...range: Parameters<RecordStore['iterate']>): RunIterator },
   request: ScanRangeRequest,
   isIntact: RecordCheck,
   deadline = NO_DEADLINE,
@@ -46,7 +52,7 @@ export async function scanRange(
   try {
     const run = new Run(request, isIntact);
     const upTo = await run.read(iterator, deadline);
-    return { entries: run.entries, damaged: run.damaged, upTo, voteless: [...(iterator.corruptSlots ?? [])] };
+    return { entries: run.entries, damaged: run.damaged, upTo, voteless: [...iterator.corruptSlots] };
   } finally {
     await deadline(iterator.close());
   }
@@ -95,19 +101,19 @@ class Run {
   }
 
   /** Returns the end of the run; see {@link ScanRangeResult.upTo}. */
-  async read(iterator: EngineIterator, deadline: Deadline): Promise<Uint8Array | null> {
+  async read(iterator: RunIterator, deadline: Deadline): Promise<Uint8Array | null> {
     const { limit, finishesSlot, to } = this.#request;
     const size = new ChunkSize();
     for (let last: Uint8Array | undefined; ;) {
       // Without `finishesSlot`, one record beyond the limit shows whether there is a next page.
       const missing = isFiltered(this.#request) || this.#isFull() ? limit : limit - this.#found();
       let count = Math.min(size.records, finishesSlot === true ? missing : missing + 1);
-      if (finishesSlot === true && this.#isFull()) count = Math.min(count, iterator.buffered ?? count);
+      if (finishesSlot === true && this.#isFull()) count = Math.min(count, iterator.buffered);
       if (count === 0) return this.#slot + 1 < SLOT_COUNT ? slotRange(this.#slot as Slot).to : null;
       const reading = iterator.next(count);
       let chunk = await deadline(reading);
       // Otherwise the next run would repeat the same reads, and be as late.
-      if (chunk === LATE && last === undefined && iterator.awaitsSharedWork !== true) chunk = await reading;
+      if (chunk === LATE && last === undefined && !iterator.awaitsSharedWork) chunk = await reading;
       if (chunk === LATE) return last === undefined ? this.#request.from : after(last);
       if (chunk.length === 0) return to ?? null;
       last = chunk.at(-1)![0];

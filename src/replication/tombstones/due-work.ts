@@ -102,8 +102,7 @@ export class DueWork {
   #correct(key: DueKey): void {
     const { store, replica, dueIndex } = this.#parts;
     const state = store.findVersion(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
-    if (state === MISSING || state === CORRUPT) dueIndex.correct(key, key.bytes, -1);
-    else dueIndex.correct(key, store.bytes, store.start);
+    if (state !== MISSING && state !== CORRUPT) dueIndex.correct(key, store.bytes, store.start);
     if (state === CORRUPT) replica.onCorruptFound(key);
   }
 }

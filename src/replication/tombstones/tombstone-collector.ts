@@ -143,14 +143,12 @@ export class TombstoneCollector {
   }
 
   status(): NodeStatus['tombstones'] {
-    const { trees, dueIndex } = this.#options;
-    const indexBytes = dueIndex.bytes;
+    const { trees } = this.#options;
     return {
       waiting: trees.totals.tombstones,
       collected: this.#collected,
       expired: this.#expired,
       waitsFor: this.#waitsFor,
-      indexBytes,
     };
   }
 

@@ -13,7 +13,7 @@ export type FootprintParts = Parts<'engine' | 'store' | 'pages' | 'dueIndex' | '
 
 /** @param bytes including `pageBytes`. */
 export function footprintOf(bytes: number, pageBytes: number): Footprint {
-  return { keys: 1, entries: 1 + pageBytes / TYPICAL_PAGE_BYTES, bytes };
+  return { entries: 1 + pageBytes / TYPICAL_PAGE_BYTES, bytes };
 }
 
 /** The key's size on the disk, if the engine's index has all of it. */
@@ -54,7 +54,7 @@ export async function costsOf(
   for (const key of keys) {
     const isEvictable = cache.mayEvict(key, 0) || parts.dueIndex.expiring.hasKeyTtl(key);
     if (isEvictable === false) continue;
-    const bytes = measure.countsKeys ? 0 : indexedBytesOf(parts, key);
+    const bytes = indexedBytesOf(parts, key);
     if (isEvictable === undefined || bytes === undefined) unknown.push(key);
     else costs.set(key, measure.sizeOf(footprintOf(bytes, 0)));
   }

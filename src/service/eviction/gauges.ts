@@ -21,8 +21,6 @@ const MEMORY = { near: 0.72, nearEnds: 0.61, over: 0.94, dataMin: 1 / 32 };
 const MEMORY_TICKS = 4;
 /** Free space, in reserves. The status warns below 2. */
 const DISK = { near: 3, over: 2, dataMin: 1 / 4 };
-/** The least capacity on a disk if the engine does not know its live bytes. */
-const KEYS_MIN = 1000;
 
 /** What a tombstone, promise or hint stores beside its key, at most. Too low a figure would make each eviction call for another. */
 const STUB_BYTES = 56;
@@ -43,7 +41,6 @@ export interface GaugeParts
 
 /** An amount of stored data. */
 export interface Footprint {
-  readonly keys: number;
   /** Records and pages. */
   readonly entries: number;
   readonly bytes: number;
@@ -52,8 +49,6 @@ export interface Footprint {
 /** How a limit counts data. */
 export interface Measure {
   readonly sizeOf: (data: Footprint) => number;
-  /** All keys count alike. */
-  readonly countsKeys?: boolean;
 }
 
 export interface Gauge extends Reading, Measure {
@@ -126,22 +121,20 @@ export class Gauges {
   }
 
   #disk(live: LiveData): Gauge | undefined {
-    const { engine, diskWatch } = this.#parts;
+    const { diskWatch } = this.#parts;
     const disk = diskWatch.status();
     if (disk === undefined) return undefined;
-    const { use } = engine;
     const reserves = (disk.freeBytes + diskWatch.garbageBytes) / disk.reserveBytes;
-    const sizeOf = ({ keys, bytes }: Footprint) => (use === undefined ? keys : bytes);
+    const sizeOf = ({ bytes }: Footprint) => bytes;
     const stubsPerVictim = this.#victimBytes / (STUB_BYTES + 2 * this.#keyBytes);
     const weight = Math.max(0, Math.min(1, stubsPerVictim / YIELDING.stubsPerValue - 1));
     const yieldedBytes = Math.min(weight * live.stubBytes, live.bytes * YIELDING.share);
     return {
       resource: 'disk',
       pressure: this.#pressure('disk', reserves < DISK.near, reserves < DISK.over),
-      size: sizeOf({ ...live, bytes: live.bytes + yieldedBytes }),
-      sizeMin: use === undefined ? KEYS_MIN : disk.reserveBytes * DISK.dataMin,
+      size: live.bytes + yieldedBytes,
+      sizeMin: disk.reserveBytes * DISK.dataMin,
       needsCollection: false,
-      countsKeys: use === undefined,
       sizeOf,
     };
   }
@@ -163,8 +156,7 @@ export class Gauges {
     // The ordered index has the key of a tombstone too.
     const stubBytes = stubs * STUB_BYTES + (stubs + tombstones) * this.#keyBytes;
     return {
-      keys: live,
-      entries: live + Math.max(0, (engine.indexedPages ?? 0) - unsweptBytes / TYPICAL_PAGE_BYTES),
+      entries: live + Math.max(0, engine.indexedPages - unsweptBytes / TYPICAL_PAGE_BYTES),
       bytes: storedBytes - journalBytes - stubBytes - unsweptBytes,
       stubBytes,
     };

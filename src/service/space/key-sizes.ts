@@ -1,4 +1,4 @@
-/** Measures this node's copies of keys. It reads no pages and, if the engine allows, only the start of a large record. It caches nothing. */
+/** Measures this node's copies of keys. It reads no pages and only the start of a large record. It caches nothing. */
 import { userKey } from '../../base/databases.js';
 import { KvError } from '../../base/errors.js';
 import { isSystemKey } from '../../base/system-keys.js';
@@ -51,9 +51,7 @@ export async function* readHeads(
   for (let at = 0; at < keys.length;) {
     const chunk = keys.slice(at, at + chunkSize.records);
     at += chunk.length;
-    const heads =
-      (await engine.sizes?.heads(chunk)) ??
-      (await engine.getMany(chunk)).flatMap((value, i) => (value ? wholeHead(chunk[i]!, value) : []));
+    const heads = await engine.sizes.heads(chunk);
     chunkSize.onRead(heads.length, bytesRead(heads));
     yield heads;
   }
@@ -63,7 +61,7 @@ export function wholeHead(key: Uint8Array, value: Uint8Array): EntryHead {
   return { key, head: value, valueBytes: value.length };
 }
 
-export function bytesRead(heads: readonly EntryHead[]): number {
+function bytesRead(heads: readonly EntryHead[]): number {
   return heads.reduce((sum, { key, head }) => sum + key.length + head.length, 0);
 }
 

@@ -103,7 +103,7 @@ function warningsOf({ replies, failures, missingSlots }: Answers<Survey>): strin
   const blind = new Set(replies.filter(({ reply }) => reply.mayMissLarge).map(({ member }) => member));
   if (blind.size > 0)
     warnings.push(
-      `the sample may miss or multiply large keys on ${[...blind].sort().join(', ')}: only the log engine samples by size`,
+      `the sample may miss or multiply large keys on ${[...blind].sort().join(', ')}: upgrade those nodes`,
     );
   return warnings;
 }

@@ -41,6 +41,7 @@ export const SURVEY_SPACE = peerRpc('SURVEY_SPACE', 0xb4, {
     measuredKeys: s.count,
     /** Describes the sample's rates. */
     plan: s.string,
+    /** Only a member of 0.8.0 sets it, if it runs LevelDB or its memory engine. That release requires the field. */
     mayMissLarge: s.boolean,
   }),
 });

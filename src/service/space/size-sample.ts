@@ -1,14 +1,13 @@
 /**
- * Samples keys in proportion to their size, on an engine that knows the size of every entry. A large key is certain to be chosen, and so
+ * Samples keys in proportion to their size, which the engine's index has for every entry. A large key is certain to be chosen, and so
  * counts exactly once. A paged collection has a small record, and is chosen if one of its pages is.
  */
 import { latin1 } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
 import { spend } from '../../base/work-meter.js';
-import type { EntrySizes, SampleInterval } from '../../ports/entry-sizes.js';
+import type { EntryHead, SampleInterval } from '../../ports/entry-sizes.js';
+import type { Slot } from '../../ring/slot.js';
 import { engineKey, pageRange, parsePageKey, slotOfPageKey, slotRange } from '../../storage/keyspace.js';
-import { readHeads, STEPS_PER_ENTRY } from './key-sizes.js';
-import type { SampleOutcome, Sampling } from './sampler.js';
+import { type KeySize, readHeads, type SpaceParts, STEPS_PER_ENTRY } from './key-sizes.js';
 
 const PAGES_PER_SAMPLED_KEY = 1 / 4;
 /** A higher chance counts as certainty. */
@@ -18,6 +17,25 @@ const NEARLY_CERTAIN = 0.999;
 const BATCH_ENTRIES = 50_000;
 const BATCH_GROUPS = 64;
 const STEPS_PER_GROUP = 20;
+
+export interface Sampling {
+  readonly parts: SpaceParts;
+  readonly slots: readonly Slot[];
+  /** About how many records to read. */
+  readonly sampleKeys: number;
+  /** Counts the records. @param chanceOf the chance that the key had of being sampled; 0 leaves it out. */
+  add<E extends EntryHead>(
+    entries: readonly E[],
+    chanceOf: (size: KeySize, entry: E) => number,
+  ): Promise<void>;
+}
+
+export interface SampleOutcome {
+  /** Equal plans choose the same keys. */
+  readonly plan: string;
+  /** Every key was measured. */
+  readonly isComplete: boolean;
+}
 
 interface Batch {
   readonly groups: Uint8Array[];
@@ -37,16 +55,16 @@ export async function sampleBySize(sampling: Sampling): Promise<SampleOutcome> {
   // Pages are chosen by size alone, so that a collection's chance follows from its size.
   const pageInterval = { entries: Number.POSITIVE_INFINITY, bytes: pages.bytes };
   if (!isComplete) for (const batch of pages.batches) await sampleCollections(sampling, batch, pageInterval);
-  return { plan: `${records.entries} ${records.bytes} ${pages.bytes}`, isComplete, mayMissLarge: false };
+  return { plan: `${records.entries} ${records.bytes} ${pages.bytes}`, isComplete };
 }
 
 /** The intervals are powers of two, so that the sample stays the same while the store grows a little. */
 async function planOf(sampling: Sampling, groups: readonly Uint8Array[], wanted: number) {
-  const { work } = sampling.parts;
+  const { work, engine } = sampling.parts;
   let [entries, bytes] = [0, 0];
   await work.forEach(groups, (group) => {
     spend(STEPS_PER_GROUP);
-    const total = sizesOf(sampling).totalOf(group);
+    const total = engine.sizes.totalOf(group);
     entries += total.entries;
     bytes += total.bytes;
   });
@@ -55,7 +73,7 @@ async function planOf(sampling: Sampling, groups: readonly Uint8Array[], wanted:
   const batches: Batch[] = [];
   await work.forEach(groups, (group) => {
     spend(STEPS_PER_GROUP);
-    const candidates = sizesOf(sampling).candidatesIn(group, interval);
+    const candidates = engine.sizes.candidatesIn(group, interval);
     const last = batches.at(-1);
     if (last !== undefined && last.entries < BATCH_ENTRIES && last.groups.length < BATCH_GROUPS) {
       last.groups.push(group);
@@ -68,7 +86,7 @@ async function planOf(sampling: Sampling, groups: readonly Uint8Array[], wanted:
 /** Charges the work budget for the search of the index first. */
 async function* sampleOf(sampling: Sampling, { groups, entries }: Batch, interval: SampleInterval) {
   await sampling.parts.work.forEach([entries], spend);
-  yield* sizesOf(sampling).sample(groups, interval);
+  yield* sampling.parts.engine.sizes.sample(groups, interval);
 }
 
 async function sampleCollections(sampling: Sampling, batch: Batch, interval: SampleInterval): Promise<void> {
@@ -93,10 +111,4 @@ async function sampleCollections(sampling: Sampling, batch: Batch, interval: Sam
 function chanceOfPages(pageBytes: number, { bytes }: SampleInterval): number {
   const chance = 1 - Math.exp(-pageBytes / bytes);
   return chance > NEARLY_CERTAIN ? 1 : chance;
-}
-
-/** The engine may be closed or reopened between two steps. */
-function sizesOf({ parts: { engine } }: Sampling): EntrySizes {
-  if (engine.sizes === undefined) throw definite('STORAGE_FAILED', 'its storage has failed');
-  return engine.sizes;
 }

@@ -7,9 +7,7 @@ import { takeCensus } from './census.js';
 import { readHeads, type SpaceParts, STEPS_PER_ENTRY, sizeOf } from './key-sizes.js';
 import { isInRanges, rangesOf } from './query.js';
 import type { Survey, SurveyRequest } from './rpc.js';
-import type { SampleOutcome, Sampling } from './sampler.js';
-import { sampleBySize } from './size-sample.js';
-import { sampleBySlot } from './slot-sample.js';
+import { type SampleOutcome, type Sampling, sampleBySize } from './size-sample.js';
 import { Tally } from './tally.js';
 
 export interface SurveyLimits {
@@ -19,7 +17,7 @@ export interface SurveyLimits {
 }
 
 const LIMITS: SurveyLimits = { exactKeys: 20_000, sampleKeys: 12_000 };
-const NO_SAMPLE: SampleOutcome = { plan: '', isComplete: true, mayMissLarge: false };
+const NO_SAMPLE: SampleOutcome = { plan: '', isComplete: true };
 const STEPS_PER_LISTED_KEY = 100;
 
 export async function survey(
@@ -33,12 +31,11 @@ export async function survey(
   const addListed = adderOf(parts, tally, rangesOf(request));
   for await (const heads of readHeads(parts, await engineKeysIn(parts, positions, new Set(slots))))
     await addListed(heads, () => 1);
-  const sample = parts.engine.sizes === undefined ? sampleBySlot : sampleBySize;
-  const { isComplete, plan, mayMissLarge } =
+  const { isComplete, plan } =
     gaps.length === 0 || slots.length === 0
       ? NO_SAMPLE
-      : await sample({ parts, slots, sampleKeys, add: adderOf(parts, tally, gaps) });
-  return { ...tally.finish(), gaps: isComplete ? [] : gaps, plan, mayMissLarge };
+      : await sampleBySize({ parts, slots, sampleKeys, add: adderOf(parts, tally, gaps) });
+  return { ...tally.finish(), gaps: isComplete ? [] : gaps, plan, mayMissLarge: false };
 }
 
 /** Adds only the keys in these ranges. */

@@ -14,8 +14,7 @@ const value = wholeOf(new Uint8Array(BYTES));
 
 export function stampBatch(batch: EngineBatch, seq: number): void {
   writeU64(value.view, 0, seq);
-  if (batch.putWithin === undefined) batch.put(COMMIT_KEY, value.bytes);
-  else batch.putWithin(COMMIT_KEY, value);
+  batch.putWithin(COMMIT_KEY, value);
 }
 
 /** The number of the last stamped batch in the store; 0 when there is none, or it cannot be read. */

@@ -180,9 +180,7 @@ export class GroupCommitter {
   putRecord(key: Uint8Array, value: ByteSlice): number {
     if (this.#isFailed || this.#closing !== undefined) return 0;
     const batch = this.#openBatch(key.length + value.length);
-    const operations = batch.operations!;
-    if (operations.putWithin !== undefined) operations.putWithin(key, value);
-    else operations.put(key, value.bytes.subarray(value.start, value.start + value.length));
+    batch.operations!.putWithin(key, value);
     return batch.seq;
   }
 
@@ -414,7 +412,7 @@ export class GroupCommitter {
     if (this.#queue.length === 0) this.#putTrailer(batch);
     this.#inFlight = batch;
     if (batch.nameless !== undefined)
-      for (const entry of batch.nameless) batch.operations!.deleteNameless!(entry);
+      for (const entry of batch.nameless) batch.operations!.deleteNameless(entry);
     if (this.#fsync === 'always') batch.sync = true;
     if (this.#report !== undefined) stampBatch(batch.operations!, batch.seq);
     this.#sentMs = this.#clock.monotonicMs();

@@ -2,7 +2,7 @@
  * Finds a slot's tombstones by version time, and its expiring records by expiry, so that tombstone GC and expiry read no other records.
  * A hash with field TTLs is an expiring record too.
  *
- * The index may lack keys: after a restart, and in a table beyond its memory bound. It knows when it does, and the caller then
+ * The index may lack keys after a restart. It knows when it does, and the caller then
  * reads the slot, which also refills the index (`replication/tombstones/slot-survey.ts`). An entry may be stale, so the
  * caller checks each record before it acts.
  */
@@ -19,14 +19,7 @@ import {
 import { EXPIRED_BIT } from '../../version/version.js';
 import { ProvisionalIndex } from '../trees/provisional-index.js';
 import type { SlotTrees } from '../trees/slot-trees.js';
-import { type DueQueue, isDueByFields, type QueueKind } from './due-queue.js';
-import { type MarkedParts, MarkedQueue } from './marked-queue.js';
-import { TableQueue } from './table-queue.js';
-
-interface DueIndexOptions extends MarkedParts {
-  /** The engine must be open. If it has no due marks, each queue takes about this much memory at most. */
-  readonly tableBytesMax?: number;
-}
+import { type DueParts, DueQueue, isDueByFields } from './due-queue.js';
 
 export class DueIndex {
   /** Due by version time. */
@@ -44,25 +37,17 @@ export class DueIndex {
   #lastFill = 0;
   /** By slot, a lower bound on the due times of hash fields, including those that the queue lacks. */
   readonly #fieldsDueMs = new Map<Slot, number>();
-  readonly #engine: DueIndexOptions['engine'] | undefined;
+  readonly #engine: DueParts['engine'];
 
-  constructor(trees: SlotTrees, options?: DueIndexOptions) {
-    this.#engine = options?.engine;
-    const queueOf = (kind: QueueKind) =>
-      options?.engine.due === undefined
-        ? new TableQueue(trees, kind, options?.tableBytesMax)
-        : new MarkedQueue(trees, kind, options);
-    this.tombstones = queueOf('tombstones');
-    this.expiring = queueOf('expiring');
+  constructor(trees: SlotTrees, parts: DueParts) {
+    this.#engine = parts.engine;
+    this.tombstones = new DueQueue(trees, 'tombstones', parts);
+    this.expiring = new DueQueue(trees, 'expiring', parts);
   }
 
   /** The due marks that all searches have looked at since the engine was opened. */
   get searched(): number {
-    return this.#engine?.due?.searched ?? 0;
-  }
-
-  get bytes(): number {
-    return this.tombstones.bytes + this.expiring.bytes;
+    return this.#engine.due?.searched ?? 0;
   }
 
   /** The slots that may have due or hidden fields. After a restart, a slot appears once the expiry of keys has refilled it. */
@@ -88,23 +73,20 @@ export class DueIndex {
     this.provisional.replace(key, oldBytes, oldStart, newBytes, newStart);
     const from = this.#queueOf(oldBytes, oldStart);
     const to = this.#queueOf(newBytes, newStart);
-    if (from !== to) from?.delete(key);
     if (to === undefined) return;
     const node = recordNode(newBytes, newStart);
     this.#noteFields(key, newBytes, newStart);
-    to.set(key, newBytes, newStart);
+    to.onRecord(key);
     if (from !== to && hasFieldTtls(newBytes, newStart)) this.hashesTimed++;
     // An expired form was counted with its TTL. An evicted value may have had none.
     const isCounted = (node & EXPIRED_BIT) !== 0 && (from !== undefined || oldStart < 0);
     if (from !== to && !isCounted) this.workCaused += to === this.expiring ? 2 : 1;
   }
 
-  /** Corrects the entries of a key from its current record. `start` is −1 if it has none. */
+  /** Notes the present record of a key that was listed in vain. */
   correct(key: KeyRef, bytes: Uint8Array, start: number): void {
-    this.tombstones.delete(key);
-    this.expiring.delete(key);
-    if (start >= 0) this.#noteFields(key, bytes, start);
-    this.#queueOf(bytes, start)?.set(key, bytes, start);
+    this.#noteFields(key, bytes, start);
+    this.#queueOf(bytes, start)?.onRecord(key);
   }
 
   /**

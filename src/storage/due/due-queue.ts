@@ -1,8 +1,15 @@
-/** The tombstones of all slots, or their expiring records, and whether all of a slot's are known. */
+/**
+ * The tombstones of all slots, or their expiring records, and whether all of a slot's are known. The engine's index has a due mark for
+ * each key, so a queue takes no memory, and sees only committed records.
+ */
+import { copyBytes } from '../../base/bytes.js';
+import { type DueKind, type DueQuery, FIELD_TTL, KEY_TTL, TOMBSTONE } from '../../ports/due-entries.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { KeyHasher } from '../../ring/hash.js';
 import { KeyRef } from '../../ring/key-ref.js';
 import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
 import {
+  hasDueTime,
   hasFieldTtls,
   isTombstone,
   recordDueMs,
@@ -10,6 +17,8 @@ import {
   recordNode,
   recordTime,
 } from '../../version/record.js';
+import { timeToWallMs } from '../../version/version.js';
+import { EngineKey, keyOfEngineKey } from '../keyspace.js';
 import type { SlotTrees } from '../trees/slot-trees.js';
 
 /** A key whose record was due when it was listed. */
@@ -30,21 +39,26 @@ export class DueKey extends KeyRef {
 }
 
 /** Tombstones are due by version time, and expiring records by milliseconds since 1970. */
-export type QueueKind = 'tombstones' | 'expiring';
+type QueueKind = 'tombstones' | 'expiring';
 
-export abstract class DueQueue {
-  protected readonly trees: SlotTrees;
-  protected readonly kind: QueueKind;
-  /** Slots of which the queue has seen every record. */
+export interface DueParts {
+  readonly engine: Pick<StorageEngine, 'due'>;
+  readonly hasher: KeyHasher;
+}
+
+export class DueQueue {
+  readonly #trees: SlotTrees;
+  readonly #kind: QueueKind;
+  readonly #parts: DueParts;
+  readonly #engineKey = new EngineKey();
+  /** Slots in which every record has its due mark. */
   readonly #isFilled = new Uint8Array(SLOT_COUNT);
 
-  constructor(trees: SlotTrees, kind: QueueKind) {
-    this.trees = trees;
-    this.kind = kind;
+  constructor(trees: SlotTrees, kind: QueueKind, parts: DueParts) {
+    this.#trees = trees;
+    this.#kind = kind;
+    this.#parts = parts;
   }
-
-  /** The memory that it takes beside the engine's. */
-  abstract get bytes(): number;
 
   /**
    * About the number of the slot's keys that are due at or before `limit`; undefined if the slot must be read.
@@ -52,10 +66,14 @@ export abstract class DueQueue {
    */
   countDue(slot: number, limit: number, byFields = false): number | undefined {
     if (this.#isNoneDue(slot, limit)) return 0;
-    return this.covers(slot, limit) ? this.count(slot, limit, byFields) : undefined;
+    if (this.#isFilled[slot] === 0) return undefined;
+    return this.#parts.engine.due?.count(this.#kindOf(byFields), this.#queryOf(slot, limit));
   }
 
-  /** For each slot, the keys that are due by its limit, or undefined as above. They are chosen before the call returns. */
+  /**
+   * For each slot, the keys that are due by its limit, or undefined as above. They are chosen before the call returns.
+   * A slot with an unreadable entry must be read whole too, which reports the damage.
+   */
   async listDue(
     slots: readonly number[],
     limits: readonly number[],
@@ -64,37 +82,42 @@ export abstract class DueQueue {
     const lists = slots.map((slot, i): DueKey[] | undefined =>
       this.#isNoneDue(slot, limits[i]!) ? [] : undefined,
     );
-    const known = [...slots.keys()].filter(
-      (i) => lists[i] === undefined && this.covers(slots[i]!, limits[i]!),
-    );
-    const listed = await this.list(
-      known.map((i) => slots[i]!),
-      known.map((i) => limits[i]!),
-      byFields,
-    );
-    for (const [at, i] of known.entries()) lists[i] = listed[at];
+    const { engine, hasher } = this.#parts;
+    const known = [...slots.keys()].filter((i) => lists[i] === undefined && this.#isFilled[slots[i]!] === 1);
+    for (const i of known) lists[i] = engine.due && [];
+    const queries = known.map((i) => this.#queryOf(slots[i]!, limits[i]!));
+    await engine.due?.read(this.#kindOf(byFields), queries, (query, entry) => {
+      const i = known[query]!;
+      if (entry === undefined) lists[i] = undefined;
+      else if (this.#isOfKind(entry.head) && dueOf(entry.head, 0) <= limits[i]!)
+        lists[i]?.push(DueKey.of(hasher, copyBytes(keyOfEngineKey(entry.key)), entry.head));
+    });
     return lists;
   }
 
   /** Whether the key itself has a TTL; undefined if its record must be read. It may be out of date. */
-  abstract hasKeyTtl(key: KeyRef): boolean | undefined;
-
-  /** The key has got a record of this kind. Call it after the slot's tree has been updated. */
-  set(key: KeyRef, _record: Uint8Array, _start: number): void {
+  hasKeyTtl(key: KeyRef): boolean | undefined {
+    const kind = this.#parts.engine.due?.kindOf(this.#storedName(key));
+    if (kind === FIELD_TTL) return undefined;
+    if (kind === KEY_TTL) return true;
     const slot = slotOf(key.hashHi);
-    if (this.countIn(slot) !== 1 || !this.trees.isBuilt(slot)) return;
-    this.beginFilling(slot);
-    this.finishFilling(slot);
+    return this.#isNoneDue(slot, Infinity) || this.#isFilled[slot] === 1 ? false : undefined;
   }
 
-  delete(_key: KeyRef): void {}
+  /** The key has got a record of this kind. If the slot has no other, all are known. Call it after the slot's tree has been updated. */
+  onRecord(key: KeyRef): void {
+    const slot = slotOf(key.hashHi);
+    if (this.#countIn(slot) === 1 && this.#trees.isBuilt(slot)) this.finishFilling(slot);
+  }
 
   beginFilling(slot: number): void {
     this.#isFilled[slot] = 0;
   }
 
-  /** Adds a record from a snapshot. An existing entry is at least as new. */
-  abstract fill(key: KeyRef, record: Uint8Array): void;
+  /** Adds a record from a snapshot. An existing mark is at least as new. */
+  fill(key: KeyRef, record: Uint8Array): void {
+    this.#parts.engine.due?.fill(this.#storedName(key), record);
+  }
 
   finishFilling(slot: number): void {
     this.#isFilled[slot] = 1;
@@ -104,38 +127,37 @@ export abstract class DueQueue {
     this.#isFilled.fill(0);
   }
 
-  protected abstract count(slot: number, limit: number, byFields: boolean): number | undefined;
-
-  protected abstract list(
-    slots: readonly number[],
-    limits: readonly number[],
-    byFields: boolean,
-  ): Promise<(DueKey[] | undefined)[]>;
-
-  /** Whether the queue has all of the slot's keys that are due by `limit`. */
-  protected covers(slot: number, _limit: number): boolean {
-    return this.#isFilled[slot] === 1;
-  }
-
   /** The number of the slot's records of this kind, from its tree. */
-  protected countIn(slot: number): number {
-    return this.kind === 'tombstones' ? this.trees.tombstonesIn(slot) : this.trees.expiringIn(slot);
+  #countIn(slot: number): number {
+    return this.#kind === 'tombstones' ? this.#trees.tombstonesIn(slot) : this.#trees.expiringIn(slot);
   }
 
-  /** Whether a key that the queue lacks has no such record. */
-  protected knowsAllOf(key: KeyRef): boolean {
-    const slot = slotOf(key.hashHi);
-    return this.#isNoneDue(slot, Infinity) || this.covers(slot, Infinity);
+  #isOfKind(record: Uint8Array): boolean {
+    return this.#kind === 'tombstones' ? isTombstone(record) : !isTombstone(record) && hasDueTime(record);
+  }
+
+  #kindOf(byFields: boolean): DueKind {
+    return this.#kind === 'tombstones' ? TOMBSTONE : byFields ? FIELD_TTL : KEY_TTL;
+  }
+
+  #queryOf(slot: number, limit: number): DueQuery {
+    return { slot, untilMs: this.#kind === 'tombstones' ? timeToWallMs(limit) : limit };
+  }
+
+  #storedName({ hashHi, bytes, start, length }: KeyRef): Uint8Array {
+    return this.#engineKey.of(hashHi, bytes, start, length);
   }
 
   #isNoneDue(slot: number, limit: number): boolean {
-    if (!this.trees.isBuilt(slot)) return false;
-    return this.countIn(slot) === 0 || (this.kind === 'expiring' && limit < this.trees.lowestExpiryMs(slot));
+    if (!this.#trees.isBuilt(slot)) return false;
+    return (
+      this.#countIn(slot) === 0 || (this.#kind === 'expiring' && limit < this.#trees.lowestExpiryMs(slot))
+    );
   }
 }
 
 /** The time at which a tombstone or an expiring record is due in its queue. */
-export function dueOf(bytes: Uint8Array, start: number): number {
+function dueOf(bytes: Uint8Array, start: number): number {
   return isTombstone(bytes, start) ? recordTime(bytes, start) : recordDueMs(bytes, start);
 }
 

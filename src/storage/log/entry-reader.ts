@@ -136,7 +136,7 @@ export class EntryReader {
   /** Returns false if the run must be read asynchronously. */
   #readCached({ entries, headWords, words, bytes, buffer }: Step, run: Run): boolean {
     const { file, start, end, at } = run;
-    if (file.file.tryRead?.(bytes, at * 4, (end - start) * 4, start * 4) !== true) return false;
+    if (!file.file.tryRead(bytes, at * 4, (end - start) * 4, start * 4)) return false;
     for (let i = run.first; i <= run.last; i++) {
       const entry = entries[i]!;
       this.#take(entry, words, buffer, at + offsetAt(entry.location) - start, headWords);

@@ -97,8 +97,7 @@ export class KeyReader {
     if (entryBytes > BUFFER_BYTES) return 'declined';
     if (mayBlock) {
       if (!this.#fill(this.#bytes)) return undefined;
-    } else if (!this.#file().file.tryRead?.(this.#bytes, 0, entryBytes, this.#offset() * 4))
-      return 'declined';
+    } else if (!this.#file().file.tryRead(this.#bytes, 0, entryBytes, this.#offset() * 4)) return 'declined';
     if (!this.#isIntact(this.#words)) return undefined;
     this.#value.start = valueStartAt(this.#words, 0) * 4;
     this.#value.length = valueLengthAt(this.#words, 0);

@@ -139,7 +139,7 @@ export class IndexTask {
     const index = this.#index!;
     const { leaves, journal } = index;
     while (isRunning()) {
-      if (this.#options.engine.isCold === true) await index.preloadPass(PASS_STEPS_PER_TURN);
+      if (this.#options.engine.isCold) await index.preloadPass(PASS_STEPS_PER_TURN);
       this.#requireCurrent();
       const [startBytes, first] = [leaves.workBytes, journal.first];
       const hasRoom = () => leaves.workBytes - startBytes < PASS_BYTES_PER_TURN;

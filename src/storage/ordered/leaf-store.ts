@@ -81,7 +81,7 @@ export class LeafStore implements CommitListener {
     let content: Uint8Array | undefined;
     try {
       const { engine } = this.#storage;
-      const lent = engine.borrow?.(key, true);
+      const lent = engine.borrow(key, true);
       content =
         typeof lent === 'object'
           ? lent.bytes.subarray(lent.start, lent.start + lent.length)

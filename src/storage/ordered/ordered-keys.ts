@@ -78,7 +78,7 @@ export class OrderedKeys {
 
   /** Keeps the same {@link read} from waiting for the disk. @returns undefined if it would not. */
   preload(ranges: readonly KeyRange[], options: ReadOptions): Promise<void> | undefined {
-    if (this.#options.engine.isCold !== true || !this.isReadable()) return undefined;
+    if (!this.#options.engine.isCold || !this.isReadable()) return undefined;
     const { leaves } = this.index!;
     return leaves.preload(new RangeRead(leaves, ranges, options).predictLeaves());
   }

@@ -77,7 +77,7 @@ export class NumberedValues {
 export async function isRangeEmpty(engine: StorageEngine, range: EngineRange): Promise<boolean> {
   const iterator = engine.iterate({ ...range, isKeysOnly: true });
   try {
-    return (await iterator.next(1)).length === 0 && !iterator.corruptSlots?.size;
+    return (await iterator.next(1)).length === 0 && iterator.corruptSlots.size === 0;
   } finally {
     await iterator.close();
   }

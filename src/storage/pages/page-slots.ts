@@ -21,9 +21,8 @@ export class PageSlots {
       this.#isStored = false;
     }
     // Damage can drop the stored bits, or bring back older ones, while the pages survive.
-    const { sizes, indexedPages } = engine;
-    for (const slot of sizes === undefined || indexedPages === 0 ? [] : ALL_SLOTS) {
-      if (this.has(slot) || sizes!.totalOf(pageRange(slot).from).entries === 0) continue;
+    for (const slot of engine.indexedPages === 0 ? [] : ALL_SLOTS) {
+      if (this.has(slot) || engine.sizes.totalOf(pageRange(slot).from).entries === 0) continue;
       this.#set(slot);
       this.#isStored = false;
     }

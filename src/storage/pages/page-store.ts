@@ -19,8 +19,6 @@ import { type PageRead, StoredPages } from './stored-pages.js';
 const TURN_BYTES = 1024 * 1024;
 /** The least that a read counts. */
 const READ_BYTES = 2048;
-/** What a read counts if the engine cannot predict whether it blocks. */
-const BLOCKING_READ_BYTES = TURN_BYTES / 8;
 
 export interface PageStoreOptions extends LedgersOptions {
   readonly storage: Storage;
@@ -80,13 +78,12 @@ export class PageStore {
   get(key: KeyRef, ref: PageRef): Uint8Array | undefined {
     const known = this.stored.findInMemory(key, ref.name);
     if (known !== undefined) return this.#bytesOf(key, ref, known);
-    const { engine, clock } = this.#options;
-    const mayBlock = engine.borrow === undefined;
-    const cost = Math.max(ref.length, mayBlock ? BLOCKING_READ_BYTES : READ_BYTES);
+    const { clock } = this.#options;
+    const cost = Math.max(ref.length, READ_BYTES);
     if (this.#turnBytes + cost > TURN_BYTES) return undefined;
     if (this.#turnBytes === 0) clock.defer(this.#onTurnEnd);
     this.#turnBytes += cost;
-    const read = mayBlock ? this.stored.read(key, ref.name) : this.stored.tryRead(key, ref.name);
+    const read = this.stored.tryRead(key, ref.name);
     const bytes = this.#bytesOf(key, ref, read);
     if (bytes !== undefined) this.stored.remember(key, ref.name, bytes);
     return bytes;

@@ -57,8 +57,7 @@ export class StoredPages {
     const where = this.#select(key, name);
     const change = this.#queued.find(this.#id, name);
     if (change !== undefined) return change !== 'deleted';
-    const diskBytes = this.#engine.diskBytesOf?.(where);
-    return diskBytes === undefined ? typeof this.read(key, name) !== 'string' : diskBytes > 0;
+    return this.#engine.diskBytesOf(where) > 0;
   }
 
   remember(key: KeyRef, name: PageName, bytes: Uint8Array): void {
@@ -88,7 +87,6 @@ export class StoredPages {
 
   /** Like {@link read}, but returns undefined if the engine might block. */
   tryRead(key: KeyRef, name: PageName): PageRead | undefined {
-    if (this.#engine.borrow === undefined) return undefined;
     try {
       const page = this.#engine.borrow(this.#select(key, name), false);
       if (page === 'declined') return undefined;
@@ -104,9 +102,7 @@ export class StoredPages {
       const pages = await this.#engine.getMany(names.map((name) => this.#select(key, name).slice()));
       return pages.map((page, i) => verified(key, names[i]!, page));
     } catch {
-      if (names.length === 1) return ['damaged'];
-      // One failed read fails the whole call.
-      return (await Promise.all(names.map((name) => this.readMany(key, [name])))).flat();
+      return names.map(() => 'damaged');
     }
   }
 

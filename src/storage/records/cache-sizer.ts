@@ -38,7 +38,7 @@ export interface CacheSizerOptions extends Omit<CacheSettings, 'limitBytes'> {
   readonly growthShare?: number | undefined;
   readonly cache: RecordCache;
   readonly pages: { readonly cache: { readonly bytes: number; extraBytes: number } };
-  readonly versions: LoggedVersions | undefined;
+  readonly versions: LoggedVersions;
   readonly committer: Pick<Commits, 'committedSeq'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly log: Log;
@@ -52,25 +52,23 @@ export class CacheSizer {
   #yieldsUntilMs = 0;
 
   constructor(options: CacheSizerOptions) {
-    this.#options = options.holdsStore
-      ? { ...options, growthBytes: undefined, versions: undefined }
-      : options;
+    this.#options = options.holdsStore ? { ...options, growthBytes: undefined } : options;
     this.#cacheBytes = this.#recordBytes = options.cacheBytes;
   }
 
   /** The memory that shrinking could free. */
   get bytes(): number {
     const { cache, versions } = this.#options;
-    return Math.max(0, cache.residentBytes - CACHE_BYTES_MIN) + (versions?.bytes ?? 0);
+    return Math.max(0, cache.residentBytes - CACHE_BYTES_MIN) + versions.bytes;
   }
 
   /** @param mustYield something that the plan has no room for takes the memory. */
   resize(limitBytes: number, mustYield: boolean): void {
     const { engine, cache, versions, clock, log, cacheBytes } = this.#options;
     if (mustYield) this.#yieldsUntilMs = clock.monotonicMs() + YIELD_MS;
-    const { pageBytes = 0 } = engine;
+    const { pageBytes } = engine;
     const data = {
-      keys: engine.indexedKeys ?? 0,
+      keys: engine.indexedKeys,
       liveBytes: engine.use?.liveBytes ?? 0,
       hasPages: pageBytes > 0,
     };
@@ -92,7 +90,7 @@ export class CacheSizer {
       log.info(`shrinking the record cache ${cause}`, { from: cache.limitBytes, to: Math.floor(fitting) });
     if (fitting > this.#cacheBytes || cause !== undefined) this.#cacheBytes = fitting;
     this.#divide(data.liveBytes - pageBytes, data.hasPages);
-    if (versions === undefined) return;
+    if (this.#options.holdsStore) return;
     const mustGiveBack = machine.level === 'critical' && cache.residentBytes <= cacheBytes;
     if (versions.bytes > (mustGiveBack ? CACHE_BYTES_MIN : most.versionsBytes)) {
       const why = mustGiveBack ? 'because the machine is low on memory' : 'to fit the memory limit';

@@ -49,8 +49,6 @@ const ABSENT = 5;
 const TURN_BYTES = 1024 * 1024;
 /** The least that a read from the page cache counts. */
 const CACHED_READ_BYTES = 4096;
-/** What a read counts if the engine cannot predict whether it blocks. */
-const BLOCKING_READ_BYTES = TURN_BYTES / 8;
 
 /** A record that did not fit in the cache. It is kept while it is queued, and briefly after a commit or read. */
 interface Uncached {
@@ -97,7 +95,7 @@ export interface RecordStoreOptions {
   readonly storage: Storage;
   readonly cache: RecordCache;
   /** The cache must pass it the records that it evicts. */
-  readonly versions?: LoggedVersions | undefined;
+  readonly versions: LoggedVersions;
   readonly log: Log;
   readonly uncachedSweepMin?: number | undefined;
 }
@@ -106,7 +104,7 @@ export class RecordStore {
   readonly #engine: StorageEngine;
   readonly #committer: RecordWriter;
   readonly #cache: RecordCache;
-  readonly #versions: LoggedVersions | undefined;
+  readonly #versions: LoggedVersions;
   readonly #log: Log;
   readonly #engineKey = new EngineKey();
   readonly #uncached = new Map<string, Uncached>();
@@ -244,15 +242,12 @@ export class RecordStore {
     keyLength: number,
   ): FindState | typeof COLD {
     if (this.#turnBytes >= TURN_BYTES) return COLD;
-    const mayBlock = this.#engine.borrow === undefined;
-    const state = this.#findStored(hashHi, hashLo, key, keyStart, keyLength, mayBlock);
+    const state = this.#findStored(hashHi, hashLo, key, keyStart, keyLength, false);
     // The lookup is counted when it is repeated after the read.
     if (state === COLD) return COLD;
     this.lookUps++;
     if (this.#turnBytes === 0) this.#clock.defer(this.#onTurnEnd);
-    this.#turnBytes += mayBlock
-      ? BLOCKING_READ_BYTES
-      : Math.max(CACHED_READ_BYTES, state === COMMITTED ? this.length : 0);
+    this.#turnBytes += Math.max(CACHED_READ_BYTES, state === COMMITTED ? this.length : 0);
     return state;
   }
 
@@ -273,7 +268,7 @@ export class RecordStore {
 
   /** See {@link StorageEngine.isCold}. */
   get isCold(): boolean {
-    return this.#engine.isCold === true;
+    return this.#engine.isCold;
   }
 
   /** Whether {@link find} would read the key's record from a file. @param isHeaderEnough the same for {@link findVersion}. */
@@ -285,9 +280,9 @@ export class RecordStore {
     );
   }
 
-  /** The size of the key's entry on the disk; 0 if it has none, or the engine cannot tell without reading it. */
+  /** The size of the key's entry on the disk; 0 if it has none. */
   diskBytesOf(hashHi: number, key: Uint8Array, keyStart: number, keyLength: number): number {
-    return this.#engine.diskBytesOf?.(this.#engineKey.of(hashHi, key, keyStart, keyLength)) ?? 0;
+    return this.#engine.diskBytesOf(this.#engineKey.of(hashHi, key, keyStart, keyLength));
   }
 
   /** Whether the cache holds the key's whole newest record. If so, the result is in this object's fields. */
@@ -312,7 +307,7 @@ export class RecordStore {
   mayHoldRoot(key: KeyRef): boolean {
     const cache = this.#cache.ringOf(key.hashLo);
     const handle = cache.find(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
-    if (handle < 0) return this.#versions?.find(key) !== true;
+    if (handle < 0) return !this.#versions.find(key);
     return cache.recordLength(handle) > 0 && holdsRoot(cache.bytes, cache.recordStart(handle));
   }
 
@@ -328,7 +323,7 @@ export class RecordStore {
    */
   findByLoading(key: KeyRef): boolean {
     const { hashHi, hashLo, bytes, start, length } = key;
-    if (this.#versions?.find(key) !== true) return false;
+    if (!this.#versions.find(key)) return false;
     if (this.#findHot(hashHi, hashLo, bytes, start, length, false) !== MISSING) return false;
     if (this.#readInTurn(hashHi, hashLo, bytes, start, length) !== COMMITTED) return false;
     this.misses++;
@@ -341,7 +336,7 @@ export class RecordStore {
    */
   findLogged(key: KeyRef): boolean {
     this.#isFound = false;
-    if (this.#versions?.find(key) !== true) return false;
+    if (!this.#versions.find(key)) return false;
     const { bytes, view } = this.#versions.header;
     this.#cache.ringOf(key.hashLo).forgetLastFind();
     this.lookUps++;
@@ -351,14 +346,14 @@ export class RecordStore {
 
   /** Like {@link findLogged}, by key hash and version, and without a result. */
   hasLogged(hashHi: number, hashLo: number, time: number, node: number): boolean {
-    if (this.#versions?.has(hashHi, hashLo, time, node) !== true) return false;
+    if (!this.#versions.has(hashHi, hashLo, time, node)) return false;
     this.lookUps++;
     return true;
   }
 
   /** Some records of the slot may be unreadable, so {@link findLogged} must not vouch for any. */
   forgetLogged(slot: number): void {
-    this.#versions?.forgetSlot(slot);
+    this.#versions.forgetSlot(slot);
   }
 
   #pointCached(cache: CacheRing, handle: number): boolean {
@@ -456,7 +451,7 @@ export class RecordStore {
     if (seq === 0) return 0;
     if (this.systemKeyObservers.size > 0) this.#notify(hashHi, hashLo, key, keyStart, keyLength, seq);
     this.#hasPut = true;
-    this.#versions?.delete(hashHi, hashLo);
+    this.#versions.delete(hashHi, hashLo);
     if (this.#warming.size > 0) this.#warming.delete(latin1(key, keyStart, keyLength));
     if (this.#removed.size > 0) this.#removed.delete(latin1(key, keyStart, keyLength));
     const committed = this.#committer.committedSeq;
@@ -481,7 +476,7 @@ export class RecordStore {
     const id = latin1(key, keyStart, keyLength);
     this.#warming.delete(id);
     this.#dropUncached(id);
-    this.#versions?.delete(hashHi, hashLo);
+    this.#versions.delete(hashHi, hashLo);
     this.#cache.ringOf(hashLo).remove(hashHi, hashLo, key, keyStart, keyLength);
     if (this.#removed.size >= this.#removedSweepAt) this.#sweepRemoved();
     this.#removed.set(id, seq);
@@ -557,7 +552,7 @@ export class RecordStore {
     this.#removed.clear();
     this.#hasPut = false;
     this.#cache.clear();
-    this.#versions?.clear();
+    this.#versions.clear();
     this.#uncached.clear();
     this.#uncachedBytes = 0;
   }
@@ -578,10 +573,8 @@ export class RecordStore {
 
   /** What is left of a corrupt record; undefined if nothing can be read. */
   readRemains(hashHi: number, key: Uint8Array, keyStart: number, keyLength: number): Uint8Array | undefined {
-    const engine = this.#engine;
-    const where = this.#engineKey.of(hashHi, key, keyStart, keyLength);
     try {
-      return engine.getUnverified === undefined ? engine.getSync(where) : engine.getUnverified(where);
+      return this.#engine.getUnverified(this.#engineKey.of(hashHi, key, keyStart, keyLength));
     } catch {
       return undefined;
     }
@@ -589,7 +582,7 @@ export class RecordStore {
 
   /** The key's record, if only its stored name is damaged. */
   salvage({ hashHi, hashLo, bytes, start, length }: KeyRef): Uint8Array | undefined {
-    const record = this.#engine.salvage?.(this.#engineKey.of(hashHi, bytes, start, length));
+    const record = this.#engine.salvage(this.#engineKey.of(hashHi, bytes, start, length));
     return record !== undefined && checkRecord(record, hashLo) ? record : undefined;
   }
 
@@ -599,7 +592,7 @@ export class RecordStore {
     const iterator = this.iterate(slotRange().from, undefined, { isKeysOnly: true });
     const first = await iterator.next(1);
     await iterator.close();
-    return first.length === 0 && !iterator.corruptSlots?.size;
+    return first.length === 0 && iterator.corruptSlots.size === 0;
   }
 
   /** Reads a record from the engine into memory. Returns COLD only if it may not block. */
@@ -616,7 +609,7 @@ export class RecordStore {
     let owned: Uint8Array | undefined;
     try {
       const where = this.#engineKey.of(hashHi, key, keyStart, keyLength);
-      stored = engine.borrow === undefined ? 'declined' : engine.borrow(where, mayBlock);
+      stored = engine.borrow(where, mayBlock);
       if (typeof stored === 'string') {
         if (!mayBlock) return COLD;
         owned = engine.getSync(where);
@@ -634,7 +627,7 @@ export class RecordStore {
 
   /** The key's state is now unknown, so its cached header and its version are dropped too. */
   #onCorrupt(key: Uint8Array, keyStart: number, keyLength: number, fields: CorruptFields): typeof CORRUPT {
-    this.#versions?.delete(fields.hashHi, fields.hashLo);
+    this.#versions.delete(fields.hashHi, fields.hashLo);
     this.#cache.ringOf(fields.hashLo).remove(fields.hashHi, fields.hashLo, key, keyStart, keyLength);
     // Debug level, because this repeats until the record is repaired. The repair logs it once at a higher level.
     this.#log.debug('a stored record cannot be read', fields);

@@ -40,7 +40,7 @@ export interface DiskStatus extends DiskSpace {
 }
 
 export class DiskWatch {
-  /** What merges could free at the last measurement; 0 if the engine cannot tell. */
+  /** What merges could free at the last measurement. */
   garbageBytes = 0;
   onMeasured: () => void = () => {};
   readonly #options: DiskWatchOptions;
@@ -68,7 +68,7 @@ export class DiskWatch {
   onTick(nowMs: number, ownLagMs: number): void {
     if (this.#isStopped) return;
     this.#options.committer.latency.onLag(ownLagMs);
-    this.#options.engine.reclaim?.(nowMs);
+    this.#options.engine.reclaim(nowMs);
     void this.#options.storage.watchFiles();
     void this.measure();
   }
@@ -109,7 +109,7 @@ export class DiskWatch {
   /** Chooses the tighter of the two limits. */
   #limitBy(disk: DiskSpace, storeBytes: number): DiskSpace {
     const { engine, descriptors, space, log } = this.#options;
-    const [{ files, filesMax }, fileBytes] = [descriptors, engine.fileLimits?.bytes ?? Infinity];
+    const [{ files, filesMax }, fileBytes] = [descriptors, engine.fileLimits.bytes];
     const byFiles = {
       freeBytes: Math.max(0, filesMax - files) * fileBytes,
       totalBytes: Math.max(filesMax, files) * fileBytes,
@@ -137,7 +137,7 @@ export class DiskWatch {
     // A disk that can no longer be measured must not refuse writes, or limit merges, forever.
     if (free === undefined) {
       this.#measured = undefined;
-      engine.onRoom?.(undefined);
+      engine.onRoom(undefined);
       return space.report('disk', 'enough');
     }
     const { diskBytes = 0, liveBytes = 0 } = engine.use ?? {};
@@ -153,7 +153,7 @@ export class DiskWatch {
       this.#setAside(disk, Math.max(this.#ballastBytes ?? 0, ballastOf(free, this.#disk.reserveBytes)));
     const room = roomOf(measured.freeBytes, this.#reserve, space.eviction.outlook === 'working');
     // Smaller files would only take more descriptors.
-    engine.onRoom?.(space.isLimitedByFiles ? { ...room, fileBytes: Infinity } : room);
+    engine.onRoom(space.isLimitedByFiles ? { ...room, fileBytes: Infinity } : room);
     this.onMeasured();
   }
 

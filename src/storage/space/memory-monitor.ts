@@ -91,14 +91,12 @@ export class MemoryMonitor {
 
   /** The records and pages that count against the capacity. */
   get keys(): number {
-    return this.#options.engine.indexedKeys ?? 0;
+    return this.#options.engine.indexedKeys;
   }
 
-  /** Infinity without a limit, for a store in memory, or if the engine has no index in memory. */
+  /** Infinity without a limit, and for a store in memory. */
   get capacityKeys(): number {
-    return this.holdsStore || this.#options.engine.indexedKeys === undefined
-      ? Infinity
-      : this.#plan.capacityKeys;
+    return this.holdsStore ? Infinity : this.#plan.capacityKeys;
   }
 
   get #budgetBytes(): number {
@@ -166,7 +164,7 @@ export class MemoryMonitor {
   #boundStoreGarbage({ usedBytes }: MemoryUse): number {
     const [{ engine }, limitBytes] = [this.#options, this.#limitBytes];
     const lowBytes = this.#budgetBytes * MEMORY.low;
-    engine.onRoom?.(limitBytes === 0 ? undefined : storeRoomOf(limitBytes, usedBytes, lowBytes));
+    engine.onRoom(limitBytes === 0 ? undefined : storeRoomOf(limitBytes, usedBytes, lowBytes));
     const { diskBytes = 0, liveBytes = 0 } = engine.use ?? {};
     return diskBytes - liveBytes;
   }

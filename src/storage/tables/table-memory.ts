@@ -1,5 +1,5 @@
 /**
- * A slab allocator for the tables of the key index, the due index and the logged versions, which returns unused memory to the operating system.
+ * A slab allocator for the tables of the key index and the logged versions, which returns unused memory to the operating system.
  *
  * Thousands of tables of all sizes are allocated and freed. With malloc, fragmentation would keep that memory in the
  * process even after most keys are deleted. Each slab is a resizable ArrayBuffer, which V8 maps separately with no

@@ -43,7 +43,7 @@ import { type Body, decodeBody, encodeBody } from '../../../src/wire/body.js';
 import { typeName } from '../../../src/wire/message-type.js';
 import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
 import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
-import { testStorage } from '../../storage/fixtures/test-storage.js';
+import { noVersions, testStorage } from '../../storage/fixtures/test-storage.js';
 import { type DecodedRecord, decodeRecord } from '../../support/decoded-record.js';
 import { type LogDisk, steadyDisk } from '../../support/log-disk.js';
 import { callOver, serveRpc } from '../../support/peer-rpcs.js';
@@ -92,7 +92,7 @@ export class Side implements ExchangePeer {
     const { trees } = this;
     storage.mirror(trees);
     const cache = new RecordCache({ bytes: 65536 });
-    this.store = new RecordStore({ clock, storage, cache, log });
+    this.store = new RecordStore({ clock, storage, cache, versions: noVersions(), log });
     const pages: PageStore = new PageStore({ clock, engine, storage, cache, store: this.store });
     const onCorrupt = (key: KeyRef): void => void this.corrupt.push(textOf(key.key()));
     this.gcWatermarks = new SlotWatermarks(storage);
@@ -117,7 +117,7 @@ export class Side implements ExchangePeer {
       incomplete: new IncompleteKeys(),
       hasMajorityWithRoom: () => true,
       hasQuorumWithRoom: () => true,
-      dueIndex: new DueIndex(this.trees),
+      dueIndex: new DueIndex(this.trees, { engine, hasher }),
       ...parts,
       votes,
       unsynced: votes.unsynced,

@@ -1,4 +1,4 @@
-/** Storing, reading and freeing pages, on each engine. */
+/** Storing, reading and freeing pages. */
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.js';
 import { SeededRandom } from '../../../src/base/seeded-random.js';

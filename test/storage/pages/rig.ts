@@ -21,7 +21,7 @@ import { encodeRecord, flagAsCollection, sealRecord } from '../../../src/version
 import { type LogDisk, steadyDisk } from '../../support/log-disk.js';
 import { VirtualClock } from '../../support/virtual-clock.js';
 import { RecordedLog } from '../fixtures/recorded-log.js';
-import { testStorage } from '../fixtures/test-storage.js';
+import { noVersions, testStorage } from '../fixtures/test-storage.js';
 
 const hasher = await loadKeyHasher();
 const TICK_MS = 250;
@@ -129,7 +129,7 @@ export class Rig {
       committer: this.committer,
       space: this.space,
     };
-    this.store = new RecordStore(parts);
+    this.store = new RecordStore({ ...parts, versions: noVersions() });
     this.pages = new PageStore({ ...parts, store: this.store });
     this.pages.onDamaged = (_, { name }) => this.damaged.push(name);
     const scheduler = new Scheduler(clock, () => (this.isBusy ? 100 * clock.monotonicMs() : 0));

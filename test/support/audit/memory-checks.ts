@@ -53,7 +53,7 @@ function checkRecords(node: AuditedNode, blame: Blame): void {
 function checkLoggedVersions(node: AuditedNode, blame: Blame): void {
   const { versions } = node.parts;
   for (const key of node.keys) {
-    if (versions?.find(key.ref) !== true) continue;
+    if (!versions.find(key.ref)) continue;
     const version = recordVersion(versions.header.bytes);
     const problem = mismatch(
       node,
