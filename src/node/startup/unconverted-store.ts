@@ -4,6 +4,7 @@
  */
 import { PeerAuth } from '../../links/peer-auth.js';
 import { ClusterState } from '../../membership/cluster-state.js';
+import { requireRedisBehavior } from '../../membership/config/redis-behavior.js';
 import { loadIdentity } from '../../membership/identity.js';
 import { NO_CREDENTIALS } from '../../ports/credentials.js';
 import { randomId } from '../../ports/random-id.js';
@@ -30,6 +31,7 @@ export async function checkUnconvertedStore(
   const { config, guardedLevel } = new ClusterState(identity, notes, log, () => {});
   // A fork leaves the stored cluster.
   if (config === undefined || options.forkCluster !== '') return;
+  requireRedisBehavior(config);
   const auth = new PeerAuth({
     crypto,
     credentials,
