@@ -33,7 +33,7 @@ await testWithRelease(t, '0.3.0', 'collections of 0.3.0 become trees', async (t,
   const library: { connect: typeof connect } = await import(join(release, 'dist/src/client/index.js'));
   const old = await library.connect(address, PATIENT);
   t.teardown(() => old.close());
-  await until('the level allows collections', () => old.setAdd('probe', 'a'));
+  await until('the level allows collections', () => old.command('SADD', 'probe', 'a'));
   await old.delete('probe');
   for (const collection of BEFORE) await old.setCollection(collection.type, collection);
   await kvcli(released('kvcli'), 'backup', flatBackup);
