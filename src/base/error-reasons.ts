@@ -42,7 +42,7 @@ export const REASONS = {
   },
   scriptKilled: { code: 'BAD_REQUEST', text: () => 'Script killed by user with SCRIPT KILL...' },
 
-  // The client library decides on these. It puts the request after the text.
+  // Clients decide on these. The library puts the request after the text.
   invalidCursor: { code: 'BAD_REQUEST', text: () => 'invalid cursor', pattern: /^invalid cursor/ },
   groupExists: {
     code: 'BAD_REQUEST',
