@@ -170,7 +170,8 @@ async function measure(steps: readonly Send[], keys: readonly string[], withHeap
   }
   return {
     ...(Object.fromEntries(COUNTS.map((name) => [name, medianOf(name)])) as Costs),
-    heapBytes: withHeap ? median(await repeat(HEAP_SAMPLES, allocated)) : null,
+    // Periodic work can fall into most of so few samples, and only ever adds to them.
+    heapBytes: withHeap ? Math.min(...(await repeat(HEAP_SAMPLES, allocated))) : null,
     serialFsyncs: await serialFsyncsOf(cluster, () => cluster.until(send()), prepare),
   };
 }
