@@ -49,15 +49,15 @@ export const RECORD_PREFIX_BYTES = RECORD_HEADER_BYTES_MAX + VERSION_BYTES;
 /** The key was deleted or has expired. The record has no value. */
 const FLAG_TOMBSTONE = 1;
 const FLAG_EXPIRY = 2;
-/** Retry receipts follow the header (`replication/atomic/receipts/`). Written from feature level 2 on. Clients never see them. */
+/** Retry receipts follow the header (`replication/atomic/receipts/`). Clients never see them. */
 const FLAG_RECEIPTS = 0x20;
-/** These three are written from feature level 5 on. See {@link TransactionFields}. */
+/** For these three, see {@link TransactionFields}. */
 const FLAG_PROVISIONAL = 4;
 const FLAG_MARK = 8;
 const FLAG_KEPT_VERSION = 0x40;
-/** The value is a collection, whose first byte is its type (`collections/FORMAT.md`). Written from feature level 6 on. */
+/** The value is a collection, whose first byte is its type (`collections/FORMAT.md`). */
 const FLAG_COLLECTION = 0x10;
-/** The record ends with the root of a paged collection, as its value or within an intent. Written from feature level 7 on. */
+/** The record ends with the root of a paged collection, as its value or within an intent. */
 const FLAG_ROOT = 0x80;
 /** The flags of the optional sections between the header and the value. */
 const FLAGS_OF_SECTIONS = FLAG_MARK | FLAG_KEPT_VERSION | FLAG_RECEIPTS;
@@ -65,7 +65,7 @@ const FLAGS_TRANSIENT = FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL;
 const FLAGS_KNOWN =
   FLAG_TOMBSTONE | FLAG_EXPIRY | FLAG_PROVISIONAL | FLAG_COLLECTION | FLAG_ROOT | FLAGS_OF_SECTIONS;
 /**
- * No flag is left for a timed hash, so from feature level 9 on it sets {@link FLAG_EXPIRY}, and one of these as the expiry's top byte.
+ * No flag is left for a timed hash, so it sets {@link FLAG_EXPIRY}, and one of these as the expiry's top byte.
  * The key's own expiry may then be 0, and the next deadline of a field follows it.
  */
 const TIMED = 0x80;

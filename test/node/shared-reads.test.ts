@@ -198,24 +198,6 @@ t.test('a snapshot compares its absent keys in batches', async (t) => {
   t.notOk(counts.has(REPLICA_READ));
 });
 
-t.test('a peer without the compare feature gets one read per key', async (t) => {
-  const cluster = await Cluster.formed();
-  await cluster.until(cluster.client('a').set('k', 'v', { quorum: 3 }));
-  cluster.crash('b');
-  cluster.crash('c');
-  await cluster.run(50);
-  const peer = await impostor(cluster);
-  const connection = (await cluster.until(peer.connect()))!;
-  const types = new Set<number>();
-  const decoder = new FrameDecoder({ onFrame: ({ type }) => types.add(type), onRefused() {} });
-  connection.onData = (bytes) => decoder.push(bytes);
-  const answer = await cluster.until(cluster.client('a').get('k', { budgetMs: 300 }));
-  t.equal(brief(answer), 'QUORUM_TIMEOUT!');
-  t.ok(types.has(REPLICA_READ));
-  t.notOk(types.has(REPLICA_COMPARE));
-  peer.close();
-});
-
 /** Node d stores nothing. */
 async function withOutsider(): Promise<Cluster> {
   const cluster = await Cluster.formed();

@@ -9,8 +9,6 @@ export const FLOOR_LEVEL = 11;
 export const STORED_ACCEPTORS_LEVEL = 4;
 /** Members store their peers' log positions, and vote only with a stored grant, which older releases do not always write. */
 export const WITNESS_LEVEL = 8;
-/** Members collect tombstones without an absent one, and expire keys in moving slots. An older release would drop its mark. */
-export const ABSENCE_LEVEL = 9;
 /** Members store the full-vote marker. An older release would not delete it before a copy. */
 export const FULL_VOTE_LEVEL = 12;
 /** A log may end with zeros. After a crash, an older release would take them for lost writes. */
