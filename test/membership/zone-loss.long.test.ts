@@ -1,15 +1,12 @@
 /** Cluster changes after the loss of a whole zone, in virtual clusters. */
 import t from 'tap';
-import type { NodeOptions } from '../../src/node/options.js';
-import { mapField } from '../../src/wire/body.js';
 import { addressOf, Cluster } from '../support/cluster.js';
 
 /** A node's zone is the first letter of its name. The two oldest members share one. */
 const NODES = ['a1', 'a2', 'b1', 'c1'];
-const THROTTLE = { bytesPerSecond: 1e9 };
 
-function formed(options: Partial<NodeOptions> = {}): Promise<Cluster> {
-  return Cluster.formed({ nodes: NODES, options, optionsOf: (name) => ({ zone: name[0]! }) });
+function formed(): Promise<Cluster> {
+  return Cluster.formed({ nodes: NODES, optionsOf: (name) => ({ zone: name[0]! }) });
 }
 
 function crashZone(cluster: Cluster, zone: string): string[] {
@@ -67,24 +64,4 @@ t.test('the acceptors follow zone changes, replacements and departures', async (
     names: ['a2', 'b1', 'c1'],
     criticalZones: [],
   });
-});
-
-t.test('the acceptors stay the oldest members until the last node supports level 4', async (t) => {
-  const cluster = await formed({ featureLevelMax: 3 });
-  const upgrade = (name: string): Promise<void> => {
-    const machine = cluster.machine(name);
-    machine.options = { ...machine.options, featureLevelMax: 4 };
-    return restartAll(cluster, [name]);
-  };
-  for (const name of ['c1', 'b1', 'a1']) await upgrade(name);
-  for (const name of NODES)
-    t.strictSame(await acceptorsAt(cluster, name), { names: ['a1', 'a2', 'b1'], criticalZones: ['a'] });
-  const down = crashZone(cluster, 'a');
-  t.matchStrict(await cluster.change('c1', 'throttle', THROTTLE), /^CONFIG_CHANGING/);
-  await restartAll(cluster, down);
-
-  await upgrade('a2');
-  await cluster.eventually(async () => mapField(await cluster.status('c1'), 'featureLevel')?.current === 4);
-  crashZone(cluster, 'a');
-  t.equal(await cluster.change('c1', 'throttle', THROTTLE), 'done');
 });

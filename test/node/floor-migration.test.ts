@@ -239,6 +239,25 @@ t.test('a configuration that a majority had accepted is chosen unchanged, withou
   t.hasStrict(configOf(cluster, 'c'), { copyRate: 5_000_000, acceptors: ['a', 'b', 'c'] });
 });
 
+t.test(
+  'the oldest members stay the acceptors until the level rises, and are then spread over zones',
+  async (t) => {
+    const cluster = await Cluster.formed({
+      nodes: ['a1', 'a2', 'b1', 'c1'],
+      options: { featureLevelMax: FLOOR_LEVEL },
+      optionsOf: (name) => ({ zone: name[0]! }),
+    });
+    const acceptors = async () => mapField(await cluster.status('b1'), 'acceptors')?.names;
+    rewind(cluster, STORED_ACCEPTORS_LEVEL - 1);
+    await start(cluster, ['b1', 'c1']);
+    t.strictSame(await acceptors(), ['a1', 'a2', 'b1']);
+    t.matchStrict(await cluster.change('c1', 'throttle', { bytesPerSecond: 1e9 }), /^CONFIG_CHANGING/);
+    await start(cluster, ['a1', 'a2']);
+    await risen(cluster);
+    t.strictSame(await acceptors(), ['a1', 'b1', 'c1']);
+  },
+);
+
 t.test('an unfinished restore can be finished', async (t) => {
   const cluster = await filled();
   const step = (body: Body) => cluster.until(cluster.client('a').call(RESTORE, body));

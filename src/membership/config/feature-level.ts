@@ -7,7 +7,7 @@ export const BASE_LEVEL = 1;
 export const FLOOR_LEVEL = 11;
 /** The configuration names its acceptors, which are spread over zones. */
 export const STORED_ACCEPTORS_LEVEL = 4;
-/** Members store their peers' log positions, and vote only with a stored grant, which older releases do not always write. */
+/** A member's directory always has a stored grant. Below this level, it has a recovery state only after a loss. */
 export const WITNESS_LEVEL = 8;
 /** Members store the full-vote marker. An older release would not delete it before a copy. */
 export const FULL_VOTE_LEVEL = 12;

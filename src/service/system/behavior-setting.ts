@@ -3,7 +3,6 @@ import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
 import { requireMembership } from '../../membership/availability.js';
 import type { ClusterConfig } from '../../membership/config/cluster-config.js';
 import { successor } from '../../membership/config/config-changes.js';
-import { featureLevelOf } from '../../membership/config/feature-level.js';
 
 export interface BehaviorParts {
   readonly state: { readonly config: ClusterConfig | undefined };
@@ -20,8 +19,7 @@ export class BehaviorSetting {
   /** @throws KvError, which may be indeterminate. */
   async store(): Promise<void> {
     const { state, agreement } = this.#parts;
-    const node = { epoch: state.config?.epoch ?? 0, featureLevel: featureLevelOf(state.config) };
-    requireMembership(node);
+    requireMembership({ epoch: state.config?.epoch ?? 0 });
     await agreement.changeLatest((config) =>
       config.redisBehavior === REDIS_BEHAVIOR ? config : successor(config, { redisBehavior: REDIS_BEHAVIOR }),
     );
