@@ -4,10 +4,5 @@ export function sharedCall<T>(
   name: string,
   start: () => Promise<T>,
 ): Promise<T> {
-  let call = calls.get(name);
-  if (call === undefined) {
-    call = start().finally(() => calls.delete(name));
-    calls.set(name, call);
-  }
-  return call;
+  return calls.getOrInsertComputed(name, () => start().finally(() => calls.delete(name)));
 }

@@ -96,7 +96,7 @@ export function worstTolerance(
 ): Tolerance {
   const unreached = new Map<string, Set<string>>();
   for (const { from, to } of brokenLinks(reports))
-    unreached.set(from, (unreached.get(from) ?? new Set<string>()).add(to));
+    unreached.getOrInsertComputed(from, () => new Set<string>()).add(to);
   let { tolerates, slotsUnavailable, slotsFull } = linked;
   for (const names of unreached.values()) {
     // A partition gives every member a view of its own, and none can be worse than an unavailable one.

@@ -52,9 +52,7 @@ export function fairShares(holders: readonly Holder[], replicas: number): number
 function sharesByZone(holders: readonly Holder[], replicas: number): number[] {
   const indexesOf = new Map<string, number[]>();
   for (const [i, { zone }] of holders.entries()) {
-    const indexes = indexesOf.get(zone);
-    if (indexes === undefined) indexesOf.set(zone, [i]);
-    else indexes.push(i);
+    indexesOf.getOrInsert(zone, []).push(i);
   }
   const zones = [...indexesOf.values()];
   const level = evenLevel(

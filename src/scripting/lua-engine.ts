@@ -46,11 +46,6 @@ export class LuaEngine {
 
   #runner(): ScriptRunner {
     const { luaBinary } = this.#ports;
-    let runner = runners.get(luaBinary);
-    if (runner === undefined) {
-      runner = new ScriptRunner(luaBinary.read());
-      runners.set(luaBinary, runner);
-    }
-    return runner;
+    return runners.getOrInsertComputed(luaBinary, () => new ScriptRunner(luaBinary.read()));
   }
 }

@@ -112,8 +112,11 @@ export class Lease {
 
   /** Runs the calls on one key in order, so that the version that the lease remembers is its latest. */
   async #inTurn<T>(id: string, call: (entry: KeyEntry) => Promise<T>): Promise<T> {
-    const entry = this.#entries.get(id) ?? { owned: undefined, isInDoubt: false, lastCall: undefined };
-    this.#entries.set(id, entry);
+    const entry = this.#entries.getOrInsertComputed(id, () => ({
+      owned: undefined,
+      isInDoubt: false,
+      lastCall: undefined,
+    }));
     const run = () => call(entry);
     const running = entry.lastCall?.then(run, run) ?? run();
     entry.lastCall = running;

@@ -304,12 +304,10 @@ export class NodePool {
   }
 
   #nodeAt(address: Address): ClientNode {
-    let node = this.#nodes.get(address);
-    if (node === undefined) {
-      node = new ClientNode(address, this.#settings, this.#listener);
-      this.#nodes.set(address, node);
-    }
-    return node;
+    return this.#nodes.getOrInsertComputed(
+      address,
+      () => new ClientNode(address, this.#settings, this.#listener),
+    );
   }
 
   #choose(request: Request, owners: readonly ClientNode[]): ClientNode | undefined {

@@ -38,8 +38,7 @@ export class Router {
         addPlain(route.path, route);
         continue;
       }
-      const pattern = patterns.get(route.path) ?? { literals, routes: [] };
-      patterns.set(route.path, pattern);
+      const pattern = patterns.getOrInsertComputed(route.path, () => ({ literals, routes: [] }));
       pattern.routes.push(route);
     }
     this.#patterns = [...patterns.values()].sort((a, b) => lengthOf(b) - lengthOf(a));

@@ -17,8 +17,7 @@ export async function* sharedValueChunks(
   { memory, work }: HttpContext,
   value: Value,
 ): AsyncGenerator<Uint8Array> {
-  const entry = sending.get(value) ?? { encoded: encode(work, value), streams: 0 };
-  sending.set(value, entry);
+  const entry = sending.getOrInsertComputed(value, () => ({ encoded: encode(work, value), streams: 0 }));
   entry.streams++;
   const encoded = await entry.encoded;
   memory.account.share(encoded, 1);

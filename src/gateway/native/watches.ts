@@ -205,8 +205,7 @@ export class NativeWatches {
     )
       writeBody(outbox, EVENT, stream.id, body());
     else {
-      const encoded = largeBodies.get(value) ?? encodeBody(body());
-      largeBodies.set(value, encoded);
+      const encoded = largeBodies.getOrInsertComputed(value, () => encodeBody(body()));
       valuesOfBodies.set(encoded, value);
       outbox.begin(EVENT, 0, stream.id, 0, encoded.length, encoded.length);
       this.#memory.sendEvent(encoded);

@@ -90,8 +90,7 @@ export class HintDrainer {
       return this.#track(hints.store.dropTarget(target, () => this.#isStopped, this.#pace));
     }
     if (peer(name)?.isLive !== true) return void this.#liveSinceMs.delete(identity);
-    const sinceMs = this.#liveSinceMs.get(identity) ?? nowMs;
-    this.#liveSinceMs.set(identity, sinceMs);
+    const sinceMs = this.#liveSinceMs.getOrInsert(identity, nowMs);
     if (target.hints === 0 || this.#sessions.has(identity)) return;
     if (nowMs - sinceMs < LIVE_MS_MIN || this.#isDelayed(target, name, nowMs)) return;
     this.#drain(target, name, nowMs);

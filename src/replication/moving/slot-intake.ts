@@ -316,8 +316,7 @@ export class SlotIntake {
       for (const slot of completed) {
         // The slot may have had another cutover meanwhile.
         if (this.#placement!.since(slot) !== placement.since(slot) || !this.#gained.has(slot)) continue;
-        const quorum = this.#quorums.get(slot) ?? new RecoveryQuorum();
-        this.#quorums.set(slot, quorum);
+        const quorum = this.#quorums.getOrInsertComputed(slot, () => new RecoveryQuorum());
         const report = reportOn(slot);
         if (quorum.addReport(peer.name, report.kind, hasUnlistedPromises(slot) && !kept.has(slot)))
           newReports++;

@@ -75,12 +75,10 @@ export class PageScope {
   source(given: Uint8Array | KeyRef): PageSource {
     const key = given instanceof KeyRef ? given : this.#supply.keyRef(given);
     const id = key.id();
-    let source = this.#sources.get(id);
-    if (source === undefined) {
-      source = new ScopedSource(this.#supply, this.#holding, this.#check, key.copy(), id);
-      this.#sources.set(id, source);
-    }
-    return source;
+    return this.#sources.getOrInsertComputed(
+      id,
+      () => new ScopedSource(this.#supply, this.#holding, this.#check, key.copy(), id),
+    );
   }
 
   /**

@@ -236,8 +236,7 @@ export class RecoveringSlots {
    */
   addReport(slot: Slot, peer: string, { kind, collected }: SlotReport, hasPromises: boolean): boolean {
     this.#dropOutdatedReports();
-    const quorum = this.#quorums.get(slot) ?? new RecoveryQuorum();
-    this.#quorums.set(slot, quorum);
+    const quorum = this.#quorums.getOrInsertComputed(slot, () => new RecoveryQuorum());
     this.#options.gcWatermarks.collect(slot, collected);
     return quorum.addReport(peer, kind, hasPromises);
   }

@@ -23,8 +23,7 @@ export function ownReach(parts: ClusterParts): Reach {
 /** Whether every slot has enough live replicas for its read and write quorums. One that must resync the slot does not count. */
 export function hasAllQuorums(placement: Placement): boolean {
   if (placement.epoch === 0) return false;
-  const slots = samples.get(placement) ?? sampleSlots(placement);
-  samples.set(placement, slots);
+  const slots = samples.getOrInsertComputed(placement, () => sampleSlots(placement));
   const { readQuorum, writeQuorum } = placement;
   return slots.every((slot) => {
     const owners = placement.owners(slot);

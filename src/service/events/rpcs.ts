@@ -51,8 +51,7 @@ export function* callsOf(
   const open = new Map<string, Report[]>();
   for (const each of all)
     for (const target of targetsOf(each)) {
-      const call = open.get(target) ?? [];
-      open.set(target, call);
+      const call = open.getOrInsert(target, []);
       if (call.push(each) < REPORTS_PER_CALL) continue;
       open.delete(target);
       yield [target, call];

@@ -107,8 +107,6 @@ export class LossDetector<Topic> {
   }
 
   #peerOf({ name }: Link): Peer<Topic> {
-    const peer = this.#peers.get(name) ?? {};
-    this.#peers.set(name, peer);
-    return peer;
+    return this.#peers.getOrInsert(name, {});
   }
 }

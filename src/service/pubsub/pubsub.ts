@@ -297,9 +297,10 @@ export class PubSub {
   }
 
   #nodeOf(link: Link): RemoteNode {
-    const node = this.#remote.get(link) ?? new RemoteNode(link, this.#options, this.counters, this.#log);
-    this.#remote.set(link, node);
-    return node;
+    return this.#remote.getOrInsertComputed(
+      link,
+      () => new RemoteNode(link, this.#options, this.counters, this.#log),
+    );
   }
 
   *#deliverEvents(

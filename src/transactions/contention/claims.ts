@@ -102,14 +102,13 @@ export class Claims {
 
   /** Starts a claim, or renews it and adds these keys. @param patterns replace any earlier ones. */
   add(name: string, hashes: readonly number[], patterns?: readonly Pattern[]): void {
-    const claim = this.#byName.get(name) ?? newClaim();
-    this.#byName.set(name, claim);
+    const claim = this.#byName.getOrInsertComputed(name, () => newClaim());
     if (claim.timer !== undefined) this.#clock.clearTimer(claim.timer);
     claim.timer = this.#clock.setTimer(CLAIM_MS, () => this.remove(name));
     if (patterns !== undefined) this.#matchers.set(claim, matcherOf(patterns));
     for (const hash of hashes) {
       claim.hashes.add(hash);
-      this.#byHash.set(hash, (this.#byHash.get(hash) ?? new Set()).add(claim));
+      this.#byHash.getOrInsertComputed(hash, () => new Set()).add(claim);
     }
   }
 

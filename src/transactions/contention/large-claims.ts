@@ -81,8 +81,7 @@ export class LargeClaims {
   add(member: string, { id, since, at, keys }: ClaimPart, leaseMs: number): number {
     const known = this.#claims.get(member);
     if (known !== undefined && known.id !== id) this.remove(member, known.id);
-    const claim = this.#claims.get(member) ?? newClaim(id, since);
-    this.#claims.set(member, claim);
+    const claim = this.#claims.getOrInsertComputed(member, () => newClaim(id, since));
     if (claim.timer !== undefined) this.#clock.clearTimer(claim.timer);
     claim.timer = this.#clock.setTimer(leaseMs, () => {
       if (hasManyKeys(claim)) this.#lapsedMs = this.#clock.monotonicMs();

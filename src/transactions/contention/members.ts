@@ -102,13 +102,10 @@ export class Members {
 
   /** Concurrent callers share one request. While it is unanswered, the member becomes stalled. */
   isAnswering(peer: RemotePeer): Promise<boolean> {
-    let probe = this.#probes.get(peer);
-    if (probe === undefined) {
-      probe = this.ask(peer, PROBE)
+    return this.#probes.getOrInsertComputed(peer, () =>
+      this.ask(peer, PROBE)
         .then((reply) => reply !== undefined)
-        .finally(() => this.#probes.delete(peer));
-      this.#probes.set(peer, probe);
-    }
-    return probe;
+        .finally(() => this.#probes.delete(peer)),
+    );
   }
 }

@@ -56,11 +56,7 @@ export class TurnTable {
     const turn = new Turn(hashes, isBrief, rank);
     const staysAhead = (other: Turn): boolean => other.rank <= rank || other.state === 'granted';
     for (const hash of turn.hashes) {
-      let line = this.#lines.get(hash);
-      if (line === undefined) {
-        line = { full: [], brief: new Set() };
-        this.#lines.set(hash, line);
-      }
+      const line = this.#lines.getOrInsertComputed(hash, () => ({ full: [], brief: new Set() }));
       if (isBrief) line.brief.add(turn);
       else line.full.splice(line.full.findLastIndex(staysAhead) + 1, 0, turn);
     }

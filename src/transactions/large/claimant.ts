@@ -92,8 +92,7 @@ export class Claimant {
     const contention = this.#contention;
     const { members } = contention;
     do {
-      const at = this.#received.get(peer) ?? 0;
-      this.#received.set(peer, at);
+      const at = this.#received.getOrInsert(peer, 0);
       const body = { step: 'hold', id: this.#id, since: this.#since, at, keys: this.#parts[at] } as const;
       const reply = await (peer ? members.ask(peer, body) : contention.onContend(members.ownName, body));
       if (reply?.parts === undefined) return;

@@ -45,12 +45,7 @@ export class BlockingPages implements ViewPages {
   }
 
   sourceOf(key: string): PageSource {
-    let source = this.#sources.get(key);
-    if (source === undefined) {
-      source = this.#newSource(key, `${this.#sources.size}:`);
-      this.#sources.set(key, source);
-    }
-    return source;
+    return this.#sources.getOrInsertComputed(key, () => this.#newSource(key, `${this.#sources.size}:`));
   }
 
   get plainStringBytesMax(): number {

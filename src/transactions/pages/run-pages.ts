@@ -43,12 +43,7 @@ export class RunPages {
   sourceOf(name: string): PageSource {
     this.#open ??= { scope: this.#loader.open(), keys: new Map(), readAheadBytes: 0 };
     const { scope, keys } = this.#open;
-    let pages = keys.get(name);
-    if (pages === undefined) {
-      pages = new KeyPages(scope.source(latin1Bytes(name)));
-      keys.set(name, pages);
-    }
-    return pages;
+    return keys.getOrInsertComputed(name, () => new KeyPages(scope.source(latin1Bytes(name))));
   }
 
   onRun(): void {

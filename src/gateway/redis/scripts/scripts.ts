@@ -75,8 +75,7 @@ export class Scripts {
   }
 
   fromFunction({ name, flags, library }: StoredFunction): Script {
-    const sha = this.#libraryShas.get(library) ?? this.engine.shaOf(library.source);
-    this.#libraryShas.set(library, sha);
+    const sha = this.#libraryShas.getOrInsertComputed(library, () => this.engine.shaOf(library.source));
     return { sha, source: library.source, flags: new Set(flags), functionName: name };
   }
 

@@ -71,11 +71,6 @@ export class LatencyMonitor {
   }
 
   #event(name: LatencyEventName): Recorded {
-    let event = this.#events.get(name);
-    if (event === undefined) {
-      event = { samples: [], worstMs: 0 };
-      this.#events.set(name, event);
-    }
-    return event;
+    return this.#events.getOrInsertComputed(name, () => ({ samples: [], worstMs: 0 }));
   }
 }
