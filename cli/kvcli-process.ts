@@ -1,6 +1,4 @@
 /** Connects {@link runKvcli} to the real process: streams, signals, network and clock. */
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { connect } from '../src/client/index.js';
 import { SystemClock } from '../src/os/system-clock.js';
 import { TcpNetwork } from '../src/os/tcp-network.js';
@@ -11,7 +9,7 @@ import { ringShares } from './ring-shares.js';
 import { mayHoldSecret } from './secret-words.js';
 import { installSourceTraces } from './stack-traces.js';
 
-installSourceTraces(dirname(fileURLToPath(import.meta.url)));
+installSourceTraces(import.meta.dirname);
 const args = process.argv.slice(2);
 // Other users of the machine can read a process's arguments.
 if (mayHoldSecret(args)) process.title = 'kvcli';

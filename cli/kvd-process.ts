@@ -1,8 +1,7 @@
 /** Connects {@link runKvd} to the real process: streams, signals, child processes and the server. */
 
 import { readdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { readStatus } from '../src/base/node-status.js';
 import type { KvClient } from '../src/client/index.js';
 import {
@@ -86,7 +85,7 @@ function queries(access: Access): DevQueries {
   };
 }
 
-const folder = dirname(fileURLToPath(import.meta.url));
+const folder = import.meta.dirname;
 installSourceTraces(folder);
 // A child of `kvd dev` is supervised by its parent instead.
 if (process.connected === undefined) watchNpm(() => process.emit('SIGTERM'));

@@ -1,7 +1,7 @@
 /** A `kvd` process that can be restarted. It exits with the benchmark, even after a crash (`--exit-with-parent`). */
 
 import { execFile, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { parseBytes } from '../../src/base/quantity.js';
 import { missingVariables } from '../../src/os/memory-settings.js';
@@ -9,7 +9,7 @@ import type { Address } from '../../src/ports/network.js';
 import type { Shell } from '../harness/shell.js';
 import { ServerProcess } from './server-process.js';
 
-const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
+const KVD = join(import.meta.dirname, '../../cli/kvd.js');
 const STOP_TIMEOUT_MS = 15_000;
 
 export interface NodeSpec {

@@ -4,7 +4,6 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { mkdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { SystemClock } from '../../src/os/system-clock.js';
 import { poll, type Shell } from '../harness/shell.js';
@@ -21,7 +20,7 @@ export const RELEASES = {
   '0.8.0': 'cc81c15c7d84594950c40f8b7073adfa2f4624fe',
 };
 export type Release = keyof typeof RELEASES;
-const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));
+const CHECKOUT = join(import.meta.dirname, '../../..');
 const ESBUILD = join(CHECKOUT, 'node_modules/.bin/esbuild');
 const BUNDLER = 'dist/cli/build/bundle-programs.js';
 /** Release 0.2.0 keeps its bundling step in `test/`. */

@@ -1,14 +1,13 @@
 /** Defines a suite that runs other suites one after another. */
 import { spawn, spawnSync } from 'node:child_process';
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { dirname, join } from 'node:path';
 import type { Host } from '../harness/host.js';
 import { helpLine, optionalText, unsaved } from '../harness/options.js';
 import { DATA, JSON_FILE, selection } from '../harness/shared-options.js';
 import { defineSuite } from '../harness/suite.js';
 import { grouped, table } from '../harness/table.js';
 
-const MAIN = fileURLToPath(new URL('../main.js', import.meta.url));
+const MAIN = join(import.meta.dirname, '../main.js');
 
 interface Sequence {
   readonly name: string;

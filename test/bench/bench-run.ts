@@ -4,11 +4,10 @@ import { once } from 'node:events';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Test } from 'tap';
 import { BOUND_MS, until } from '../process/program.js';
 
-const MAIN = fileURLToPath(new URL('../../bench/main.js', import.meta.url));
+const MAIN = join(import.meta.dirname, '../../bench/main.js');
 /** Covers starting six servers and writing the keys. */
 const RUN_MS = 4 * BOUND_MS;
 

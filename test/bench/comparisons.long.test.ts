@@ -1,12 +1,12 @@
 /** Runs the script and transaction loads of `compare redis`, `compare build` and `compare tls`. Asserts nothing about speed. */
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Turn } from '../../bench/load/turn.js';
 import type { LoadResult } from '../../bench/suites/compare/result.js';
 import { testWith } from '../clients/tools.js';
 import { Run } from './bench-run.js';
 
-const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
+const KVD = join(import.meta.dirname, '../../cli/kvd.js');
 const BRIEF = ['--rounds', '1', '--duration', '0.1', '--warmup', '0', '--json', '-'];
 /** Errors that a slow host cannot explain. */
 const WRONG_REPLIES = ['PROTOCOL', 'ERR', 'NOSCRIPT', 'ABSENT', 'WRONG_SIZE', 'WRONG_VALUE'];

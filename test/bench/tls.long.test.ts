@@ -1,10 +1,10 @@
 /** The benchmark with TLS on a cluster of its own. */
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { run } from '../process/program.js';
 
 t.test('--tls starts a node that requires TLS, and measures it', async (t) => {
-  const bench = fileURLToPath(new URL('../../bench/main.js', import.meta.url)) as `/${string}`;
+  const bench = join(import.meta.dirname, '../../bench/main.js') as `/${string}`;
   const cluster = ['--tls', '--cluster-size', '1', '--storage', 'memory'];
   const load = [
     '--workload',

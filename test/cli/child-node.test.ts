@@ -1,12 +1,12 @@
 /** Real processes and ports: what the fakes of the other tests stand for. */
 import { spawn } from 'node:child_process';
 import { createServer } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { test } from 'tap';
 import { type ChildNode, nodeSpawner } from '../../cli/dev/child-node.js';
 import { isPortFree } from '../../cli/dev/ports.js';
 
-const entry = fileURLToPath(new URL('fixtures/stub-node.js', import.meta.url));
+const entry = join(import.meta.dirname, 'fixtures/stub-node.js');
 
 interface Started {
   readonly child: ChildNode;
@@ -54,9 +54,7 @@ test('the last output of a child arrives before its exit', async (t) => {
 });
 
 test('a child ends when its parent is killed', async (t) => {
-  const parent = spawn(process.execPath, [
-    fileURLToPath(new URL('fixtures/stub-parent.js', import.meta.url)),
-  ]);
+  const parent = spawn(process.execPath, [join(import.meta.dirname, 'fixtures/stub-parent.js')]);
   const pid = await new Promise<number>((resolve) =>
     parent.stdout.once('data', (data) => resolve(Number(data))),
   );

@@ -6,7 +6,6 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Test } from 'tap';
 import { shellWord } from '../../cli/text/shell-word.js';
@@ -16,9 +15,7 @@ import { freeBasePort, HOST } from '../process/ports.js';
 import { type Program, run, startProgram } from '../process/program.js';
 import { type Launch, setupScript } from './printed.js';
 
-const KVCLI = [process.execPath, fileURLToPath(new URL('../../cli/kvcli.js', import.meta.url))]
-  .map(shellWord)
-  .join(' ');
+const KVCLI = [process.execPath, join(import.meta.dirname, '../../cli/kvcli.js')].map(shellWord).join(' ');
 /** The programs that would act on this machine or others do nothing. */
 const SHELL_PRELUDE = `set -e
 docker() { :; }

@@ -1,7 +1,7 @@
 /** Checks V8's own traces, because the flags that keep compiled code are no stable interface. */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
@@ -12,7 +12,7 @@ import { until } from '../process/program.js';
 import { VirtualClock } from '../support/virtual-clock.js';
 
 const MIB = 1024 * 1024;
-const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
+const KVD = join(import.meta.dirname, '../../cli/kvd.js');
 const REDUCER_TRACE = 'Memory reducer:';
 const REDUCER_FLAG = '--trace-memory-reducer';
 

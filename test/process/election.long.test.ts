@@ -1,12 +1,11 @@
 /** Leases and elections on real nodes, under kills and pauses of nodes and candidates. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { RealCluster } from '../support/real-cluster.js';
 import { type ProgramName, startProgram, until } from './program.js';
 
-const CANDIDATE = fileURLToPath(new URL('./candidate.js', import.meta.url)) as ProgramName;
+const CANDIDATE = join(import.meta.dirname, 'candidate.js') as ProgramName;
 const cluster = await RealCluster.start(t, 3);
 const kv = await cluster.client();
 

@@ -2,7 +2,6 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 import type { Test } from 'tap';
 import { codeBlocks, readPage } from '../docs/pages.js';
@@ -65,7 +64,7 @@ export async function checkEmbedding(t: Test, project: string): Promise<void> {
   t.strictSame(run(tsc, '-p', '.'), { status: 0, stdout: '', stderr: '' }, 'a consumer type-checks');
 
   buildSync({
-    entryPoints: [fileURLToPath(new URL('./fixtures/embedding-program.js', import.meta.url))],
+    entryPoints: [join(import.meta.dirname, 'fixtures/embedding-program.js')],
     outfile: join(project, 'host.mjs'),
     bundle: true,
     format: 'esm',

@@ -3,14 +3,14 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { openFilesMax } from '../../src/os/open-files.js';
 import { inLong } from '../support/long.js';
 import { freePorts, HOST } from './ports.js';
 import { until } from './program.js';
 
-const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
+const KVD = join(import.meta.dirname, '../../cli/kvd.js');
 /** Connections that are opened at the same time. */
 const WAVE = 500;
 

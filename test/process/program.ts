@@ -4,8 +4,8 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import type { Test } from 'tap';
 
 /** One of ours as it was built, or the path of any script. */
@@ -57,9 +57,7 @@ export class Program {
     args: readonly string[],
     { hasChannel = false, env, files }: ProgramOptions = {},
   ) {
-    const path = name.startsWith('/')
-      ? name
-      : fileURLToPath(new URL(`../../cli/${name}.js`, import.meta.url));
+    const path = name.startsWith('/') ? name : join(import.meta.dirname, `../../cli/${name}.js`);
     this.#label = `${name} ${args.join(' ')}`;
     const shell = files === undefined ? [] : ['sh', '-c', `ulimit -n ${files}; exec "$0" "$@"`];
     const [program, ...words] = [...shell, process.execPath, path, ...args];

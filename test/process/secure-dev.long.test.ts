@@ -3,13 +3,12 @@ import { spawnSync } from 'node:child_process';
 import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { connect } from '../../src/client/index.js';
 import { freeBasePort, freePorts, HOST } from './ports.js';
 import { type Program, run, startProgram, until } from './program.js';
 
-const BENCH = fileURLToPath(new URL('../../bench/main.js', import.meta.url)) as `/${string}`;
+const BENCH = join(import.meta.dirname, '../../bench/main.js') as `/${string}`;
 const PATIENT = { timeoutMs: 10_000, connectTimeoutMs: 10_000 };
 
 // The space checks the quoting of the printed commands.

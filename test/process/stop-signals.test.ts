@@ -3,12 +3,11 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { freePorts, HOST, isFree } from './ports.js';
 import { until } from './program.js';
 
-const KVD = fileURLToPath(new URL('../../cli/kvd.js', import.meta.url));
+const KVD = join(import.meta.dirname, '../../cli/kvd.js');
 
 t.test('the SIGTERM handler is installed first, because PID 1 ignores unhandled signals', async (t) => {
   // Asks this very process to stop as soon as the slow part of the loading begins.

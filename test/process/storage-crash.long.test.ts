@@ -7,7 +7,6 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { SeededRandom } from '../../src/base/seeded-random.js';
 import { inFull } from '../support/long.js';
@@ -16,7 +15,7 @@ import { crashEngine } from './fixtures/crash-engine.js';
 import { crashCounter, crashKey } from './fixtures/storage-crash-data.js';
 
 const ROUNDS = Number(process.env.ROUNDS ?? inFull(20, 6));
-const writer = fileURLToPath(new URL('./fixtures/storage-writer.js', import.meta.url));
+const writer = join(import.meta.dirname, 'fixtures/storage-writer.js');
 const seed = Number(process.env.SEED ?? 1);
 t.comment(`SEED=${seed}`);
 

@@ -4,7 +4,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { FORM, type Form, inFull } from '../support/long.js';
 import type { Cost } from './durations.js';
 
@@ -41,7 +40,7 @@ export interface FileRunOptions {
   readonly isBackground?: boolean;
 }
 
-const BATCH_PROCESS = fileURLToPath(new URL('./batch-process.js', import.meta.url));
+const BATCH_PROCESS = join(import.meta.dirname, 'batch-process.js');
 /** Tests leave much garbage, and most of it at once. */
 const SEMI_SPACE_MIB = 64;
 const NODE_FLAGS = [

@@ -3,7 +3,7 @@
  * own. The hash covers every byte that arrived anywhere.
  */
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import { FAULT_NAMES } from './faults.js';
@@ -11,7 +11,7 @@ import { simulate } from './simulator.js';
 
 const SECONDS = 10;
 const SEEDS = [3, 17];
-const MAIN = fileURLToPath(new URL('./main.js', import.meta.url));
+const MAIN = join(import.meta.dirname, 'main.js');
 
 async function traceOf(seed: number, messages = false): Promise<{ hash: string; lines: string[] }> {
   const lines: string[] = [];

@@ -1,13 +1,13 @@
 /** `npm run torture` passes on this build, and catches a cluster whose quorums do not overlap. */
 // @runsAlone because it judges availability.
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { type ProgramName, run } from '../process/program.js';
 import { inFull, inLong } from '../support/long.js';
 import { longTest } from '../support/long-test.js';
 import { FAULTS_PER_ROUND } from './faults.js';
 
-const MAIN = fileURLToPath(new URL('main.js', import.meta.url)) as ProgramName;
+const MAIN = join(import.meta.dirname, 'main.js') as ProgramName;
 const RUN_MS_MAX = 400_000;
 
 async function torture(t: Test, args: string) {

@@ -1,13 +1,13 @@
 /** `kvcli import --follow` or `kvcli export --follow` as a child process, and what it reports. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import type { Event, Status } from '../../../cli/transfer/migration/follow/status.js';
 import type { Shell } from '../../harness/shell.js';
 import { grouped } from '../../harness/table.js';
 import { processBytes } from '../../servers/process-memory.js';
 
-const KVCLI = fileURLToPath(new URL('../../../cli/kvcli.js', import.meta.url));
+const KVCLI = join(import.meta.dirname, '../../../cli/kvcli.js');
 const PROGRESS_MS = 5000;
 
 type Line = ({ readonly event: 'status' } & Status) | { readonly event: Event; readonly message: string };

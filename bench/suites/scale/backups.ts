@@ -2,14 +2,13 @@
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { duration, grouped } from '../../harness/table.js';
 import type { ClusterStore } from './cluster-store.js';
 import { asRatio, type Figure, rounded } from './figure.js';
 import { SETS } from './store.js';
 
-const KVCLI = fileURLToPath(new URL('../../../cli/kvcli.js', import.meta.url));
+const KVCLI = join(import.meta.dirname, '../../../cli/kvcli.js');
 
 export function backupTime(store: ClusterStore): Promise<Figure> {
   return withFile(store, async (file) => {

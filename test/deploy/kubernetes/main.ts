@@ -3,10 +3,10 @@
  * reach this machine's network nor be reached from it. It needs root and iproute2.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
 const namespace = `quoral-kubernetes-${process.pid}`;
-const procedures = fileURLToPath(new URL('./procedures.js', import.meta.url));
+const procedures = join(import.meta.dirname, 'procedures.js');
 
 // Ctrl-C ends the test, and this process then deletes the namespace.
 process.on('SIGINT', () => {});

@@ -1,12 +1,12 @@
 /** `--tools` catches an import whose first attempts take effect after its exit, and passes the real import under the same fault. */
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import t from 'tap';
 import { testWith } from '../../clients/tools.js';
 import { parseOptions } from '../options.js';
 import { reportOfTools } from '../report.js';
 import { ToolRun } from './run.js';
 
-const PLANTED = fileURLToPath(new URL('planted-kvcli.js', import.meta.url));
+const PLANTED = join(import.meta.dirname, 'planted-kvcli.js');
 /** Each seed holds the requests to a node, and then pauses one. Timing is real, so one run may miss the bug. */
 const SEEDS = [3, 7, 123, 124, 196];
 const LATE_WRITES = /^import-follow .*: after healing, wrong keys in cluster/m;
