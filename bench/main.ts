@@ -3,14 +3,14 @@
  * failed or is incomplete, and 2 for an invalid command line.
  */
 import { writeFile } from 'node:fs/promises';
-import { adviceOnAccess } from '../cli/output/access-advice.js';
-import { mayHoldSecret, redactedMessage } from '../cli/secret-words.js';
-import { KvError, messageOf } from '../src/base/errors.js';
-import { currentEnvironment } from './harness/environment.js';
-import { Host } from './harness/host.js';
-import { systemShell } from './harness/shell.js';
-import type { CommandOutput } from './harness/suite.js';
-import { dispatch } from './suites/commands.js';
+import { adviceOnAccess } from '../cli/output/access-advice.ts';
+import { mayHoldSecret, redactedMessage } from '../cli/secret-words.ts';
+import { KvError, messageOf } from '../src/base/errors.ts';
+import { currentEnvironment } from './harness/environment.ts';
+import { Host } from './harness/host.ts';
+import { systemShell } from './harness/shell.ts';
+import type { CommandOutput } from './harness/suite.ts';
+import { dispatch } from './suites/commands.ts';
 
 const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;

@@ -4,10 +4,10 @@
  * Each case is timed in batches of about 20 ms, many times over. The lowest figure is the cost without disturbance, the
  * median is the usual one; where they differ much, the machine was busy.
  */
-import { SystemClock } from '../src/os/system-clock.js';
-import type { Clock } from '../src/ports/clock.js';
-import { textTable } from './harness/table.js';
-import { MICRO_CASES, type MicroCase } from './suites/micro-cases.js';
+import { SystemClock } from '../src/os/system-clock.ts';
+import type { Clock } from '../src/ports/clock.ts';
+import { textTable } from './harness/table.ts';
+import { MICRO_CASES, type MicroCase } from './suites/micro-cases.ts';
 
 const BATCH_MS = 20;
 const BATCHES = 25;

@@ -1,15 +1,15 @@
 /** Resolves how kvcli and the benchmark log in and whether they use TLS: from flags, then a URL, then the environment. */
 import { readFile, stat } from 'node:fs/promises';
-import { type BytesLike, toBytes } from '../src/base/bytes.js';
-import { messageOf } from '../src/base/errors.js';
-import { normalizePem } from '../src/base/pem.js';
-import type { TlsOptions } from '../src/client/options/options.js';
-import type { ClusterUrl } from '../src/client/options/url.js';
-import { readSecretFile } from '../src/os/secret-file.js';
-import { nodeTls } from '../src/os/tls/node-tls.js';
-import { PASSWORD_ADVICE } from './output/access-advice.js';
-import { fileError } from './system-error.js';
-import { UsageError } from './usage-error.js';
+import { type BytesLike, toBytes } from '../src/base/bytes.ts';
+import { messageOf } from '../src/base/errors.ts';
+import { normalizePem } from '../src/base/pem.ts';
+import type { TlsOptions } from '../src/client/options/options.ts';
+import type { ClusterUrl } from '../src/client/options/url.ts';
+import { readSecretFile } from '../src/os/secret-file.ts';
+import { nodeTls } from '../src/os/tls/node-tls.ts';
+import { PASSWORD_ADVICE } from './output/access-advice.ts';
+import { fileError } from './system-error.ts';
+import { UsageError } from './usage-error.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -2,7 +2,7 @@
  * The subset of the client library that kvcli uses. `connect` in `src/client/index.ts` returns one; tests use a fake.
  */
 
-import type { RunningBackup } from '../src/client/backup.js';
+import type { RunningBackup } from '../src/client/backup.ts';
 import type {
   ChangePlan,
   ClusterChange,
@@ -21,16 +21,16 @@ import type {
   WatchEvent,
   WatchOptions,
   WriteOptions,
-} from '../src/client/index.js';
-import type { StoreLimits } from '../src/client/requests/store-limits.js';
-import type { OwnersView, RepairView, RingView } from '../src/client/requests/views.js';
-import type { Collection, ValueType } from '../src/collections/collection.js';
-import type { Version } from '../src/version/version.js';
-import type { Body } from '../src/wire/body.js';
-import type { Access } from './access.js';
+} from '../src/client/index.ts';
+import type { StoreLimits } from '../src/client/requests/store-limits.ts';
+import type { OwnersView, RepairView, RingView } from '../src/client/requests/views.ts';
+import type { Collection, ValueType } from '../src/collections/collection.ts';
+import type { Version } from '../src/version/version.ts';
+import type { Body } from '../src/wire/body.ts';
+import type { Access } from './access.ts';
 
-export type { BackupCut, BackupPage, RunningBackup } from '../src/client/backup.js';
-export type { ChangePlan, ClusterChange, ImaginedJoin, WatchEvent } from '../src/client/index.js';
+export type { BackupCut, BackupPage, RunningBackup } from '../src/client/backup.ts';
+export type { ChangePlan, ClusterChange, ImaginedJoin, WatchEvent } from '../src/client/index.ts';
 
 export type RequestOptions = ReadOptions & WriteOptions;
 

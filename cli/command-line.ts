@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
-import { UsageError } from './usage-error.js';
+import { UsageError } from './usage-error.ts';
 
 export { Argument, Command, Option };
 

@@ -1,9 +1,9 @@
 /** The two connections of one run of kvcli. The client of kvcli's own commands follows the state of the Redis connection. */
-import type { Connect } from './client.js';
-import type { Endpoint } from './endpoint.js';
-import { LazyClient } from './lazy-client.js';
-import { ConnectionState, type Quorums } from './redis/connection-state.js';
-import { KeptConnection } from './redis/kept-connection.js';
+import type { Connect } from './client.ts';
+import type { Endpoint } from './endpoint.ts';
+import { LazyClient } from './lazy-client.ts';
+import { ConnectionState, type Quorums } from './redis/connection-state.ts';
+import { KeptConnection } from './redis/kept-connection.ts';
 
 export class Connections {
   readonly state: ConnectionState;

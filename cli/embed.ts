@@ -6,11 +6,11 @@
  * const kv = await connect(cluster.url);
  * ```
  */
-import { launchCluster } from './embed/cluster.js';
-import { launchNode } from './embed/node.js';
-import { planCluster, planNode } from './embed/options.js';
-import { Startup } from './embed/startup.js';
-import type { ClusterOptions, EmbeddedCluster, EmbeddedNode, NodeOptions } from './embed/types.js';
+import { launchCluster } from './embed/cluster.ts';
+import { launchNode } from './embed/node.ts';
+import { planCluster, planNode } from './embed/options.ts';
+import { Startup } from './embed/startup.ts';
+import type { ClusterOptions, EmbeddedCluster, EmbeddedNode, NodeOptions } from './embed/types.ts';
 
 export type {
   ClusterOptions,
@@ -19,7 +19,7 @@ export type {
   LogEntry,
   MemberOptions,
   NodeOptions,
-} from './embed/types.js';
+} from './embed/types.ts';
 
 /**
  * Starts a node in this process: by default in memory, on a free loopback port, as a cluster of its own. Resolves when

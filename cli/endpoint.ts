@@ -1,8 +1,8 @@
 /** Where kvcli connects to, and how. */
-import { DATABASE_COUNT, parseDatabase } from '../src/base/databases.js';
-import { type Access, type AccessFlags, resolveAccess } from './access.js';
-import { hostsFrom, urlFrom } from './hosts.js';
-import { UsageError } from './usage-error.js';
+import { DATABASE_COUNT, parseDatabase } from '../src/base/databases.ts';
+import { type Access, type AccessFlags, resolveAccess } from './access.ts';
+import { hostsFrom, urlFrom } from './hosts.ts';
+import { UsageError } from './usage-error.ts';
 
 export interface EndpointFlags extends AccessFlags {
   readonly host: string | undefined;

@@ -1,8 +1,8 @@
 /** Resolves the nodes that kvcli connects to: -h, then $QUORAL_HOSTS, then the local default. */
-import { messageOf } from '../src/base/errors.js';
-import { type ClusterUrl, isUrlLike, PORT_DEFAULT, parseUrl } from '../src/client/options/url.js';
-import { addressProblem } from '../src/membership/config/cluster-config.js';
-import { UsageError } from './usage-error.js';
+import { messageOf } from '../src/base/errors.ts';
+import { type ClusterUrl, isUrlLike, PORT_DEFAULT, parseUrl } from '../src/client/options/url.ts';
+import { addressProblem } from '../src/membership/config/cluster-config.ts';
+import { UsageError } from './usage-error.ts';
 
 const HOSTS_DEFAULT = `127.0.0.1:${PORT_DEFAULT}`;
 /** A host without a port: a name, an IPv4 address, or an IPv6 address in brackets. */

@@ -1,13 +1,13 @@
 /** Connects {@link runKvcli} to the real process: streams, signals, network and clock. */
-import { connect } from '../src/client/index.js';
-import { SystemClock } from '../src/os/system-clock.js';
-import { TcpNetwork } from '../src/os/tcp-network.js';
-import { runKvcli } from './kvcli-main.js';
-import { StreamOutput } from './output/output.js';
-import { standardOutput } from './output/standard-output.js';
-import { ringShares } from './ring-shares.js';
-import { mayHoldSecret } from './secret-words.js';
-import { installSourceTraces } from './stack-traces.js';
+import { connect } from '../src/client/index.ts';
+import { SystemClock } from '../src/os/system-clock.ts';
+import { TcpNetwork } from '../src/os/tcp-network.ts';
+import { runKvcli } from './kvcli-main.ts';
+import { StreamOutput } from './output/output.ts';
+import { standardOutput } from './output/standard-output.ts';
+import { ringShares } from './ring-shares.ts';
+import { mayHoldSecret } from './secret-words.ts';
+import { installSourceTraces } from './stack-traces.ts';
 
 installSourceTraces(import.meta.dirname);
 const args = process.argv.slice(2);

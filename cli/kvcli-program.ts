@@ -2,23 +2,23 @@
  * Defines kvcli's commands and options, as shown by `--help`. Each action calls one function in `commands/`. The shell
  * and the prompt share this definition.
  */
-import { type Command, createProgram } from './command-line.js';
-import { actionMaker, type RunCommand } from './program/action.js';
-import { addAtomicCommands } from './program/atomic-commands.js';
-import { addBackupCommand } from './program/backup-command.js';
-import { addChangeCommands, addDevCommands } from './program/change-commands.js';
-import { addClusterCommands } from './program/cluster-commands.js';
-import { addCompletionCommand } from './program/completion-command.js';
-import { addDataCommands } from './program/data-commands.js';
-import { addDeployCommand } from './program/deploy-command.js';
-import { addGlobalOptions } from './program/global-options.js';
-import { addLockCommand } from './program/lock-command.js';
-import { addRedisCommand } from './program/redis-command.js';
-import { addRestoreCommand } from './program/restore-command.js';
-import { addSecretCommand } from './program/secret-command.js';
-import { addTlsCommand } from './program/tls-command.js';
-import { addTransferCommands } from './program/transfer-commands.js';
-import { addUserCommands } from './program/user-commands.js';
+import { type Command, createProgram } from './command-line.ts';
+import { actionMaker, type RunCommand } from './program/action.ts';
+import { addAtomicCommands } from './program/atomic-commands.ts';
+import { addBackupCommand } from './program/backup-command.ts';
+import { addChangeCommands, addDevCommands } from './program/change-commands.ts';
+import { addClusterCommands } from './program/cluster-commands.ts';
+import { addCompletionCommand } from './program/completion-command.ts';
+import { addDataCommands } from './program/data-commands.ts';
+import { addDeployCommand } from './program/deploy-command.ts';
+import { addGlobalOptions } from './program/global-options.ts';
+import { addLockCommand } from './program/lock-command.ts';
+import { addRedisCommand } from './program/redis-command.ts';
+import { addRestoreCommand } from './program/restore-command.ts';
+import { addSecretCommand } from './program/secret-command.ts';
+import { addTlsCommand } from './program/tls-command.ts';
+import { addTransferCommands } from './program/transfer-commands.ts';
+import { addUserCommands } from './program/user-commands.ts';
 
 export interface ProgramOptions {
   readonly write: (text: string) => void;

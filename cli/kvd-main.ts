@@ -1,8 +1,8 @@
 /** One run of kvd, from arguments to exit code. `kvd` runs one node; `kvd dev` runs a local cluster. */
 
-import { OPTION_SPECS, type OptionSpec } from '../src/options/table.js';
-import type { Clock } from '../src/ports/clock.js';
-import type { Access } from './access.js';
+import { OPTION_SPECS, type OptionSpec } from '../src/options/table.ts';
+import type { Clock } from '../src/ports/clock.ts';
+import type { Access } from './access.ts';
 import {
   asUsageError,
   type Command,
@@ -10,25 +10,25 @@ import {
   integerParser,
   Option,
   packageVersion,
-} from './command-line.js';
-import { highestNode } from './dev/absent-members.js';
-import { EXIT_WITH_PARENT_FLAG, type SpawnNode } from './dev/child-node.js';
-import type { ListenForAdd } from './dev/control.js';
-import type { DevOptions, DevWorld } from './dev/dev-cluster.js';
-import { LATENCY_MS_MAX, parseLatencyMs } from './dev/latency.js';
-import { FORWARDED_OPTIONS, forwardedArguments, REFUSED_OPTIONS } from './dev/node-flags.js';
-import { HTTP_PORT_STEP, type IsPortFree, PORT_MAX } from './dev/ports.js';
-import type { Programs } from './dev/programs.js';
-import { readConfigFile } from './node/config-file.js';
-import { ignoredOptions } from './node/ignored-options.js';
-import { type OptionSources, resolveNodeOptions } from './node/node-options.js';
-import { type NodeProcess, runNode } from './node/run-node.js';
-import type { Serve } from './node/server.js';
-import { viewError, writeError } from './output/error-view.js';
-import type { Output } from './output/output.js';
-import { redactedMessage } from './secret-words.js';
-import { UsageError } from './usage-error.js';
-import { variableWarnings } from './variables.js';
+} from './command-line.ts';
+import { highestNode } from './dev/absent-members.ts';
+import { EXIT_WITH_PARENT_FLAG, type SpawnNode } from './dev/child-node.ts';
+import type { ListenForAdd } from './dev/control.ts';
+import type { DevOptions, DevWorld } from './dev/dev-cluster.ts';
+import { LATENCY_MS_MAX, parseLatencyMs } from './dev/latency.ts';
+import { FORWARDED_OPTIONS, forwardedArguments, REFUSED_OPTIONS } from './dev/node-flags.ts';
+import { HTTP_PORT_STEP, type IsPortFree, PORT_MAX } from './dev/ports.ts';
+import type { Programs } from './dev/programs.ts';
+import { readConfigFile } from './node/config-file.ts';
+import { ignoredOptions } from './node/ignored-options.ts';
+import { type OptionSources, resolveNodeOptions } from './node/node-options.ts';
+import { type NodeProcess, runNode } from './node/run-node.ts';
+import type { Serve } from './node/server.ts';
+import { viewError, writeError } from './output/error-view.ts';
+import type { Output } from './output/output.ts';
+import { redactedMessage } from './secret-words.ts';
+import { UsageError } from './usage-error.ts';
+import { variableWarnings } from './variables.ts';
 
 export interface DaemonWorld {
   readonly serve: Serve;
@@ -207,10 +207,10 @@ function devOptions(flags: DevFlags, nodes: number, env: DaemonWorld['env']): De
 
 /** Its modules are loaded lazily, because a single node does not need them. */
 async function startDevCluster(options: DevOptions, isSecure: boolean, world: DaemonWorld): Promise<number> {
-  const { runDevCluster } = await import('./dev/dev-cluster.js');
+  const { runDevCluster } = await import('./dev/dev-cluster.ts');
   if (!isSecure) return runDevCluster(options, await devWorld(world, {}));
-  const { prepareSecureFiles } = await import('./dev/secure-files.js');
-  const { resolveAccess } = await import('./access.js');
+  const { prepareSecureFiles } = await import('./dev/secure-files.ts');
+  const { resolveAccess } = await import('./access.ts');
   const secure = await prepareSecureFiles(options.data, world.clock.wallMs());
   const access = await resolveAccess({ passwordFile: secure.password, tlsCa: secure.ca }, undefined, {});
   return runDevCluster({ ...options, secure }, await devWorld(world, access));

@@ -2,31 +2,31 @@
 
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readStatus } from '../src/base/node-status.js';
-import type { KvClient } from '../src/client/index.js';
+import { readStatus } from '../src/base/node-status.ts';
+import type { KvClient } from '../src/client/index.ts';
 import {
   canKeepCode,
   freeFinishedCompilations,
   releaseReducer,
   retainCode,
   stopReducer,
-} from '../src/os/compiled-code.js';
-import { ownShareOfContainer } from '../src/os/container-memory.js';
-import { collectWhenIdle, PROCESS_HEAP } from '../src/os/idle-collector.js';
-import { restartWithSettings } from '../src/os/memory-settings.js';
-import { SystemClock } from '../src/os/system-clock.js';
-import { makeNonBlocking } from '../src/os/terminal.js';
-import type { Access } from './access.js';
-import { CONSOLE_FOLDER } from './console-folder.js';
-import { nodeSpawner } from './dev/child-node.js';
-import { listenForAdd } from './dev/control.js';
-import { isPortFree } from './dev/ports.js';
-import { programsIn } from './dev/programs.js';
-import { type DevQueries, runKvd } from './kvd-main.js';
-import type { Serve } from './node/server.js';
-import { watchNpm } from './npm-caller.js';
-import { StreamOutput } from './output/output.js';
-import { installSourceTraces } from './stack-traces.js';
+} from '../src/os/compiled-code.ts';
+import { ownShareOfContainer } from '../src/os/container-memory.ts';
+import { collectWhenIdle, PROCESS_HEAP } from '../src/os/idle-collector.ts';
+import { restartWithSettings } from '../src/os/memory-settings.ts';
+import { SystemClock } from '../src/os/system-clock.ts';
+import { makeNonBlocking } from '../src/os/terminal.ts';
+import type { Access } from './access.ts';
+import { CONSOLE_FOLDER } from './console-folder.ts';
+import { nodeSpawner } from './dev/child-node.ts';
+import { listenForAdd } from './dev/control.ts';
+import { isPortFree } from './dev/ports.ts';
+import { programsIn } from './dev/programs.ts';
+import { type DevQueries, runKvd } from './kvd-main.ts';
+import type { Serve } from './node/server.ts';
+import { watchNpm } from './npm-caller.ts';
+import { StreamOutput } from './output/output.ts';
+import { installSourceTraces } from './stack-traces.ts';
 
 const REQUEST_TIMEOUT_MS = 2000;
 /** How long to wait for output to flush at exit. Limited, because the reader may be blocked. */
@@ -40,7 +40,7 @@ const serve: Serve = async (options) => {
   const keepsCode = canKeepCode(limitBytes);
   if (keepsCode) stopReducer();
   else releaseReducer();
-  const loaded = await import('../src/server/index.js');
+  const loaded = await import('../src/server/index.ts');
   // Replaying the log compiles code too.
   freeFinishedCompilations();
   const server = await loaded.serve({
@@ -63,7 +63,7 @@ function testPageBytes(): number | undefined {
 
 function queries(access: Access): DevQueries {
   const open = async (addresses: readonly string[]) => {
-    const { connect } = await import('../src/client/index.js');
+    const { connect } = await import('../src/client/index.ts');
     return connect(addresses, { timeoutMs: REQUEST_TIMEOUT_MS, ...access });
   };
   const withClient = async <T>(addresses: readonly string[], use: (client: KvClient) => Promise<T>) => {

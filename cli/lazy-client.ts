@@ -1,10 +1,10 @@
 /** kvcli's connection to the cluster. */
 
-import { definite } from '../src/base/errors.js';
-import { CONNECT_TIMEOUT_MS_DEFAULT } from '../src/client/transport/settings.js';
-import type { CliClient, Connect } from './client.js';
-import type { Endpoint } from './endpoint.js';
-import type { Settings } from './session.js';
+import { definite } from '../src/base/errors.ts';
+import { CONNECT_TIMEOUT_MS_DEFAULT } from '../src/client/transport/settings.ts';
+import type { CliClient, Connect } from './client.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { Settings } from './session.ts';
 
 /** Connects on first use. After a failure or a change of the endpoint, the next use connects again. */
 export class LazyClient {

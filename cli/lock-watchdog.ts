@@ -1,5 +1,5 @@
 /** Kills the session whose leader is the argument. The watchdog of `kvcli lock` runs this once kvcli has died. */
-import { SystemClock } from '../src/os/system-clock.js';
-import { ProcessSession } from './lock/process-session.js';
+import { SystemClock } from '../src/os/system-clock.ts';
+import { ProcessSession } from './lock/process-session.ts';
 
 await new ProcessSession(Number(process.argv[2])).stop(new SystemClock(), 0);

@@ -2,7 +2,7 @@
  * Detects that the calling `npm start` has exited. npm runs its script through a shell, and a signal to npm reaches at
  * most that shell, which would leave the program running as an orphan.
  */
-import { readText } from '../src/os/text-file.js';
+import { readText } from '../src/os/text-file.ts';
 
 const POLL_MS = 500;
 

@@ -1,7 +1,7 @@
 /** Computes data placement locally, with the same algorithm as the nodes. */
-import { loadKeyHasher } from '../src/ring/hash.js';
-import { buildRing } from '../src/ring/ring.js';
-import type { RingMember } from './client.js';
+import { loadKeyHasher } from '../src/ring/hash.ts';
+import { buildRing } from '../src/ring/ring.ts';
+import type { RingMember } from './client.ts';
 
 /** Each member's fraction of all replica placements, in the order of `members`. */
 export async function ringShares(

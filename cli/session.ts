@@ -3,14 +3,14 @@
  * processes, sockets or argument parsing, so tests can run them against an in-memory client.
  */
 
-import { definite } from '../src/base/errors.js';
-import type { Clock } from '../src/ports/clock.js';
-import type { Network } from '../src/ports/network.js';
-import type { Reply } from '../src/wire/resp/reply-reader.js';
-import type { Access } from './access.js';
-import type { CliClient, RequestOptions, RingMember } from './client.js';
-import type { Output } from './output/output.js';
-import type { ByteEncoding } from './text/byte-encoding.js';
+import { definite } from '../src/base/errors.ts';
+import type { Clock } from '../src/ports/clock.ts';
+import type { Network } from '../src/ports/network.ts';
+import type { Reply } from '../src/wire/resp/reply-reader.ts';
+import type { Access } from './access.ts';
+import type { CliClient, RequestOptions, RingMember } from './client.ts';
+import type { Output } from './output/output.ts';
+import type { ByteEncoding } from './text/byte-encoding.ts';
 
 /** 0: success. 1: key not found or condition not met. 2: error. `lock` passes on any code of its command. */
 export type ExitCode = number;

@@ -6,8 +6,8 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
-import { escapeControls } from '../src/base/terminal-text.js';
-import { SOURCE_LINES_FILE, type SourceLines, sourceOf } from './source-lines.js';
+import { escapeControls } from '../src/base/terminal-text.ts';
+import { SOURCE_LINES_FILE, type SourceLines, sourceOf } from './source-lines.ts';
 
 /** Node's exit code for an uncaught error. */
 const EXIT_UNCAUGHT = 1;

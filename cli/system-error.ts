@@ -1,9 +1,9 @@
 /** Operating system errors: extracts their codes, and formats failed file operations. */
 
-import { messageOf } from '../src/base/errors.js';
-import { withErrnoName } from '../src/os/errno.js';
-import { redacted } from './secret-words.js';
-import { UsageError } from './usage-error.js';
+import { messageOf } from '../src/base/errors.ts';
+import { withErrnoName } from '../src/os/errno.ts';
+import { redacted } from './secret-words.ts';
+import { UsageError } from './usage-error.ts';
 
 const FILE_REASONS = new Map([
   ['ENOENT', 'no such file or directory'],

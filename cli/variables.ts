@@ -1,6 +1,6 @@
 /** Finds `QUORAL_*` environment variables that no program reads, and suggests the name that was probably meant. */
-import { OPTION_SPECS } from '../src/options/table.js';
-import { closestName } from './text/closest-name.js';
+import { OPTION_SPECS } from '../src/options/table.ts';
+import { closestName } from './text/closest-name.ts';
 
 const PREFIX = 'QUORAL_';
 const KVD_VARIABLES = [...OPTION_SPECS.map(({ variable }) => variable), 'QUORAL_CONFIG'];

@@ -5,9 +5,9 @@
  * tap's own runner is not used, because it adds coverage hooks to every child process, which doubles the start time of a node.
  */
 import { Worker } from 'node:worker_threads';
-import { messageOf } from '../src/base/errors.js';
-import { findOverruns } from './runner/budgets.js';
-import { planRun, type RunPlan, USAGE } from './runner/command-line.js';
+import { messageOf } from '../src/base/errors.ts';
+import { findOverruns } from './runner/budgets.ts';
+import { planRun, type RunPlan, USAGE } from './runner/command-line.ts';
 import {
   type Cost,
   columnOf,
@@ -15,11 +15,11 @@ import {
   readDurations,
   seconds,
   writeDurations,
-} from './runner/durations.js';
-import { runFiles, type TestRun } from './runner/file-run.js';
-import { type Batch, type Job, planBatches, runWithin } from './runner/schedule.js';
-import { COMPILED_TESTS, findTestFiles } from './runner/test-files.js';
-import { FORM } from './support/long.js';
+} from './runner/durations.ts';
+import { runFiles, type TestRun } from './runner/file-run.ts';
+import { type Batch, type Job, planBatches, runWithin } from './runner/schedule.ts';
+import { COMPILED_TESTS, findTestFiles } from './runner/test-files.ts';
+import { FORM } from './support/long.ts';
 
 const plan = planOrExit();
 const runs: TestRun[] = [];

@@ -1,8 +1,8 @@
 /** Each protocol on one real cluster, before and after the loss of a node. */
 import { Redis } from 'ioredis';
 import t from 'tap';
-import { run, until } from './process/program.js';
-import { ProxiedCluster } from './support/proxied-cluster.js';
+import { run, until } from './process/program.ts';
+import { ProxiedCluster } from './support/proxied-cluster.ts';
 
 const cluster = await ProxiedCluster.create({ program: 'kvd', options: ['--founder-wait', '0'] });
 t.teardown(() => cluster.close());

@@ -3,13 +3,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { checkBudgets } from './runner/budgets.js';
-import { readDurations } from './runner/durations.js';
-import { findTestFiles } from './runner/test-files.js';
-import { checkImportCycles } from './support/import-cycles.js';
-import { projectRoot } from './support/project-root.js';
-import { lineAt, readSource } from './support/source-text.js';
-import { checkCircles, checkDependencies, checkFile, type Finding } from './support/tidy.js';
+import { checkBudgets } from './runner/budgets.ts';
+import { readDurations } from './runner/durations.ts';
+import { findTestFiles } from './runner/test-files.ts';
+import { checkImportCycles } from './support/import-cycles.ts';
+import { projectRoot } from './support/project-root.ts';
+import { lineAt, readSource } from './support/source-text.ts';
+import { checkCircles, checkDependencies, checkFile, type Finding } from './support/tidy.ts';
 
 const ROOT = projectRoot();
 
@@ -39,22 +39,22 @@ const importOf = (specifier: string) => `import { x } from '${specifier}';`;
 
 t.test('imports from lower layers pass', async (t) => {
   const fine: [path: string, specifier: string][] = [
-    ['src/ports/network.ts', '../base/errors.js'],
-    ['src/wire/frame.ts', './outbox.js'],
-    ['src/wire/frame.ts', '../version/version.js'],
-    ['src/wire/frame.ts', '../ports/clock.js'],
-    ['src/storage/engine.ts', '../ring/slot.js'],
-    ['src/node/node.ts', '../gateway/native/session.js'],
-    ['src/server/main.ts', '../os/tcp-network.js'],
-    ['src/os/system-clock.ts', '../ports/clock.js'],
-    ['src/client/index.ts', '../os/tcp-network.js'],
-    ['src/client/pool.ts', '../membership/cluster-config.js'],
-    ['src/client/deep/pool.ts', '../../wire/body.js'],
-    ['cli/kvcli.ts', '../src/client/index.js'],
-    ['cli/node/run.ts', '../../src/server/main.js'],
-    ['cli/build/pack-client.ts', './paths.js'],
-    ['bench/main.ts', '../src/os/system-clock.js'],
-    ['test/wire/a.test.ts', '../../src/node/node.js'],
+    ['src/ports/network.ts', '../base/errors.ts'],
+    ['src/wire/frame.ts', './outbox.ts'],
+    ['src/wire/frame.ts', '../version/version.ts'],
+    ['src/wire/frame.ts', '../ports/clock.ts'],
+    ['src/storage/engine.ts', '../ring/slot.ts'],
+    ['src/node/node.ts', '../gateway/native/session.ts'],
+    ['src/server/main.ts', '../os/tcp-network.ts'],
+    ['src/os/system-clock.ts', '../ports/clock.ts'],
+    ['src/client/index.ts', '../os/tcp-network.ts'],
+    ['src/client/pool.ts', '../membership/cluster-config.ts'],
+    ['src/client/deep/pool.ts', '../../wire/body.ts'],
+    ['cli/kvcli.ts', '../src/client/index.ts'],
+    ['cli/node/run.ts', '../../src/server/main.ts'],
+    ['cli/build/pack-client.ts', './paths.ts'],
+    ['bench/main.ts', '../src/os/system-clock.ts'],
+    ['test/wire/a.test.ts', '../../src/node/node.ts'],
     ['src/os/disk.ts', 'node:fs'],
     ['src/base/crc32.ts', 'node:zlib'],
     ['cli/kvcli.ts', 'node:net'],
@@ -66,31 +66,31 @@ t.test('imports from lower layers pass', async (t) => {
 
 t.test('imports from higher layers, siblings or outside are reported', async (t) => {
   const wrong: [path: string, specifier: string, message: RegExp][] = [
-    ['src/base/bytes.ts', '../ports/clock.js', /layer 0.*layer 1/],
-    ['src/wire/frame.ts', '../membership/cluster-config.js', /layer 2.*layer 3/],
-    ['src/replication/replica.ts', '../node/node.js', /layer 4.*layer 7/],
-    ['src/gateway/session.ts', '../node/node.js', /layer 6.*layer 7/],
-    ['src/gateway/session.ts', '../replication/coordinator.js', /go through src\/service/],
-    ['src/version/record.ts', '../wire/frame.js', /sibling/],
-    ['src/wire/frame.ts', '../ring/hash.js', /sibling/],
-    ['src/ring/hash.ts', '../version/version.js', /sibling/],
-    ['src/membership/x.ts', '../storage/keyspace.js', /sibling/],
-    ['src/node/node.ts', '../os/tcp-network.js', /take a port/],
-    ['src/wire/frame.ts', '../os/system-clock.js', /take a port/],
-    ['src/os/x.ts', '../wire/frame.js', /sibling/],
-    ['src/client/pool.ts', '../os/tcp-network.js', /client/],
-    ['src/client/index.ts', '../replication/coordinator.js', /client/],
-    ['src/client/pool.ts', '../storage/keyspace.js', /client/],
-    ['src/server/main.ts', '../client/index.js', /client/],
-    ['src/wire/frame.ts', '../../test/support/wire.js', /src\/ may not import test/],
-    ['src/wire/frame.ts', '../../cli/kvcli.js', /src\/ may not import cli/],
-    ['src/misc/x.ts', '../base/bytes.js', /without a layer/],
-    ['src/wire/x.ts', '../misc/bytes.js', /without a layer/],
-    ['cli/kvcli.ts', '../bench/main.js', /cli\/ may not import bench/],
-    ['cli/kvcli.ts', '../test/support/wire.js', /cli\/ may not import test/],
-    ['cli/build/x.ts', '../../test/support/wire.js', /cli\/ may not import test/],
-    ['cli/kvcli.ts', './build/paths.js', /not published/],
-    ['bench/main.ts', '../test/support/wire.js', /bench\/ may not import test/],
+    ['src/base/bytes.ts', '../ports/clock.ts', /layer 0.*layer 1/],
+    ['src/wire/frame.ts', '../membership/cluster-config.ts', /layer 2.*layer 3/],
+    ['src/replication/replica.ts', '../node/node.ts', /layer 4.*layer 7/],
+    ['src/gateway/session.ts', '../node/node.ts', /layer 6.*layer 7/],
+    ['src/gateway/session.ts', '../replication/coordinator.ts', /go through src\/service/],
+    ['src/version/record.ts', '../wire/frame.ts', /sibling/],
+    ['src/wire/frame.ts', '../ring/hash.ts', /sibling/],
+    ['src/ring/hash.ts', '../version/version.ts', /sibling/],
+    ['src/membership/x.ts', '../storage/keyspace.ts', /sibling/],
+    ['src/node/node.ts', '../os/tcp-network.ts', /take a port/],
+    ['src/wire/frame.ts', '../os/system-clock.ts', /take a port/],
+    ['src/os/x.ts', '../wire/frame.ts', /sibling/],
+    ['src/client/pool.ts', '../os/tcp-network.ts', /client/],
+    ['src/client/index.ts', '../replication/coordinator.ts', /client/],
+    ['src/client/pool.ts', '../storage/keyspace.ts', /client/],
+    ['src/server/main.ts', '../client/index.ts', /client/],
+    ['src/wire/frame.ts', '../../test/support/wire.ts', /src\/ may not import test/],
+    ['src/wire/frame.ts', '../../cli/kvcli.ts', /src\/ may not import cli/],
+    ['src/misc/x.ts', '../base/bytes.ts', /without a layer/],
+    ['src/wire/x.ts', '../misc/bytes.ts', /without a layer/],
+    ['cli/kvcli.ts', '../bench/main.ts', /cli\/ may not import bench/],
+    ['cli/kvcli.ts', '../test/support/wire.ts', /cli\/ may not import test/],
+    ['cli/build/x.ts', '../../test/support/wire.ts', /cli\/ may not import test/],
+    ['cli/kvcli.ts', './build/paths.ts', /not published/],
+    ['bench/main.ts', '../test/support/wire.ts', /bench\/ may not import test/],
     ['test/wire/a.test.ts', 'fast-check', /fresh seeds/],
     ['src/node/node.ts', 'node:fs', /input and output/],
     ['src/wire/x.ts', 'node:net', /input and output/],
@@ -106,24 +106,24 @@ t.test('imports from higher layers, siblings or outside are reported', async (t)
 
 t.test('every form of import counts', async (t) => {
   const forms = [
-    `import '../node/node.js';`,
-    `import type { X } from "../node/node.js";`,
-    `import { type X, y } from '../node/node.js';`,
-    `import * as x from '../node/node.js';`,
-    `export * from '../node/node.js';`,
-    `export { x } from '../node/node.js';`,
-    `const x = await import('../node/node.js');`,
-    `let x: import('../node/node.js').X;`,
-    `import {\n  x,\n} from '../node/node.js';`,
-    `import{x}from'../node/node.js';`,
+    `import '../node/node.ts';`,
+    `import type { X } from "../node/node.ts";`,
+    `import { type X, y } from '../node/node.ts';`,
+    `import * as x from '../node/node.ts';`,
+    `export * from '../node/node.ts';`,
+    `export { x } from '../node/node.ts';`,
+    `const x = await import('../node/node.ts');`,
+    `let x: import('../node/node.ts').X;`,
+    `import {\n  x,\n} from '../node/node.ts';`,
+    `import{x}from'../node/node.ts';`,
   ];
   for (const form of forms) t.matchStrict(found('src/base/x.ts', form), [/layer 0.*layer 7/], form);
   const none = [
-    `// import { x } from '../node/node.js';`,
-    `/* import '../node/node.js'; */`,
-    `const text = "import { x } from '../node/node.js'";`,
-    `const text = \`import '../node/node.js'\`;`,
-    `const bytes = Buffer.from('../node/node.js');`,
+    `// import { x } from '../node/node.ts';`,
+    `/* import '../node/node.ts'; */`,
+    `const text = "import { x } from '../node/node.ts'";`,
+    `const text = \`import '../node/node.ts'\`;`,
+    `const bytes = Buffer.from('../node/node.ts');`,
   ];
   for (const form of none) t.strictSame(found('src/base/x.ts', form), [], form);
 });
@@ -300,10 +300,10 @@ t.test('dependencies', async (t) => {
     devDependencies: { tap: '1' },
   };
   const check = (...files: SourceFile[]) => checkDependencies(files, manifest);
-  const one = file('cli/a.ts', 'commander', 'node:fs', './b.js');
+  const one = file('cli/a.ts', 'commander', 'node:fs', './b.ts');
   const two = file('src/wire/body.ts', '@msgpack/msgpack/deep', '@msgpack/msgpack');
   t.strictSame(check(one, two), []);
-  t.matchStrict(check(one, two, file('cli/b.ts', './x.js', 'commander')), [
+  t.matchStrict(check(one, two, file('cli/b.ts', './x.ts', 'commander')), [
     { path: 'cli/b.ts', line: 2, message: /imported by cli\/a.ts already/ },
   ]);
   t.matchStrict(check(one), [{ path: 'package.json', message: /msgpack is imported by no/ }]);
@@ -328,50 +328,50 @@ t.test('folders that import each other are found, also by way of others', async 
   });
   t.strictSame(
     check(
-      file('src/node/node.ts', './links/link.js', './options.js'),
-      file('src/node/links/link.ts', '../options.js', './frames.js'),
-      file('src/node/links/frames.ts', './link.js'),
-      file('src/node/options.ts', './node.js'),
+      file('src/node/node.ts', './links/link.ts', './options.ts'),
+      file('src/node/links/link.ts', '../options.ts', './frames.ts'),
+      file('src/node/links/frames.ts', './link.ts'),
+      file('src/node/options.ts', './node.ts'),
     ),
     [],
   );
   t.strictSame(
-    check(file('src/node/parts.ts', './links/link.js'), file('src/node/links/link.ts', '../parts.js')),
+    check(file('src/node/parts.ts', './links/link.ts'), file('src/node/links/link.ts', '../parts.ts')),
     [
       'src/node/parts.ts:1 src/node/parts.ts and src/node/links import each other',
       'src/node/links/link.ts:1 src/node/links and src/node/parts.ts import each other',
     ],
   );
   const [a, b, c] = ['a/a', 'b/b', 'c/c'].map((name) => `src/${name}.ts`) as [string, string, string];
-  t.equal(check(file(a, '../b/b.js'), file(b, '../c/c.js'), file(c, '../a/a.js')).length, 3);
+  t.equal(check(file(a, '../b/b.ts'), file(b, '../c/c.ts'), file(c, '../a/a.ts')).length, 3);
 });
 
 t.test('an import closes a cycle unless the compiler erases it', async (t) => {
   const forms: [text: string, cycles: number][] = [
-    [`import { x } from './a.js';`, 1],
-    [`import { type X } from './a.js';`, 1],
-    [`import { type X, y } from './a.js';`, 1],
-    [`import type from './a.js';`, 1],
-    [`import * as a from './a.js';`, 1],
-    [`import './a.js';`, 1],
-    [`export * from './a.js';`, 1],
-    [`export { type X } from './a.js';`, 1],
-    [`const { x } = await import('./a.js');`, 1],
-    [`const x = (await import('./a.js')).x;`, 1],
-    [`import('./a.js').then(f);`, 1],
-    [`import type { X } from './a.js';\nimport { y } from './a.js';`, 1],
-    [`import type { X } from './a.js';`, 0],
-    [`import type {\n  X, // why;\n  Y,\n} from './a.js';`, 0],
-    [`import type X from './a.js';`, 0],
-    [`import type * as a from './a.js';`, 0],
-    [`export type { X } from './a.js';`, 0],
-    [`export type * from './a.js';`, 0],
-    [`let x: import('./a.js').X;`, 0],
-    [`let a: typeof import('./a.js');`, 0],
-    [`// import { x } from './a.js';`, 0],
+    [`import { x } from './a.ts';`, 1],
+    [`import { type X } from './a.ts';`, 1],
+    [`import { type X, y } from './a.ts';`, 1],
+    [`import type from './a.ts';`, 1],
+    [`import * as a from './a.ts';`, 1],
+    [`import './a.ts';`, 1],
+    [`export * from './a.ts';`, 1],
+    [`export { type X } from './a.ts';`, 1],
+    [`const { x } = await import('./a.ts');`, 1],
+    [`const x = (await import('./a.ts')).x;`, 1],
+    [`import('./a.ts').then(f);`, 1],
+    [`import type { X } from './a.ts';\nimport { y } from './a.ts';`, 1],
+    [`import type { X } from './a.ts';`, 0],
+    [`import type {\n  X, // why;\n  Y,\n} from './a.ts';`, 0],
+    [`import type X from './a.ts';`, 0],
+    [`import type * as a from './a.ts';`, 0],
+    [`export type { X } from './a.ts';`, 0],
+    [`export type * from './a.ts';`, 0],
+    [`let x: import('./a.ts').X;`, 0],
+    [`let a: typeof import('./a.ts');`, 0],
+    [`// import { x } from './a.ts';`, 0],
     [`import { x } from 'a.js';`, 0],
   ];
-  const a = { path: 'src/a.ts', text: importOf('./b.js') };
+  const a = { path: 'src/a.ts', text: importOf('./b.ts') };
   for (const [text, cycles] of forms)
     t.equal(checkImportCycles([a, { path: 'src/b.ts', text }]).length, cycles, text);
 });
@@ -394,7 +394,7 @@ t.test('import cycles are reported with their files', async (t) => {
   for (const [name, imports, expected] of graphs) {
     const files = Object.entries(imports).map(([file, targets]) => ({
       path: `${file}.ts`,
-      text: targets.map((target) => importOf(`${target}.js`)).join('\n'),
+      text: targets.map((target) => importOf(`${target}.ts`)).join('\n'),
     }));
     t.strictSame(shown(checkImportCycles(files)), expected, name);
   }
@@ -439,15 +439,15 @@ t.test('the console runs in a browser, and never parses text as HTML', async (t)
   t.matchStrict(found(path, importOf('node:fs')), [/browser/]);
   t.matchStrict(found(path, 'a.innerHTML = b;'), [/as text/]);
   t.matchStrict(found(path, 'x = <p dangerouslySetInnerHTML={a} />;'), [/as text/]);
-  t.matchStrict(found('cli/x.ts', importOf('./console/format.js')), [/only the page/]);
+  t.matchStrict(found('cli/x.ts', importOf('./console/format.ts')), [/only the page/]);
   const files = (name: string) =>
     ['a', 'b'].map((file) => ({ path: `cli/console/${file}.tsx`, text: importOf(name) }));
   const manifest = { dependencies: {}, devDependencies: { preact: '1', uplot: '1' } };
   t.strictSame(checkDependencies(files('preact/hooks'), manifest), []);
   t.equal(checkDependencies(files('uplot'), manifest).length, 1);
   const cycle = [
-    { path: 'a.tsx', text: importOf('./b.js') },
-    { path: 'b.tsx', text: importOf('./a.js') },
+    { path: 'a.tsx', text: importOf('./b.tsx') },
+    { path: 'b.tsx', text: importOf('./a.tsx') },
   ];
   t.equal(checkImportCycles(cycle).length, 1);
 });
@@ -469,7 +469,7 @@ t.test('no files import each other for values', async (t) => {
 t.test('no files of the product import each other, even for types', async (t) => {
   const check = (files: readonly SourceFile[]) => shown(checkImportCycles(files, { countsTypes: true }));
   t.strictSame(check(sourcesUnder('src', 'cli')), []);
-  t.equal(check([{ path: 'a.ts', text: `import type { A } from './a.js';` }]).length, 1, 'a planted cycle');
+  t.equal(check([{ path: 'a.ts', text: `import type { A } from './a.ts';` }]).length, 1, 'a planted cycle');
 });
 
 t.test('each dependency is imported by exactly one file', async (t) => {

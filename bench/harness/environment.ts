@@ -1,7 +1,7 @@
 /** The machine and the command line, which every result records. */
 import { cpus, totalmem } from 'node:os';
-import { redacted } from '../../cli/secret-words.js';
-import type { Shell } from './shell.js';
+import { redacted } from '../../cli/secret-words.ts';
+import type { Shell } from './shell.ts';
 
 export interface Environment {
   readonly date: string;

@@ -1,13 +1,13 @@
 /** Owns the servers, disks and clients of a run, and stops them when it ends, fails or is interrupted. */
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
-import { definite } from '../../src/base/errors.js';
-import type { ClusterOptions } from '../servers/cluster.js';
-import { Cluster } from '../servers/cluster.js';
-import { ServerGroup } from '../servers/server-group.js';
-import type { Program } from '../servers/server-process.js';
-import type { Environment } from './environment.js';
-import type { Shell } from './shell.js';
+import { definite } from '../../src/base/errors.ts';
+import type { ClusterOptions } from '../servers/cluster.ts';
+import { Cluster } from '../servers/cluster.ts';
+import { ServerGroup } from '../servers/server-group.ts';
+import type { Program } from '../servers/server-process.ts';
+import type { Environment } from './environment.ts';
+import type { Shell } from './shell.ts';
 
 export interface Resource {
   /** Describes a server that exited unexpectedly. */

@@ -1,6 +1,6 @@
 /** Command-line options. One declaration gives an option's parsing, validation, help line and type. */
 import { parseArgs } from 'node:util';
-import { definite, type KvError, messageOf } from '../../src/base/errors.js';
+import { definite, type KvError, messageOf } from '../../src/base/errors.ts';
 
 /** The text of each option on a command line, by flag; true for a switch. */
 export type Arguments = Readonly<Record<string, string | boolean | undefined>>;

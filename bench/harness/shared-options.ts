@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
 import {
   decimal,
   integer,
@@ -13,7 +13,7 @@ import {
   toggle,
   unsaved,
   usageError,
-} from './options.js';
+} from './options.ts';
 
 export const DATA = unsaved(
   mapped(

@@ -1,10 +1,10 @@
 /** The load generator's ports, which tests replace. */
-import type { LoginFields } from '../../src/client/transport/login.js';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Network } from '../../src/ports/network.js';
-import { pause } from '../../src/ports/pause.js';
+import type { LoginFields } from '../../src/client/transport/login.ts';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Network } from '../../src/ports/network.ts';
+import { pause } from '../../src/ports/pause.ts';
 
 /** CPU time of this process so far, in microseconds. */
 export interface CpuTime {

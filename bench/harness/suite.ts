@@ -1,9 +1,9 @@
 /** A suite declares its options, its run and its report. This file turns that into a subcommand. */
-import { environmentLine } from './environment.js';
-import type { Host } from './host.js';
-import type { OptionGroups, Settings, Values } from './options.js';
-import { optionLines, parseOptions } from './options.js';
-import { HELP, JSON_FILE } from './shared-options.js';
+import { environmentLine } from './environment.ts';
+import type { Host } from './host.ts';
+import type { OptionGroups, Settings, Values } from './options.ts';
+import { optionLines, parseOptions } from './options.ts';
+import { HELP, JSON_FILE } from './shared-options.ts';
 
 /** The version of the JSON that `--json` saves. */
 export const RESULT_FORMAT = 1;

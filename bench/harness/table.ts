@@ -1,5 +1,5 @@
 /** Text tables, and the formats of their cells. */
-import type { LatencySummary } from '../load/histogram.js';
+import type { LatencySummary } from '../load/histogram.ts';
 
 export type Column<Row> = readonly [heading: string, cell: (row: Row) => string];
 

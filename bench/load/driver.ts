@@ -5,10 +5,10 @@
  * pipeline full is sent after the next response, and its latency counts from its scheduled start. Timers are too coarse for the
  * schedule, so the open loop polls when the next request is near, which keeps one core busy.
  */
-import type { Clock, Timer } from '../../src/ports/clock.js';
-import type { ConnectionOwner, DrivenConnection } from '../protocols/connection.js';
-import type { RateSchedule } from './rate-schedule.js';
-import type { Kind, OperationSource } from './workload.js';
+import type { Clock, Timer } from '../../src/ports/clock.ts';
+import type { ConnectionOwner, DrivenConnection } from '../protocols/connection.ts';
+import type { RateSchedule } from './rate-schedule.ts';
+import type { Kind, OperationSource } from './workload.ts';
 
 /** Closer than this the open loop polls: timers may be late by more than a millisecond. */
 const POLL_WITHIN_MS = 2;

@@ -4,9 +4,9 @@
  * Throughput counts the operations that finish within the window. Latencies cover every operation that overlaps the window,
  * however late it finishes, so that a stall at either end is included.
  */
-import type { Tally } from './driver.js';
-import { LatencyHistogram } from './histogram.js';
-import { type Kind, READ } from './workload.js';
+import type { Tally } from './driver.ts';
+import { LatencyHistogram } from './histogram.ts';
+import { type Kind, READ } from './workload.ts';
 
 export class Measurement implements Tally {
   readonly reads = new LatencyHistogram();

@@ -1,8 +1,8 @@
 /** The outcomes of operations that check their own results with `node:assert`. */
 import { AssertionError } from 'node:assert';
-import { messageOf } from '../../src/base/errors.js';
-import type { Clock } from '../../src/ports/clock.js';
-import { median } from '../harness/statistics.js';
+import { messageOf } from '../../src/base/errors.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import { median } from '../harness/statistics.ts';
 
 export interface OutcomeSummary {
   /** Successful operations, and their latencies. */

@@ -4,9 +4,9 @@
  * Computing a key is cheaper than the cache miss of fetching a prebuilt one. Values are random, so that a storage engine cannot
  * compress them, and begin with the index of their key, so that every response to a get can be checked.
  */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { VALUE_BODY_BYTES_MIN } from '../../src/wire/client-messages.js';
-import type { Frame } from '../../src/wire/frame.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { VALUE_BODY_BYTES_MIN } from '../../src/wire/client-messages.ts';
+import type { Frame } from '../../src/wire/frame.ts';
 
 /** `key:`, `sum:` of a counter or `lim:` of a rate limit, and the index as 12 hexadecimal digits. */
 export const KEY_BYTES = 16;

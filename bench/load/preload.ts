@@ -1,14 +1,14 @@
 /** Writes every key before a measurement. Each write must be acknowledged, because missing data would change the result. */
-import { definite, indefinite } from '../../src/base/errors.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Address } from '../../src/ports/network.js';
-import { pause } from '../../src/ports/pause.js';
-import type { Shell } from '../harness/shell.js';
-import type { ConnectionSettings, DrivenConnection } from '../protocols/connection.js';
-import { connectionSettings } from '../protocols/connection.js';
-import { openConnections } from '../protocols/native-connection.js';
-import { LoadDriver, type Tally } from './driver.js';
-import { type Kind, WriteEach } from './workload.js';
+import { definite, indefinite } from '../../src/base/errors.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Address } from '../../src/ports/network.ts';
+import { pause } from '../../src/ports/pause.ts';
+import type { Shell } from '../harness/shell.ts';
+import type { ConnectionSettings, DrivenConnection } from '../protocols/connection.ts';
+import { connectionSettings } from '../protocols/connection.ts';
+import { openConnections } from '../protocols/native-connection.ts';
+import { LoadDriver, type Tally } from './driver.ts';
+import { type Kind, WriteEach } from './workload.ts';
 
 const PIPELINE = 64;
 const CONNECTIONS_PER_NODE = 2;

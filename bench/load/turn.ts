@@ -1,12 +1,12 @@
 /** Runs a load for a measured window. */
-import { pause } from '../../src/ports/pause.js';
-import type { Shell } from '../harness/shell.js';
-import { growthPer } from '../harness/statistics.js';
-import { preciseGroupCpuUs } from '../servers/process-cpu.js';
-import type { DriverOptions } from './driver.js';
-import { LoadDriver } from './driver.js';
-import { Measurement } from './measurement.js';
-import type { WarmUp } from './warm-up.js';
+import { pause } from '../../src/ports/pause.ts';
+import type { Shell } from '../harness/shell.ts';
+import { growthPer } from '../harness/statistics.ts';
+import { preciseGroupCpuUs } from '../servers/process-cpu.ts';
+import type { DriverOptions } from './driver.ts';
+import { LoadDriver } from './driver.ts';
+import { Measurement } from './measurement.ts';
+import type { WarmUp } from './warm-up.ts';
 
 /** Longer than a server's request timeout. */
 const DRAIN_MS = 10_000;

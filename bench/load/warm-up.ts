@@ -1,8 +1,8 @@
 /** Runs a load until its CPU time per operation has stopped falling, which is when V8 has compiled its code. */
-import type { Clock } from '../../src/ports/clock.js';
-import { pause } from '../../src/ports/pause.js';
-import { growthPer, median } from '../harness/statistics.js';
-import { duration, grouped } from '../harness/table.js';
+import type { Clock } from '../../src/ports/clock.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { growthPer, median } from '../harness/statistics.ts';
+import { duration, grouped } from '../harness/table.ts';
 
 const WINDOWS_MIN = 8;
 /** V8 optimizes a function only after thousands of calls, so a slow load looks steady while it is still cold. */

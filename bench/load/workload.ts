@@ -1,6 +1,6 @@
 /** Workloads: which operation comes next, on which key. The letters are YCSB's core workloads (Cooper et al. 2010). */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type KeyChooser, ScrambledZipfianKeys, UniformKeys } from './zipfian.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type KeyChooser, ScrambledZipfianKeys, UniformKeys } from './zipfian.ts';
 
 /** The kinds of operations, as small integers: they are kept per request in flight. */
 export const READ = 1;

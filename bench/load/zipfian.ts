@@ -2,8 +2,8 @@
  * Key choosers: uniform, and the scrambled Zipfian of YCSB (Cooper et al. 2010), drawn with the method of Gray et al.,
  * "Quickly generating billion-record synthetic databases" (SIGMOD 1994), §3.2.
  */
-import type { Random } from '../../src/ports/random.js';
-import { scatter } from './ycsb-hash.js';
+import type { Random } from '../../src/ports/random.ts';
+import { scatter } from './ycsb-hash.ts';
 
 /** Skew of YCSB. */
 export const ZIPFIAN_THETA = 0.99;

@@ -1,9 +1,9 @@
 /** A Redis protocol connection that sends any commands, one pipeline at a time, and returns their parsed replies. */
-import { indefinite, type KvError, messageOf } from '../../src/base/errors.js';
-import type { Address, Connection, ConnectionHandler } from '../../src/ports/network.js';
-import { type Reply, ReplyReader } from '../../src/wire/resp/reply-reader.js';
-import type { Shell } from '../harness/shell.js';
-import { encodeCommands } from './command-writer.js';
+import { indefinite, type KvError, messageOf } from '../../src/base/errors.ts';
+import type { Address, Connection, ConnectionHandler } from '../../src/ports/network.ts';
+import { type Reply, ReplyReader } from '../../src/wire/resp/reply-reader.ts';
+import type { Shell } from '../harness/shell.ts';
+import { encodeCommands } from './command-writer.ts';
 
 const TIMEOUT_MS = 20_000;
 

@@ -1,8 +1,8 @@
 /** Writes the load's commands as Redis clients send them, without a string or an array for each. */
 import { createHash } from 'node:crypto';
-import { copyRange } from '../../src/base/bytes.js';
-import type { ByteSink } from '../../src/wire/resp/reply-writer.js';
-import { KEY_BYTES, type Payload } from '../load/payload.js';
+import { copyRange } from '../../src/base/bytes.ts';
+import type { ByteSink } from '../../src/wire/resp/reply-writer.ts';
+import { KEY_BYTES, type Payload } from '../load/payload.ts';
 
 const LINE_END = Buffer.from('\r\n');
 const GET = Buffer.from(`*2\r\n$3\r\nGET\r\n$${KEY_BYTES}\r\n`);

@@ -1,11 +1,11 @@
 /** The life cycle that the connections of all protocols share: new → opening → open → closed. */
-import { definite, KvError } from '../../src/base/errors.js';
-import { isLoginRefusal } from '../../src/client/transport/login.js';
-import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
-import { Flusher, type Outbox } from '../../src/wire/outbox.js';
-import type { Shell } from '../harness/shell.js';
-import { Payload } from '../load/payload.js';
-import type { Kind } from '../load/workload.js';
+import { definite, KvError } from '../../src/base/errors.ts';
+import { isLoginRefusal } from '../../src/client/transport/login.ts';
+import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.ts';
+import { Flusher, type Outbox } from '../../src/wire/outbox.ts';
+import type { Shell } from '../harness/shell.ts';
+import { Payload } from '../load/payload.ts';
+import type { Kind } from '../load/workload.ts';
 
 /** A connection of any protocol that a driver can send load over. */
 export interface DrivenConnection {

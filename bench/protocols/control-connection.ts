@@ -1,15 +1,15 @@
 /** A connection for the few requests that are not load (RING, STATUS): one promise per request, MessagePack bodies. */
-import { type ErrorCode, indefinite, KvError } from '../../src/base/errors.js';
-import type { Timer } from '../../src/ports/clock.js';
-import type { Address, Connection } from '../../src/ports/network.js';
-import { type Body, frameBody, stringField, writeBody } from '../../src/wire/body.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameDecoder, type FrameHandler } from '../../src/wire/frame-decoder.js';
-import { ERROR, HELLO, RESULT, typeName, WELCOME } from '../../src/wire/message-type.js';
-import { Flusher, Outbox } from '../../src/wire/outbox.js';
-import type { Shell } from '../harness/shell.js';
-import { ClientConnection } from './connection.js';
-import { HELLO_BODY } from './native-connection.js';
+import { type ErrorCode, indefinite, KvError } from '../../src/base/errors.ts';
+import type { Timer } from '../../src/ports/clock.ts';
+import type { Address, Connection } from '../../src/ports/network.ts';
+import { type Body, frameBody, stringField, writeBody } from '../../src/wire/body.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameDecoder, type FrameHandler } from '../../src/wire/frame-decoder.ts';
+import { ERROR, HELLO, RESULT, typeName, WELCOME } from '../../src/wire/message-type.ts';
+import { Flusher, Outbox } from '../../src/wire/outbox.ts';
+import type { Shell } from '../harness/shell.ts';
+import { ClientConnection } from './connection.ts';
+import { HELLO_BODY } from './native-connection.ts';
 
 const TIMEOUT_MS = 10_000;
 

@@ -2,13 +2,13 @@
  * The etcd client for tests with faults. It balances requests over the members that are connected, so it stops using a killed member
  * as soon as the socket closes. Like Quoral's client library, it retries reads, and never resends a write that may have been applied.
  */
-import { definite, indefinite, type KvError } from '../../src/base/errors.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Address } from '../../src/ports/network.js';
-import { Flusher } from '../../src/wire/outbox.js';
-import type { Shell } from '../harness/shell.js';
-import type { LoadClient } from '../suites/faults/open-load.js';
-import { openEach } from './connection.js';
+import { definite, indefinite, type KvError } from '../../src/base/errors.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Address } from '../../src/ports/network.ts';
+import { Flusher } from '../../src/wire/outbox.ts';
+import type { Shell } from '../harness/shell.ts';
+import type { LoadClient } from '../suites/faults/open-load.ts';
+import { openEach } from './connection.ts';
 import {
   conditionalPutRequest,
   hasRevision,
@@ -26,8 +26,8 @@ import {
   STATUS,
   TXN,
   txnRequest,
-} from './etcd-messages.js';
-import { GrpcConnection } from './grpc-connection.js';
+} from './etcd-messages.ts';
+import { GrpcConnection } from './grpc-connection.ts';
 
 const READ_ATTEMPTS_MAX = 5;
 

@@ -1,9 +1,9 @@
 /** A load generator connection to etcd. It checks every response, as `connection.ts` does for Quoral. */
-import type { Clock } from '../../src/ports/clock.js';
-import type { Address } from '../../src/ports/network.js';
-import type { Payload } from '../load/payload.js';
-import { type Kind, READ, transactionSize } from '../load/workload.js';
-import type { DrivenConnection } from './connection.js';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Address } from '../../src/ports/network.ts';
+import type { Payload } from '../load/payload.ts';
+import { type Kind, READ, transactionSize } from '../load/workload.ts';
+import type { DrivenConnection } from './connection.ts';
 import {
   hasRevision,
   hasSucceeded,
@@ -14,8 +14,8 @@ import {
   rangeValue,
   TXN,
   txnRequest,
-} from './etcd-messages.js';
-import { GrpcConnection, type GrpcOutcome, type GrpcSettings } from './grpc-connection.js';
+} from './etcd-messages.ts';
+import { GrpcConnection, type GrpcOutcome, type GrpcSettings } from './grpc-connection.ts';
 
 export interface EtcdConnectionSettings extends GrpcSettings {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 /** The calls of etcd's v3 API that the benchmark uses, in Protocol Buffers. Field numbers are from etcd's `rpc.proto`. */
-import { equalBytes, latin1Bytes } from '../../src/base/bytes.js';
-import { prefixRange } from '../../src/base/key-range.js';
+import { equalBytes, latin1Bytes } from '../../src/base/bytes.ts';
+import { prefixRange } from '../../src/base/key-range.ts';
 
 export const RANGE = '/etcdserverpb.KV/Range';
 export const PUT = '/etcdserverpb.KV/Put';

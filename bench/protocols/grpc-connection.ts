@@ -7,11 +7,11 @@
  * It does not decode response headers. A gRPC server sends the message of a unary call only on success, so a stream that ends
  * with one complete message succeeded, and any other stream failed. A request must fit in one DATA frame.
  */
-import { latin1Bytes, setU32At, u32At } from '../../src/base/bytes.js';
-import { assert } from '../../src/base/errors.js';
-import type { Address, Connection, Network } from '../../src/ports/network.js';
-import { type Flusher, Outbox } from '../../src/wire/outbox.js';
-import { ClientConnection } from './connection.js';
+import { latin1Bytes, setU32At, u32At } from '../../src/base/bytes.ts';
+import { assert } from '../../src/base/errors.ts';
+import type { Address, Connection, Network } from '../../src/ports/network.ts';
+import { type Flusher, Outbox } from '../../src/wire/outbox.ts';
+import { ClientConnection } from './connection.ts';
 
 const PREFACE = latin1Bytes('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const FRAME_HEADER_BYTES = 9;

@@ -1,8 +1,8 @@
 /** An HTTP connection with one request in flight. It parses as little as possible, to leave the CPU to the nodes. */
-import type { Address } from '../../src/ports/network.js';
-import { type Kind, READ } from '../load/workload.js';
-import type { ConnectionSettings, DrivenConnection } from './connection.js';
-import { ClientConnection } from './connection.js';
+import type { Address } from '../../src/ports/network.ts';
+import { type Kind, READ } from '../load/workload.ts';
+import type { ConnectionSettings, DrivenConnection } from './connection.ts';
+import { ClientConnection } from './connection.ts';
 
 const HEAD_END = Buffer.from('\r\n\r\n');
 const LENGTH = /\r\ncontent-length: (\d+)/i;

@@ -1,7 +1,7 @@
 /** ioredis, for loads that are too varied for the load generator's own clients. */
 import type { ChainableCommander, Redis } from 'ioredis';
-import { type Address, splitAddress } from '../../src/ports/network.js';
-import type { Host } from '../harness/host.js';
+import { type Address, splitAddress } from '../../src/ports/network.ts';
+import type { Host } from '../harness/host.ts';
 
 export type { Redis };
 

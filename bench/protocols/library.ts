@@ -1,11 +1,11 @@
 /** Opens Quoral's client library on the benchmark's clock and network. */
 import { join } from 'node:path';
-import type { connect } from '../../src/client/index.js';
-import { type KvClient, openClient } from '../../src/client/kv-client.js';
-import { systemRandom } from '../../src/os/system-random.js';
-import type { Address } from '../../src/ports/network.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import type { Host } from '../harness/host.js';
+import type { connect } from '../../src/client/index.ts';
+import { type KvClient, openClient } from '../../src/client/kv-client.ts';
+import { systemRandom } from '../../src/os/system-random.ts';
+import type { Address } from '../../src/ports/network.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import type { Host } from '../harness/host.ts';
 
 /** @param kvd the `dist/cli/kvd.js` of another build, whose own library is opened instead. This one refuses old releases. */
 export async function openLibrary(

@@ -5,15 +5,15 @@
  * nothing. Every response is checked, and a wrong one counts as a failure.
  */
 
-import { readU64 } from '../../src/base/bytes.js';
-import { indefinite, type KvError } from '../../src/base/errors.js';
-import { parseError } from '../../src/client/transport/connection-errors.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Address, Connection } from '../../src/ports/network.js';
-import { frameBody, stringField, writeBody } from '../../src/wire/body.js';
-import { type SetFields, writeGet, writeSet } from '../../src/wire/client-messages.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameDecoder, type FrameHandler } from '../../src/wire/frame-decoder.js';
+import { readU64 } from '../../src/base/bytes.ts';
+import { indefinite, type KvError } from '../../src/base/errors.ts';
+import { parseError } from '../../src/client/transport/connection-errors.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Address, Connection } from '../../src/ports/network.ts';
+import { frameBody, stringField, writeBody } from '../../src/wire/body.ts';
+import { type SetFields, writeGet, writeSet } from '../../src/wire/client-messages.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameDecoder, type FrameHandler } from '../../src/wire/frame-decoder.ts';
 import {
   ABSENT,
   CHANGE,
@@ -24,14 +24,14 @@ import {
   RESULT,
   VALUE,
   WELCOME,
-} from '../../src/wire/message-type.js';
-import { Outbox } from '../../src/wire/outbox.js';
-import { CLIENT_HELLO_FLAGS } from '../../src/wire/previous-release.js';
-import type { Payload } from '../load/payload.js';
-import { COMPARE_AND_SET, INCREMENT, INCREMENT_WITH_ID, type Kind, READ, WRITE } from '../load/workload.js';
-import type { ConnectionSettings, DrivenConnection } from './connection.js';
-import { ClientConnection, openEach } from './connection.js';
-import { RequestIds } from './request-ids.js';
+} from '../../src/wire/message-type.ts';
+import { Outbox } from '../../src/wire/outbox.ts';
+import { CLIENT_HELLO_FLAGS } from '../../src/wire/previous-release.ts';
+import type { Payload } from '../load/payload.ts';
+import { COMPARE_AND_SET, INCREMENT, INCREMENT_WITH_ID, type Kind, READ, WRITE } from '../load/workload.ts';
+import type { ConnectionSettings, DrivenConnection } from './connection.ts';
+import { ClientConnection, openEach } from './connection.ts';
+import { RequestIds } from './request-ids.ts';
 
 /** The first message of every connection. */
 export const HELLO_BODY = {

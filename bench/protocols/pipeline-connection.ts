@@ -4,14 +4,14 @@
  * A pipeline is sent in one write, and the next follows when all its replies have arrived. If writes must reach replicas, the
  * pipeline ends with `WAIT`. On both stores, an operation therefore has the latency of its whole pipeline.
  */
-import { indefinite, type KvError } from '../../src/base/errors.js';
-import type { Address, Connection } from '../../src/ports/network.js';
-import { Outbox } from '../../src/wire/outbox.js';
-import { INCREMENT, type Kind, LIMIT, READ, transactionSize, WRITE } from '../load/workload.js';
-import { CommandWriter, waitCommand } from './command-writer.js';
-import type { ConnectionSettings, DrivenConnection } from './connection.js';
-import { ClientConnection } from './connection.js';
-import { ARRAY, BULK, FAILURE, INTEGER, NIL_LENGTH, ReplyParser, STATUS } from './reply-parser.js';
+import { indefinite, type KvError } from '../../src/base/errors.ts';
+import type { Address, Connection } from '../../src/ports/network.ts';
+import { Outbox } from '../../src/wire/outbox.ts';
+import { INCREMENT, type Kind, LIMIT, READ, transactionSize, WRITE } from '../load/workload.ts';
+import { CommandWriter, waitCommand } from './command-writer.ts';
+import type { ConnectionSettings, DrivenConnection } from './connection.ts';
+import { ClientConnection } from './connection.ts';
+import { ARRAY, BULK, FAILURE, INTEGER, NIL_LENGTH, ReplyParser, STATUS } from './reply-parser.ts';
 
 /** Quoral's default request timeout. */
 const WAIT_MS = 2000;

@@ -1,8 +1,8 @@
 /** Gives each concurrent operation its own connection, because a slow reply would hold up those behind it. */
-import { RedisConnection } from '../../cli/redis/connection.js';
-import type { Address } from '../../src/ports/network.js';
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import type { Shell } from '../harness/shell.js';
+import { RedisConnection } from '../../cli/redis/connection.ts';
+import type { Address } from '../../src/ports/network.ts';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import type { Shell } from '../harness/shell.ts';
 
 export class RedisPool {
   readonly #address: Address;

@@ -2,9 +2,9 @@
  * Parses the replies to the load's commands. An array yields its header and then its elements. Nothing is allocated per reply: the
  * fields describe the current one until the next {@link ReplyParser.next} or {@link ReplyParser.push}.
  */
-import { indefinite } from '../../src/base/errors.js';
-import { CountLineReader, LINE_INCOMPLETE, LINE_NEGATIVE } from '../../src/wire/resp/count-line.js';
-import { ReceiveBuffer } from '../../src/wire/resp/receive-buffer.js';
+import { indefinite } from '../../src/base/errors.ts';
+import { CountLineReader, LINE_INCOMPLETE, LINE_NEGATIVE } from '../../src/wire/resp/count-line.ts';
+import { ReceiveBuffer } from '../../src/wire/resp/receive-buffer.ts';
 
 export const STATUS = 0x2b; // +
 export const FAILURE = 0x2d; // -

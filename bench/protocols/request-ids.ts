@@ -1,10 +1,10 @@
 /** Gives the increments of one connection request ids, as the client library does. */
-import { NodeClock } from '../../src/client/transport/node-clock.js';
-import { systemRandom } from '../../src/os/system-random.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Body } from '../../src/wire/body.js';
-import { parseClock, replyTime, requestIdField } from '../../src/wire/request-id.js';
-import { type OpenRequest, RequestIssuer } from '../../src/wire/request-issuer.js';
+import { NodeClock } from '../../src/client/transport/node-clock.ts';
+import { systemRandom } from '../../src/os/system-random.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { parseClock, replyTime, requestIdField } from '../../src/wire/request-id.ts';
+import { type OpenRequest, RequestIssuer } from '../../src/wire/request-issuer.ts';
 
 /** The connections of one run, which share a clock, are one client. */
 const issuers = new WeakMap<Clock, RequestIssuer>();

@@ -1,9 +1,9 @@
 /** The baseline of `compare redis --floor`: a ring of `baseline-node.ts` processes, each of which queries the next. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { definite } from '../../src/base/errors.js';
-import type { Address } from '../../src/ports/network.js';
-import { freeAddresses } from './free-ports.js';
+import { definite } from '../../src/base/errors.ts';
+import type { Address } from '../../src/ports/network.ts';
+import { freeAddresses } from './free-ports.ts';
 
 const PROGRAM = new URL('./baseline-node.js', import.meta.url);
 

@@ -4,9 +4,9 @@
  *
  * Usage: `baseline-node.js OWN_ADDRESS PEER_ADDRESS VALUE_BYTES`. It notifies its parent once it listens, and exits with it.
  */
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { Connection, ConnectionHandler } from '../../src/ports/network.js';
-import { indexOfKey, KEY_BYTES, STAMP_BYTES } from '../load/payload.js';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { Connection, ConnectionHandler } from '../../src/ports/network.ts';
+import { indexOfKey, KEY_BYTES, STAMP_BYTES } from '../load/payload.ts';
 
 /** The peer echoes this byte. No Redis command begins with it. */
 const QUERY = Uint8Array.of(0);

@@ -1,17 +1,17 @@
 /** A temporary cluster of node processes on loopback. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { TrialCertificates } from '../../cli/tls/certificates.js';
-import { definite, messageOf } from '../../src/base/errors.js';
-import type { Address } from '../../src/ports/network.js';
-import { pause } from '../../src/ports/pause.js';
-import type { Shell } from '../harness/shell.js';
-import { ControlConnection } from '../protocols/control-connection.js';
-import type { DelayedLinks } from './delayed-links.js';
-import { freeAddress } from './free-ports.js';
-import { fetchRing } from './node-info.js';
-import { canBootstrapTogether, NodeProcess } from './node-process.js';
-import { fetchState, settlingProblem } from './node-state.js';
+import type { TrialCertificates } from '../../cli/tls/certificates.ts';
+import { definite, messageOf } from '../../src/base/errors.ts';
+import type { Address } from '../../src/ports/network.ts';
+import { pause } from '../../src/ports/pause.ts';
+import type { Shell } from '../harness/shell.ts';
+import { ControlConnection } from '../protocols/control-connection.ts';
+import type { DelayedLinks } from './delayed-links.ts';
+import { freeAddress } from './free-ports.ts';
+import { fetchRing } from './node-info.ts';
+import { canBootstrapTogether, NodeProcess } from './node-process.ts';
+import { fetchState, settlingProblem } from './node-state.ts';
 
 const START_TIMEOUT_MS = 60_000;
 const POLL_MS = 100;

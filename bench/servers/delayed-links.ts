@@ -1,6 +1,6 @@
 /** The same round trip between any two servers. A client that connects to a server's own address is not delayed. */
-import { LinkProxy } from '../../cli/dev/proxy/link-proxy.js';
-import { type Address, splitAddress } from '../../src/ports/network.js';
+import { LinkProxy } from '../../cli/dev/proxy/link-proxy.ts';
+import { type Address, splitAddress } from '../../src/ports/network.ts';
 
 export class DelayedLinks {
   readonly roundTripMs: number;

@@ -2,13 +2,13 @@
  * Starts etcd for the comparison: three members on loopback. They keep etcd's defaults, so a write is fsynced on a majority before
  * it is acknowledged, the heartbeat interval is 100 ms and the election timeout is 1 s. Delayed links raise both times.
  */
-import { messageOf } from '../../src/base/errors.js';
-import type { Address } from '../../src/ports/network.js';
-import { EtcdClient } from '../protocols/etcd-client.js';
-import type { DelayedLinks } from './delayed-links.js';
-import { freeAddresses } from './free-ports.js';
-import type { ServerGroup } from './server-group.js';
-import type { Program } from './server-process.js';
+import { messageOf } from '../../src/base/errors.ts';
+import type { Address } from '../../src/ports/network.ts';
+import { EtcdClient } from '../protocols/etcd-client.ts';
+import type { DelayedLinks } from './delayed-links.ts';
+import { freeAddresses } from './free-ports.ts';
+import type { ServerGroup } from './server-group.ts';
+import type { Program } from './server-process.ts';
 
 export const MEMBERS = 3;
 const DEFAULT_HEARTBEAT_MS = 100;

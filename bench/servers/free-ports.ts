@@ -7,8 +7,8 @@
  */
 import { randomInt } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
-import { HTTP_PORT_STEP, isPortFree, takenPort } from '../../cli/dev/ports.js';
-import type { Address } from '../../src/ports/network.js';
+import { HTTP_PORT_STEP, isPortFree, takenPort } from '../../cli/dev/ports.ts';
+import type { Address } from '../../src/ports/network.ts';
 
 export const HOST = '127.0.0.1';
 const FIRST_PORT = 12_000;

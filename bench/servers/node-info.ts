@@ -1,10 +1,10 @@
 /** Reads a node's view of the members (RING) and its resource use (STATUS). */
-import { indefinite } from '../../src/base/errors.js';
-import type { Address } from '../../src/ports/network.js';
-import { arrayField, type Body, mapField, stringField } from '../../src/wire/body.js';
-import { RING, STATUS } from '../../src/wire/message-type.js';
-import type { CpuTime } from '../harness/shell.js';
-import type { ControlConnection } from '../protocols/control-connection.js';
+import { indefinite } from '../../src/base/errors.ts';
+import type { Address } from '../../src/ports/network.ts';
+import { arrayField, type Body, mapField, stringField } from '../../src/wire/body.ts';
+import { RING, STATUS } from '../../src/wire/message-type.ts';
+import type { CpuTime } from '../harness/shell.ts';
+import type { ControlConnection } from '../protocols/control-connection.ts';
 
 export interface RingMember {
   readonly name: string;

@@ -3,11 +3,11 @@
 import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { parseBytes } from '../../src/base/quantity.js';
-import { missingVariables } from '../../src/os/memory-settings.js';
-import type { Address } from '../../src/ports/network.js';
-import type { Shell } from '../harness/shell.js';
-import { ServerProcess } from './server-process.js';
+import { parseBytes } from '../../src/base/quantity.ts';
+import { missingVariables } from '../../src/os/memory-settings.ts';
+import type { Address } from '../../src/ports/network.ts';
+import type { Shell } from '../harness/shell.ts';
+import { ServerProcess } from './server-process.ts';
 
 const KVD = join(import.meta.dirname, '../../cli/kvd.js');
 const STOP_TIMEOUT_MS = 15_000;

@@ -1,10 +1,10 @@
 /** The parts of a node's status that show repairs and moves. A missing field counts as zero or empty. */
-import type { Address } from '../../src/ports/network.js';
-import { arrayField, type Body, mapField, stringField } from '../../src/wire/body.js';
-import { STATUS } from '../../src/wire/message-type.js';
-import type { Shell } from '../harness/shell.js';
-import { poll } from '../harness/shell.js';
-import { ControlConnection } from '../protocols/control-connection.js';
+import type { Address } from '../../src/ports/network.ts';
+import { arrayField, type Body, mapField, stringField } from '../../src/wire/body.ts';
+import { STATUS } from '../../src/wire/message-type.ts';
+import type { Shell } from '../harness/shell.ts';
+import { poll } from '../harness/shell.ts';
+import { ControlConnection } from '../protocols/control-connection.ts';
 
 const POLL_MS = 100;
 

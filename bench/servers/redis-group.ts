@@ -2,13 +2,13 @@
  * Starts Redis for the comparison: a primary and two replicas on loopback. Each fsyncs its append-only file every second.
  * No configuration file is read.
  */
-import { openRedis } from '../../cli/redis/connection.js';
-import { messageOf } from '../../src/base/errors.js';
-import type { Address } from '../../src/ports/network.js';
-import type { Shell } from '../harness/shell.js';
-import { freeAddress } from './free-ports.js';
-import type { ServerGroup } from './server-group.js';
-import type { Program } from './server-process.js';
+import { openRedis } from '../../cli/redis/connection.ts';
+import { messageOf } from '../../src/base/errors.ts';
+import type { Address } from '../../src/ports/network.ts';
+import type { Shell } from '../harness/shell.ts';
+import { freeAddress } from './free-ports.ts';
+import type { ServerGroup } from './server-group.ts';
+import type { Program } from './server-process.ts';
 
 export const REPLICAS = 2;
 const REPLY_TIMEOUT_MS = 2000;

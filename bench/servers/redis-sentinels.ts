@@ -1,10 +1,10 @@
 /** Starts three Redis sentinels that monitor a primary. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Address } from '../../src/ports/network.js';
-import { freeAddresses } from './free-ports.js';
-import { REPLICAS, replyTo } from './redis-group.js';
-import type { ServerGroup } from './server-group.js';
+import type { Address } from '../../src/ports/network.ts';
+import { freeAddresses } from './free-ports.ts';
+import { REPLICAS, replyTo } from './redis-group.ts';
+import type { ServerGroup } from './server-group.ts';
 
 /** Also the default of a Quoral node. */
 export const SERVICE_NAME = 'mymaster';

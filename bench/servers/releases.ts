@@ -5,9 +5,9 @@ import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { mkdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { poll, type Shell } from '../harness/shell.js';
-import { isRunning } from './is-running.js';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { poll, type Shell } from '../harness/shell.ts';
+import { isRunning } from './is-running.ts';
 
 /** In full, because `git fetch` accepts no abbreviation. */
 export const RELEASES = {

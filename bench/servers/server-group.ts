@@ -1,11 +1,11 @@
 /** The server processes of a rival store and their temporary data directory, for the duration of a comparison. */
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { definite } from '../../src/base/errors.js';
-import type { Address } from '../../src/ports/network.js';
-import { pause } from '../../src/ports/pause.js';
-import type { Shell } from '../harness/shell.js';
-import { type Program, ServerProcess } from './server-process.js';
+import { definite } from '../../src/base/errors.ts';
+import type { Address } from '../../src/ports/network.ts';
+import { pause } from '../../src/ports/pause.ts';
+import type { Shell } from '../harness/shell.ts';
+import { type Program, ServerProcess } from './server-process.ts';
 
 const READY_TIMEOUT_MS = 60_000;
 const POLL_MS = 50;

@@ -1,7 +1,7 @@
 /** A server that runs as a child process. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { definite } from '../../src/base/errors.js';
-import type { Address } from '../../src/ports/network.js';
+import { definite } from '../../src/base/errors.ts';
+import type { Address } from '../../src/ports/network.ts';
 
 /** Blocks on a pipe from this process, and kills the given pid at end of file. */
 const WATCHDOG = 'read -r _; kill -9 "$1"';

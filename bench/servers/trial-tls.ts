@@ -1,7 +1,7 @@
 /** TLS for a temporary cluster. */
-import { makeTrialCertificates, type TrialCertificates } from '../../cli/tls/certificates.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { Shell } from '../harness/shell.js';
+import { makeTrialCertificates, type TrialCertificates } from '../../cli/tls/certificates.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { Shell } from '../harness/shell.ts';
 
 /** With `isTls`, new certificates and a shell whose connections trust them. */
 export async function trialTls(

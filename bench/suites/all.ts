@@ -1,5 +1,5 @@
 /** `npm run bench -- headline` and `all`: the commands behind the tables of the project's README, and of `bench/README.md`. */
-import { defineSequence } from './sequence.js';
+import { defineSequence } from './sequence.ts';
 
 const TURNS = '--duration 0.8 --warmup 0.2 --max-warmup 120';
 const MANY_KEYS = '--keys 3000000 --duration 1 --warmup 0.2 --max-warmup 45';

@@ -1,36 +1,36 @@
 /** The subcommands, in the order of the help. */
 
-import type { Host } from '../harness/host.js';
-import type { Command, CommandOutput } from '../harness/suite.js';
-import { allSuite, headlineSuite } from './all.js';
-import { backlogSuite } from './backlog/suite.js';
-import { cacheSuite } from './cache/suite.js';
-import { collectionsSuite } from './collections/suite.js';
-import { COMPARISONS, compare } from './compare/command.js';
-import { failoverSuite } from './failover/suite.js';
-import { faultsSuite } from './faults/suite.js';
-import { fullSuite } from './full/suite.js';
-import { healingSuite } from './healing/suite.js';
-import { heavySuite } from './heavy/suite.js';
-import { httpSuite } from './http.js';
-import { largeSuite } from './large/suite.js';
-import { newKeysSuite } from './listing/new-keys.js';
-import { listingSuite } from './listing/suite.js';
-import { migrationSuite } from './migration/suite.js';
-import { movingSuite } from './moving/suite.js';
-import { nodesSuite } from './nodes.js';
-import { outageSuite } from './outage/suite.js';
-import { overloadSuite } from './overload/suite.js';
-import { burstsSuite } from './queue/bursts.js';
-import { queueSuite } from './queue/suite.js';
-import { regionsSuite } from './regions/suite.js';
-import { scaleSuite } from './scale/suite.js';
-import { slowDiskSuite } from './slow-disk/suite.js';
-import { steadySuite } from './steady/suite.js';
-import { measureThroughput } from './throughput/suite.js';
-import { transactionsSuite } from './transactions/suite.js';
-import { typesSuite } from './types/suite.js';
-import { watchSuite } from './watch/suite.js';
+import type { Host } from '../harness/host.ts';
+import type { Command, CommandOutput } from '../harness/suite.ts';
+import { allSuite, headlineSuite } from './all.ts';
+import { backlogSuite } from './backlog/suite.ts';
+import { cacheSuite } from './cache/suite.ts';
+import { collectionsSuite } from './collections/suite.ts';
+import { COMPARISONS, compare } from './compare/command.ts';
+import { failoverSuite } from './failover/suite.ts';
+import { faultsSuite } from './faults/suite.ts';
+import { fullSuite } from './full/suite.ts';
+import { healingSuite } from './healing/suite.ts';
+import { heavySuite } from './heavy/suite.ts';
+import { httpSuite } from './http.ts';
+import { largeSuite } from './large/suite.ts';
+import { newKeysSuite } from './listing/new-keys.ts';
+import { listingSuite } from './listing/suite.ts';
+import { migrationSuite } from './migration/suite.ts';
+import { movingSuite } from './moving/suite.ts';
+import { nodesSuite } from './nodes.ts';
+import { outageSuite } from './outage/suite.ts';
+import { overloadSuite } from './overload/suite.ts';
+import { burstsSuite } from './queue/bursts.ts';
+import { queueSuite } from './queue/suite.ts';
+import { regionsSuite } from './regions/suite.ts';
+import { scaleSuite } from './scale/suite.ts';
+import { slowDiskSuite } from './slow-disk/suite.ts';
+import { steadySuite } from './steady/suite.ts';
+import { measureThroughput } from './throughput/suite.ts';
+import { transactionsSuite } from './transactions/suite.ts';
+import { typesSuite } from './types/suite.ts';
+import { watchSuite } from './watch/suite.ts';
 
 const SUITES = [
   headlineSuite,

@@ -1,24 +1,24 @@
 /** `npm run bench -- http` */
-import { pause } from '../../src/ports/pause.js';
-import type { Settings } from '../harness/options.js';
-import { decimal, integer } from '../harness/options.js';
-import { DATA, keyCount, nodeCount, SEED, TURN_TIMES, VALUE_SIZE } from '../harness/shared-options.js';
-import type { Shell } from '../harness/shell.js';
-import { errorCount, growthPer, median } from '../harness/statistics.js';
-import { defineSuite } from '../harness/suite.js';
-import type { Column } from '../harness/table.js';
-import { duration, grouped, shown, table } from '../harness/table.js';
-import { loadKeys } from '../load/preload.js';
-import type { Turn } from '../load/turn.js';
-import { isTurnComplete, measureTurn } from '../load/turn.js';
-import { Workload } from '../load/workload.js';
-import { connectionSettings, openEach } from '../protocols/connection.js';
-import { HttpConnection } from '../protocols/http-connection.js';
-import { openConnections } from '../protocols/native-connection.js';
-import type { Cluster } from '../servers/cluster.js';
-import { freeAddresses } from '../servers/free-ports.js';
-import { processCpuUs, processGroupCpuUs } from '../servers/process-cpu.js';
-import { SERVER_METRICS } from './compare/report.js';
+import { pause } from '../../src/ports/pause.ts';
+import type { Settings } from '../harness/options.ts';
+import { decimal, integer } from '../harness/options.ts';
+import { DATA, keyCount, nodeCount, SEED, TURN_TIMES, VALUE_SIZE } from '../harness/shared-options.ts';
+import type { Shell } from '../harness/shell.ts';
+import { errorCount, growthPer, median } from '../harness/statistics.ts';
+import { defineSuite } from '../harness/suite.ts';
+import type { Column } from '../harness/table.ts';
+import { duration, grouped, shown, table } from '../harness/table.ts';
+import { loadKeys } from '../load/preload.ts';
+import type { Turn } from '../load/turn.ts';
+import { isTurnComplete, measureTurn } from '../load/turn.ts';
+import { Workload } from '../load/workload.ts';
+import { connectionSettings, openEach } from '../protocols/connection.ts';
+import { HttpConnection } from '../protocols/http-connection.ts';
+import { openConnections } from '../protocols/native-connection.ts';
+import type { Cluster } from '../servers/cluster.ts';
+import { freeAddresses } from '../servers/free-ports.ts';
+import { processCpuUs, processGroupCpuUs } from '../servers/process-cpu.ts';
+import { SERVER_METRICS } from './compare/report.ts';
 
 /** Background work that the load caused has ended by then. */
 const COOL_DOWN_MS = 10_000;

@@ -1,16 +1,16 @@
 /** The cases of the micro benchmarks. */
-import { crc32 } from '../../src/base/crc32.js';
-import type { Connection } from '../../src/ports/network.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { checkRecord, encodeRecord, sealRecord } from '../../src/version/record.js';
-import { packTime } from '../../src/version/version.js';
-import { decodeBody, encodeBody } from '../../src/wire/body.js';
-import { writeGet, writeSet, writeValue } from '../../src/wire/client-messages.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { Flusher, Outbox } from '../../src/wire/outbox.js';
-import { LatencyHistogram } from '../load/histogram.js';
-import { Payload } from '../load/payload.js';
-import { Workload } from '../load/workload.js';
+import { crc32 } from '../../src/base/crc32.ts';
+import type { Connection } from '../../src/ports/network.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { checkRecord, encodeRecord, sealRecord } from '../../src/version/record.ts';
+import { packTime } from '../../src/version/version.ts';
+import { decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { writeGet, writeSet, writeValue } from '../../src/wire/client-messages.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { Flusher, Outbox } from '../../src/wire/outbox.ts';
+import { LatencyHistogram } from '../load/histogram.ts';
+import { Payload } from '../load/payload.ts';
+import { Workload } from '../load/workload.ts';
 
 /** Makes the inputs, and returns the operation to time. Its result must depend on the work. */
 export type MicroCase = () => (() => unknown) | Promise<() => unknown>;

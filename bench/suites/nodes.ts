@@ -1,20 +1,20 @@
 /** `npm run bench -- nodes` */
-import type { Host } from '../harness/host.js';
-import { integers, type Values } from '../harness/options.js';
-import { DATA, KVD, keyCount, turnTimes } from '../harness/shared-options.js';
-import { allKnown, growthPer, median } from '../harness/statistics.js';
-import { defineSuite } from '../harness/suite.js';
-import { shown, table } from '../harness/table.js';
-import { preloadOver } from '../load/preload.js';
-import { measureWindow } from '../load/turn.js';
-import { Workload } from '../load/workload.js';
-import type { Cluster } from '../servers/cluster.js';
-import { preciseGroupCpuUs } from '../servers/process-cpu.js';
-import { runRounds } from './compare/contest.js';
-import { redisContestant } from './compare/contestants.js';
-import { GET_SET_LOADS } from './compare/loads.js';
-import { loadOptions } from './compare/options.js';
-import type { Load } from './compare/result.js';
+import type { Host } from '../harness/host.ts';
+import { integers, type Values } from '../harness/options.ts';
+import { DATA, KVD, keyCount, turnTimes } from '../harness/shared-options.ts';
+import { allKnown, growthPer, median } from '../harness/statistics.ts';
+import { defineSuite } from '../harness/suite.ts';
+import { shown, table } from '../harness/table.ts';
+import { preloadOver } from '../load/preload.ts';
+import { measureWindow } from '../load/turn.ts';
+import { Workload } from '../load/workload.ts';
+import type { Cluster } from '../servers/cluster.ts';
+import { preciseGroupCpuUs } from '../servers/process-cpu.ts';
+import { runRounds } from './compare/contest.ts';
+import { redisContestant } from './compare/contestants.ts';
+import { GET_SET_LOADS } from './compare/loads.ts';
+import { loadOptions } from './compare/options.ts';
+import type { Load } from './compare/result.ts';
 
 /** The loads' numbers of connections are for this many nodes. */
 const BASE_NODES = 3;

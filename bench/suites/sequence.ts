@@ -1,11 +1,11 @@
 /** Defines a suite that runs other suites one after another. */
 import { spawn, spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
-import type { Host } from '../harness/host.js';
-import { helpLine, optionalText, unsaved } from '../harness/options.js';
-import { DATA, JSON_FILE, selection } from '../harness/shared-options.js';
-import { defineSuite } from '../harness/suite.js';
-import { grouped, table } from '../harness/table.js';
+import type { Host } from '../harness/host.ts';
+import { helpLine, optionalText, unsaved } from '../harness/options.ts';
+import { DATA, JSON_FILE, selection } from '../harness/shared-options.ts';
+import { defineSuite } from '../harness/suite.ts';
+import { grouped, table } from '../harness/table.ts';
 
 const MAIN = join(import.meta.dirname, '../main.js');
 

@@ -1,19 +1,19 @@
 /** Checks the records blocks of one file, in order, against its format version and the rules for parts (`FORMAT.md`). */
-import { equalBytes } from '../../src/base/bytes.js';
-import { isSystemKey } from '../../src/base/system-keys.js';
+import { equalBytes } from '../../src/base/bytes.ts';
+import { isSystemKey } from '../../src/base/system-keys.ts';
 import {
   type BackupRecord,
   isOrderedHash,
   isPlainRecord,
   isTimedHash,
-} from '../../src/wire/backup-records.js';
+} from '../../src/wire/backup-records.ts';
 import {
   FIELD_ORDER_VERSION,
   FIELD_TTLS_VERSION,
   PARTS_VERSION,
   type RecordBlock,
   STRINGS_VERSION,
-} from './layout.js';
+} from './layout.ts';
 
 export class BlockRules {
   readonly #formatVersion: number;

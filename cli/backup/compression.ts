@@ -1,7 +1,7 @@
 /** Compresses the content of a block on the thread pool. */
 import { promisify } from 'node:util';
 import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
-import { CONTENT_BYTES_MAX } from './layout.js';
+import { CONTENT_BYTES_MAX } from './layout.ts';
 
 /** Faster than deflate at level 1, with smaller output, and it passes quickly over values that do not compress. */
 const BROTLI_QUALITY = 1;

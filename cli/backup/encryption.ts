@@ -1,9 +1,9 @@
 /** The encryption of a backup file: AES-256-GCM per block, under a key that is derived for that file alone. */
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
-import { KvError } from '../../src/base/errors.js';
-import { readSecretFile } from '../../src/os/secret-file.js';
-import { UsageError } from '../usage-error.js';
-import { KEY_CHECK_BYTES } from './layout.js';
+import { KvError } from '../../src/base/errors.ts';
+import { readSecretFile } from '../../src/os/secret-file.ts';
+import { UsageError } from '../usage-error.ts';
+import { KEY_CHECK_BYTES } from './layout.ts';
 
 const ALGORITHM = 'aes-256-gcm';
 const KEY_BYTES = 32;

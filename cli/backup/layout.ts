@@ -1,7 +1,7 @@
 /** The fixed-size parts of a backup file, its limits, and what its header and trailer hold. See `FORMAT.md`. */
-import type { RedisBehavior } from '../../src/base/redis-version.js';
-import { isSystemKey } from '../../src/base/system-keys.js';
-import type { BackupRecord } from '../../src/wire/backup-records.js';
+import type { RedisBehavior } from '../../src/base/redis-version.ts';
+import { isSystemKey } from '../../src/base/system-keys.ts';
+import type { BackupRecord } from '../../src/wire/backup-records.ts';
 
 export const MAGIC = Buffer.from('\x89QUORAL-BAK\r\n\n', 'latin1');
 /** Holds only strings of database 0. Every release reads it. */

@@ -1,9 +1,9 @@
 /** Reads a backup from a node: begins it, fetches its pages with retries, keeps it alive, and releases it. */
-import { type ErrorCode, KvError } from '../../src/base/errors.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { BackupCut, BackupPage, CliClient, RunningBackup } from '../client.js';
-import { pause } from '../session.js';
-import { backoffMs, isTransient } from '../transfer/retry.js';
+import { type ErrorCode, KvError } from '../../src/base/errors.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { BackupCut, BackupPage, CliClient, RunningBackup } from '../client.ts';
+import { pause } from '../session.ts';
+import { backoffMs, isTransient } from '../transfer/retry.ts';
 
 const BEGIN_RETRY_MS = 30_000;
 /** A node that has had no request for this long has dropped the backup. */

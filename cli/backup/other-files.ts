@@ -1,7 +1,7 @@
 /** Names the kinds of file that are mistaken for a backup, from their first bytes. */
 import { constants, gunzipSync } from 'node:zlib';
-import { hasPrefix } from '../../src/base/bytes.js';
-import { MAGIC } from './layout.js';
+import { hasPrefix } from '../../src/base/bytes.ts';
+import { MAGIC } from './layout.ts';
 
 /** Enough for a gzip header with a file name, and the start of the data. */
 export const EXAMINED_BYTES = 4096;

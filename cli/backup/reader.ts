@@ -3,17 +3,17 @@
  * a `UsageError` that names the file and the cause.
  */
 
-import { crc32 } from '../../src/base/crc32.js';
-import { formatCount } from '../../src/base/quantity.js';
-import { REDIS_BEHAVIOR } from '../../src/base/redis-version.js';
-import { unpackRecords } from '../../src/wire/backup-records.js';
-import { fileError } from '../system-error.js';
-import { openSource, type Source } from '../transfer/files.js';
-import { UsageError } from '../usage-error.js';
-import { BlockRules } from './block-rules.js';
-import { ByteReader } from './byte-reader.js';
-import { decompress } from './compression.js';
-import { BlockCipher, deriveKey } from './encryption.js';
+import { crc32 } from '../../src/base/crc32.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import { REDIS_BEHAVIOR } from '../../src/base/redis-version.ts';
+import { unpackRecords } from '../../src/wire/backup-records.ts';
+import { fileError } from '../system-error.ts';
+import { openSource, type Source } from '../transfer/files.ts';
+import { UsageError } from '../usage-error.ts';
+import { BlockRules } from './block-rules.ts';
+import { ByteReader } from './byte-reader.ts';
+import { decompress } from './compression.ts';
+import { BlockCipher, deriveKey } from './encryption.ts';
 import {
   addToTotals,
   type BackupHeader,
@@ -35,8 +35,8 @@ import {
   TRAILER_BLOCK,
   VERSION_AT,
   VERSION_END,
-} from './layout.js';
-import { describeOtherFile, EXAMINED_BYTES } from './other-files.js';
+} from './layout.ts';
+import { describeOtherFile, EXAMINED_BYTES } from './other-files.ts';
 
 /** A path, or a stream with its name for messages, such as `standard input`. */
 export type BackupInput = string | { readonly name: string; readonly chunks: AsyncIterable<Uint8Array> };

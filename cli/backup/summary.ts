@@ -1,6 +1,6 @@
 /** Describes a complete backup file, as text and as the fields of `--json`. */
-import { formatBytes, plural } from '../../src/base/quantity.js';
-import type { VerifiedBackup } from './reader.js';
+import { formatBytes, plural } from '../../src/base/quantity.ts';
+import type { VerifiedBackup } from './reader.ts';
 
 /** For example `1,200 keys of cluster 7f3a as of 2030-01-01T00:00:00.000Z, 84.1 KiB, encrypted`. */
 export function summaryText({ header, totals, fileBytes }: VerifiedBackup): string {

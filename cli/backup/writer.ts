@@ -1,11 +1,11 @@
 /** Writes a backup file (`FORMAT.md`) as a stream, holding one block at a time. */
 
-import { crc32 } from '../../src/base/crc32.js';
-import { systemCrypto } from '../../src/os/system-crypto.js';
-import { unpackRecords } from '../../src/wire/backup-records.js';
-import { BlockRules } from './block-rules.js';
-import { compress } from './compression.js';
-import { BlockCipher, deriveKey } from './encryption.js';
+import { crc32 } from '../../src/base/crc32.ts';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
+import { unpackRecords } from '../../src/wire/backup-records.ts';
+import { BlockRules } from './block-rules.ts';
+import { compress } from './compression.ts';
+import { BlockCipher, deriveKey } from './encryption.ts';
 import {
   ANY_TYPE_VERSION,
   addToTotals,
@@ -28,7 +28,7 @@ import {
   SALT_BYTES,
   STRINGS_VERSION,
   TRAILER_BLOCK,
-} from './layout.js';
+} from './layout.ts';
 
 /** Resolves when the destination can take more. */
 export type Write = (bytes: Uint8Array) => Promise<void>;

@@ -2,8 +2,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { CONSOLE_FOLDER } from '../console-folder.js';
-import { ROOT } from './paths.js';
+import { CONSOLE_FOLDER } from '../console-folder.ts';
+import { ROOT } from './paths.ts';
 
 const SOURCE = join(ROOT, 'cli/console');
 /** Replaces Node's globals. The page shares modules with the programs, and the type check cannot tell which parts it uses. */

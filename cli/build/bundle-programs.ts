@@ -8,9 +8,9 @@
 import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
-import { CONSOLE_BUILD, writeConsole } from './bundle-console.js';
-import { CLIENT_MODULE, DIST, ROOT } from './paths.js';
-import { writeSourceLines } from './write-source-lines.js';
+import { CONSOLE_BUILD, writeConsole } from './bundle-console.ts';
+import { CLIENT_MODULE, DIST, ROOT } from './paths.ts';
+import { writeSourceLines } from './write-source-lines.ts';
 
 /** File name prefix of shared and lazily loaded chunks. */
 const PART = 'part-';
@@ -92,7 +92,7 @@ async function bundleEmbedding(): Promise<void> {
     outdir: folder,
     format: 'esm',
     // Its errors must be instances of the `KvError` that the client library exports.
-    plugins: [externalServer, external(/\/base\/errors\.js$/, '../src/base/errors.js')],
+    plugins: [externalServer, external(/\/base\/errors\.ts$/, '../src/base/errors.js')],
   });
 }
 

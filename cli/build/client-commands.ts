@@ -5,8 +5,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
-import { ROOT } from './paths.js';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
+import { ROOT } from './paths.ts';
 
 const commands = [...COLLECTION_COMMANDS.values()];
 const reads = commands.filter(({ access }) => access === 'read').map(({ name }) => name);

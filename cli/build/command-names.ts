@@ -4,8 +4,8 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { COMMANDS } from '../../src/gateway/redis/commands/all.js';
-import { ROOT } from './paths.js';
+import { COMMANDS } from '../../src/gateway/redis/commands/all.ts';
+import { ROOT } from './paths.ts';
 
 const names = COMMANDS.all().map(({ fullName }) => fullName);
 const lines = names

@@ -4,8 +4,8 @@
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { DIST, ROOT } from './paths.js';
-import { runIfChanged } from './stamp.js';
+import { DIST, ROOT } from './paths.ts';
+import { runIfChanged } from './stamp.ts';
 
 interface Target {
   readonly folders: readonly string[];
@@ -15,14 +15,13 @@ interface Target {
 
 const SETTINGS = ['package-lock.json', 'tsconfig.json', 'cli/build'];
 const TARGETS: Readonly<Record<string, Target>> = {
-  // Only tsc writes the library's declaration files.
   product: {
     folders: ['src', 'cli'],
     command: 'tsc -p cli/build/tsconfig.product.json && node dist/cli/build/bundle-programs.js',
   },
-  bench: transpiled('bench'),
+  bench: { folders: ['bench'], command: 'tsc -p cli/build/tsconfig.bench.json' },
   // Tests import the console's modules, which the product has only as a bundle.
-  test: transpiled('test', 'cli/console'),
+  test: { folders: ['test', 'cli/console'], command: 'tsc -p cli/build/tsconfig.test.json' },
 };
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(TARGETS);
@@ -38,11 +37,4 @@ for (const name of names) {
     const { status } = spawnSync(command, { cwd: ROOT, shell: true, stdio: 'inherit' });
     if (status !== 0) process.exit(status ?? 1);
   });
-}
-
-function transpiled(...folders: readonly string[]): Target {
-  const sources = folders.map((folder) => `"${folder}/**/*.ts"`).join(' ');
-  const options =
-    '--outbase=. --outdir=dist --target=node26 --sourcemap --sources-content=false --log-level=warning';
-  return { folders, command: `esbuild ${sources} ${options}` };
 }

@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { CLIENT_MODULE, DIST, ROOT } from './paths.js';
+import { CLIENT_MODULE, DIST, ROOT } from './paths.ts';
 
 const NAME = 'quoral-client';
 const ENTRY = 'src/client/index';
@@ -47,7 +47,7 @@ function closureOf(entries: readonly string[]): Closure {
     for (const [, specifier = ''] of readFileSync(join(DIST, file), 'utf8').matchAll(IMPORT)) {
       const target = join(dirname(file), specifier);
       if (specifier.startsWith('.'))
-        waiting.push(file.endsWith('.d.ts') ? target.replace(/\.js$/, '.d.ts') : target);
+        waiting.push(file.endsWith('.d.ts') ? target.replace(/\.ts$/, '.d.ts') : target);
       else if (!specifier.startsWith('node:')) closure.packages.add(specifier);
     }
   }

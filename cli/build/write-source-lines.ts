@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { SourceMap, type SourceMapping } from 'node:module';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import { encodeSpans, SOURCE_LINES_FILE, type Span } from '../source-lines.js';
-import { ROOT } from './paths.js';
+import { encodeSpans, SOURCE_LINES_FILE, type Span } from '../source-lines.ts';
+import { ROOT } from './paths.ts';
 
 /** A word or a punctuation mark: wherever a mapping can start. */
 const TOKEN = /[\w$#]+|\S/g;

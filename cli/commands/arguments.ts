@@ -1,15 +1,15 @@
 /** Argument parsing and JSON formatting shared by the data commands: keys, values, TTLs and versions. */
 
-import { definite, type KvError } from '../../src/base/errors.js';
-import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { formatCount } from '../../src/base/quantity.js';
-import type { Version } from '../../src/version/version.js';
-import { parseVersionText } from '../../src/version/version-text.js';
-import type { AnyEntry } from '../client.js';
-import type { Session, Settings } from '../session.js';
-import { decodeArgument, jsonBytes } from '../text/byte-encoding.js';
-import { typedJson } from '../text/typed-value.js';
-import { UsageError } from '../usage-error.js';
+import { definite, type KvError } from '../../src/base/errors.ts';
+import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import type { Version } from '../../src/version/version.ts';
+import { parseVersionText } from '../../src/version/version-text.ts';
+import type { AnyEntry } from '../client.ts';
+import type { Session, Settings } from '../session.ts';
+import { decodeArgument, jsonBytes } from '../text/byte-encoding.ts';
+import { typedJson } from '../text/typed-value.ts';
+import { UsageError } from '../usage-error.ts';
 
 /** @throws UsageError if the key is empty or badly encoded; KvError `TOO_LARGE`. */
 export function keyOf(text: string, settings: Settings): Uint8Array {

@@ -1,14 +1,14 @@
 /** The commands that run as atomic operations: incr, decr, append, setnx, cas, expire, persist and getdel. */
-import type { Version } from '../../src/version/version.js';
-import { versionText } from '../../src/version/version-text.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { ABSENT, DONE, type ExitCode, type Session, writeOptions } from '../session.js';
-import { jsonBytes } from '../text/byte-encoding.js';
-import { parseDurationMs } from '../text/duration.js';
-import { UsageError } from '../usage-error.js';
-import { keyOf, ttlOption, versionOf } from './arguments.js';
-import { reportMissingKey, valueArgument, writeValue } from './data.js';
-import { atomicOperations, VersionMismatch } from './if-version.js';
+import type { Version } from '../../src/version/version.ts';
+import { versionText } from '../../src/version/version-text.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { ABSENT, DONE, type ExitCode, type Session, writeOptions } from '../session.ts';
+import { jsonBytes } from '../text/byte-encoding.ts';
+import { parseDurationMs } from '../text/duration.ts';
+import { UsageError } from '../usage-error.ts';
+import { keyOf, ttlOption, versionOf } from './arguments.ts';
+import { reportMissingKey, valueArgument, writeValue } from './data.ts';
+import { atomicOperations, VersionMismatch } from './if-version.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
 

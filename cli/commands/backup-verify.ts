@@ -1,13 +1,13 @@
 /** `kvcli backup verify FILE|-`: reads and checks a whole backup file, without contacting a node. */
-import { readKeyFile } from '../backup/encryption.js';
-import { type BackupInput, openBackup } from '../backup/reader.js';
-import { summaryFields, summaryText } from '../backup/summary.js';
-import { writeLine } from '../output/output.js';
-import { startProgress } from '../output/progress.js';
-import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
-import { showJson } from '../text/byte-encoding.js';
-import { UsageError } from '../usage-error.js';
-import type { BackupOptions } from './backup.js';
+import { readKeyFile } from '../backup/encryption.ts';
+import { type BackupInput, openBackup } from '../backup/reader.ts';
+import { summaryFields, summaryText } from '../backup/summary.ts';
+import { writeLine } from '../output/output.ts';
+import { startProgress } from '../output/progress.ts';
+import { DONE, type ExitCode, FAILED, type Session } from '../session.ts';
+import { showJson } from '../text/byte-encoding.ts';
+import { UsageError } from '../usage-error.ts';
+import type { BackupOptions } from './backup.ts';
 
 export async function verifyBackupFile(
   session: Session,

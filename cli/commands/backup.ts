@@ -3,20 +3,20 @@
  * durable, and only then does the node count the backup as successful.
  */
 
-import { formatDuration } from '../../src/base/duration.js';
-import { type ErrorCode, KvError } from '../../src/base/errors.js';
-import { readKeyFile } from '../backup/encryption.js';
-import { NodeBackup } from '../backup/node-backup.js';
-import { summaryFields, summaryText } from '../backup/summary.js';
-import { BackupWriter } from '../backup/writer.js';
-import { errorLine, viewError, writeError } from '../output/error-view.js';
-import { OutputClosed, writeLine } from '../output/output.js';
-import { type Progress, startProgress } from '../output/progress.js';
-import { writeWarning } from '../output/warning.js';
-import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
-import { showJson } from '../text/byte-encoding.js';
-import { AtomicFile, isSameFile } from '../transfer/files.js';
-import { UsageError } from '../usage-error.js';
+import { formatDuration } from '../../src/base/duration.ts';
+import { type ErrorCode, KvError } from '../../src/base/errors.ts';
+import { readKeyFile } from '../backup/encryption.ts';
+import { NodeBackup } from '../backup/node-backup.ts';
+import { summaryFields, summaryText } from '../backup/summary.ts';
+import { BackupWriter } from '../backup/writer.ts';
+import { errorLine, viewError, writeError } from '../output/error-view.ts';
+import { OutputClosed, writeLine } from '../output/output.ts';
+import { type Progress, startProgress } from '../output/progress.ts';
+import { writeWarning } from '../output/warning.ts';
+import { DONE, type ExitCode, FAILED, type Session } from '../session.ts';
+import { showJson } from '../text/byte-encoding.ts';
+import { AtomicFile, isSameFile } from '../transfer/files.ts';
+import { UsageError } from '../usage-error.ts';
 
 export interface BackupOptions {
   readonly keyFile: string | undefined;

@@ -3,21 +3,21 @@
  * interrupting kvcli only stops the progress display.
  */
 
-import { formatDuration } from '../../src/base/duration.js';
-import { describePendingChanges } from '../../src/membership/changes/move-progress.js';
-import { conditionOf } from '../../src/monitoring/member-condition.js';
-import { movesLine, progressLine, slotsToCopy } from '../../src/monitoring/progress-text.js';
-import { byName, type NodeReport, numberOf, text } from '../../src/monitoring/status-fields.js';
-import type { ChangePlan, ClusterChange, ImaginedJoin } from '../client.js';
-import { movesOf } from '../output/moves-view.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { renderPlan } from '../output/plan-view.js';
-import { startSteps } from '../output/progress.js';
-import { styleOf } from '../output/table.js';
-import { writeWarning } from '../output/warning.js';
-import { DONE, type ExitCode, FAILED, pause, readOptions, type Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
-import { allMembers, reportsOf, statusOfFirstHost } from './nodes.js';
+import { formatDuration } from '../../src/base/duration.ts';
+import { describePendingChanges } from '../../src/membership/changes/move-progress.ts';
+import { conditionOf } from '../../src/monitoring/member-condition.ts';
+import { movesLine, progressLine, slotsToCopy } from '../../src/monitoring/progress-text.ts';
+import { byName, type NodeReport, numberOf, text } from '../../src/monitoring/status-fields.ts';
+import type { ChangePlan, ClusterChange, ImaginedJoin } from '../client.ts';
+import { movesOf } from '../output/moves-view.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { renderPlan } from '../output/plan-view.ts';
+import { startSteps } from '../output/progress.ts';
+import { styleOf } from '../output/table.ts';
+import { writeWarning } from '../output/warning.ts';
+import { DONE, type ExitCode, FAILED, pause, readOptions, type Session } from '../session.ts';
+import { UsageError } from '../usage-error.ts';
+import { allMembers, reportsOf, statusOfFirstHost } from './nodes.ts';
 
 const POLL_MS = 250;
 /** After this long without progress, the display adds what the rebalance is waiting for. */

@@ -1,14 +1,14 @@
 /** `ring` and `owners`: the commands that show data placement. */
 
-import { databaseField, showStoredKey, storedKey } from '../../src/base/databases.js';
-import { formatCount, formatShare } from '../../src/base/quantity.js';
-import { describePendingChange } from '../../src/membership/changes/move-progress.js';
-import { byName, UNKNOWN } from '../../src/monitoring/status-fields.js';
-import type { RingInfo } from '../client.js';
-import { writeJson } from '../output/output.js';
-import { type Column, renderFacts, renderTable, styleOf } from '../output/table.js';
-import { DONE, type ExitCode, type Session } from '../session.js';
-import { decodeArgument, jsonBytes, shortKey } from '../text/byte-encoding.js';
+import { databaseField, showStoredKey, storedKey } from '../../src/base/databases.ts';
+import { formatCount, formatShare } from '../../src/base/quantity.ts';
+import { describePendingChange } from '../../src/membership/changes/move-progress.ts';
+import { byName, UNKNOWN } from '../../src/monitoring/status-fields.ts';
+import type { RingInfo } from '../client.ts';
+import { writeJson } from '../output/output.ts';
+import { type Column, renderFacts, renderTable, styleOf } from '../output/table.ts';
+import { DONE, type ExitCode, type Session } from '../session.ts';
+import { decodeArgument, jsonBytes, shortKey } from '../text/byte-encoding.ts';
 
 /** The number of hash slots; see `src/ring/`. */
 const SLOT_COUNT = 4096;

@@ -1,10 +1,10 @@
 /** `completion SHELL`: prints a shell completion script. The script calls kvcli on each Tab to get the candidates. */
-import { type Command, Option } from '../command-line.js';
-import { writeLine } from '../output/output.js';
-import { complete } from '../prompt/completer.js';
-import { grammarOf } from '../prompt/grammar.js';
-import { namesTree, redisCommands } from '../redis/command-docs.js';
-import { DONE, type ExitCode, type Session } from '../session.js';
+import { type Command, Option } from '../command-line.ts';
+import { writeLine } from '../output/output.ts';
+import { complete } from '../prompt/completer.ts';
+import { grammarOf } from '../prompt/grammar.ts';
+import { namesTree, redisCommands } from '../redis/command-docs.ts';
+import { DONE, type ExitCode, type Session } from '../session.ts';
 
 export const SHELLS = ['bash', 'zsh', 'fish'] as const;
 export type Shell = (typeof SHELLS)[number];

@@ -1,13 +1,13 @@
 /** Gathers what the conditions of a cluster need besides the members' statuses. */
-import type { Condition } from '../../src/base/condition.js';
-import { KvError } from '../../src/base/errors.js';
-import { SlotOwners } from '../../src/membership/config/slot-owners.js';
-import { brokenLinkReason } from '../../src/monitoring/broken-links.js';
-import { conditionsOf } from '../../src/monitoring/conditions/conditions.js';
-import { type Availability, availabilityOf } from '../../src/monitoring/failure-tolerance.js';
-import type { NodeReport } from '../../src/monitoring/status-fields.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import type { Session } from '../session.js';
+import type { Condition } from '../../src/base/condition.ts';
+import { KvError } from '../../src/base/errors.ts';
+import { SlotOwners } from '../../src/membership/config/slot-owners.ts';
+import { brokenLinkReason } from '../../src/monitoring/broken-links.ts';
+import { conditionsOf } from '../../src/monitoring/conditions/conditions.ts';
+import { type Availability, availabilityOf } from '../../src/monitoring/failure-tolerance.ts';
+import type { NodeReport } from '../../src/monitoring/status-fields.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import type { Session } from '../session.ts';
 
 /** @param queried null to name the node of every condition. */
 export async function clusterConditions(

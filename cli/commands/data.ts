@@ -1,18 +1,18 @@
 /** Single-key commands: get, set, type and ttl. */
 
-import { formatDuration } from '../../src/base/duration.js';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { formatCount } from '../../src/base/quantity.js';
-import { versionText } from '../../src/version/version-text.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { ABSENT, DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
-import { decodeArgument, isSafeOnTerminal, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.js';
-import { readWhole } from '../transfer/cluster-values.js';
-import { closeValue } from '../transfer/large/spooled-collection.js';
-import { hasFieldTtls } from '../transfer/large/timed-hash.js';
-import { UsageError } from '../usage-error.js';
-import { checkSize, keyOf, tooLarge, ttlOption } from './arguments.js';
-import { printLine, printRecords } from './print-value.js';
+import { formatDuration } from '../../src/base/duration.ts';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import { versionText } from '../../src/version/version-text.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { ABSENT, DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.ts';
+import { decodeArgument, isSafeOnTerminal, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.ts';
+import { readWhole } from '../transfer/cluster-values.ts';
+import { closeValue } from '../transfer/large/spooled-collection.ts';
+import { hasFieldTtls } from '../transfer/large/timed-hash.ts';
+import { UsageError } from '../usage-error.ts';
+import { checkSize, keyOf, tooLarge, ttlOption } from './arguments.ts';
+import { printLine, printRecords } from './print-value.ts';
 
 /**
  * `get KEY`: writes exactly the value's bytes. On a terminal it adds a newline and escapes unsafe characters. With

@@ -1,6 +1,6 @@
 /** `kvcli deploy`: prints a deployment file, without contacting a node. */
-import { writeJson } from '../output/output.js';
-import { DONE, type ExitCode, type Session } from '../session.js';
+import { writeJson } from '../output/output.ts';
+import { DONE, type ExitCode, type Session } from '../session.ts';
 
 /** The command that prints what `render` makes of its options. @param file the name to save it under. */
 export function printFile<O>(file: string, render: (options: O) => string) {

@@ -1,11 +1,11 @@
 /** `dev add` and `dev remove`: grow or shrink a `kvd dev` cluster by one node. */
 
-import { byName } from '../../src/monitoring/status-fields.js';
-import { requestAdd } from '../dev/control.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { DONE, type ExitCode, type Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
-import { changeCluster, type WaitFlags, waitForRebalance } from './change-cluster.js';
+import { byName } from '../../src/monitoring/status-fields.ts';
+import { requestAdd } from '../dev/control.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { DONE, type ExitCode, type Session } from '../session.ts';
+import { UsageError } from '../usage-error.ts';
+import { changeCluster, type WaitFlags, waitForRebalance } from './change-cluster.ts';
 
 export async function addDevNode(session: Session, { wait }: WaitFlags): Promise<ExitCode> {
   const { output, settings, hosts, signal } = session;

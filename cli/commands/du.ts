@@ -1,6 +1,6 @@
 /** `kvcli du [PREFIX]`: shows keys and bytes by prefix, and optionally how they grow. */
-import { toBytes } from '../../src/base/bytes.js';
-import { formatDuration } from '../../src/base/duration.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { formatDuration } from '../../src/base/duration.ts';
 import {
   areDelimiters,
   DELIMITERS_ALLOWED,
@@ -8,16 +8,16 @@ import {
   type SpaceReport,
   type SpaceRequest,
   type SpaceUsage,
-} from '../../src/wire/requests/space.js';
-import { writeJson } from '../output/output.js';
-import { renderSpace } from '../output/space-view.js';
-import { styleOf } from '../output/table.js';
-import { writeWarning } from '../output/warning.js';
-import { DONE, type ExitCode, FAILED, pause, readOptions, type Session } from '../session.js';
-import { decodeArgument } from '../text/byte-encoding.js';
-import { type GrowthReport, withGrowth } from '../text/space-text.js';
-import { UsageError } from '../usage-error.js';
-import { queryFirstHost } from './nodes.js';
+} from '../../src/wire/requests/space.ts';
+import { writeJson } from '../output/output.ts';
+import { renderSpace } from '../output/space-view.ts';
+import { styleOf } from '../output/table.ts';
+import { writeWarning } from '../output/warning.ts';
+import { DONE, type ExitCode, FAILED, pause, readOptions, type Session } from '../session.ts';
+import { decodeArgument } from '../text/byte-encoding.ts';
+import { type GrowthReport, withGrowth } from '../text/space-text.ts';
+import { UsageError } from '../usage-error.ts';
+import { queryFirstHost } from './nodes.ts';
 
 export interface DuOptions {
   readonly delimiter: string;

@@ -5,16 +5,16 @@ import {
   EVENTS_DEFAULT,
   EVENTS_MAX,
   type EventsReport,
-} from '../../src/base/cluster-event.js';
-import { renderEventLines, renderEvents } from '../output/events-view.js';
-import { writeJson } from '../output/output.js';
-import { DONE, type ExitCode, pause, type Session } from '../session.js';
-import { missingTexts } from '../text/attribution.js';
-import { parseDurationMs } from '../text/duration.js';
-import { parseDate } from '../transfer/expiry.js';
-import { MalformedLine } from '../transfer/malformed-line.js';
-import { UsageError } from '../usage-error.js';
-import { isUnreachable, queryReport, shortProblem } from './nodes.js';
+} from '../../src/base/cluster-event.ts';
+import { renderEventLines, renderEvents } from '../output/events-view.ts';
+import { writeJson } from '../output/output.ts';
+import { DONE, type ExitCode, pause, type Session } from '../session.ts';
+import { missingTexts } from '../text/attribution.ts';
+import { parseDurationMs } from '../text/duration.ts';
+import { parseDate } from '../transfer/expiry.ts';
+import { MalformedLine } from '../transfer/malformed-line.ts';
+import { UsageError } from '../usage-error.ts';
+import { isUnreachable, queryReport, shortProblem } from './nodes.ts';
 
 export interface EventsOptions {
   readonly since?: { readonly agoMs: number } | { readonly atMs: number };

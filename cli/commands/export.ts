@@ -5,31 +5,31 @@
  */
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import { formatDuration } from '../../src/base/duration.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { formatBytes, plural } from '../../src/base/quantity.js';
-import { isCollection } from '../../src/collections/collection.js';
-import type { ScanEntry } from '../client.js';
-import { errorLine, viewError } from '../output/error-view.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { type Progress, startProgress } from '../output/progress.js';
-import { writeWarning } from '../output/warning.js';
-import { DONE, type ExitCode, FAILED, nextTurn, readOptions, type Session } from '../session.js';
-import { decodeArgument, shortKey } from '../text/byte-encoding.js';
-import { clientKey, type Retries, scanCluster, withAttempts } from '../transfer/cluster-keys.js';
-import { readWhole, valueIn, type WholeEntry } from '../transfer/cluster-values.js';
-import { FILTERED, hiddenKeys, hiddenKeysWarning, incompleteCopy } from '../transfer/cluster-view.js';
+import { formatDuration } from '../../src/base/duration.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { formatBytes, plural } from '../../src/base/quantity.ts';
+import { isCollection } from '../../src/collections/collection.ts';
+import type { ScanEntry } from '../client.ts';
+import { errorLine, viewError } from '../output/error-view.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { type Progress, startProgress } from '../output/progress.ts';
+import { writeWarning } from '../output/warning.ts';
+import { DONE, type ExitCode, FAILED, nextTurn, readOptions, type Session } from '../session.ts';
+import { decodeArgument, shortKey } from '../text/byte-encoding.ts';
+import { clientKey, type Retries, scanCluster, withAttempts } from '../transfer/cluster-keys.ts';
+import { readWhole, valueIn, type WholeEntry } from '../transfer/cluster-values.ts';
+import { FILTERED, hiddenKeys, hiddenKeysWarning, incompleteCopy } from '../transfer/cluster-view.ts';
 import {
   type ExportFormat,
   formatOfPath,
   isGzipPath,
   type RecordWriter,
   WRITERS,
-} from '../transfer/export-format.js';
-import { AtomicFile } from '../transfer/files.js';
-import { closeValue } from '../transfer/large/spooled-collection.js';
-import { type RecordLine, splitRecord } from '../transfer/record-line.js';
-import { UsageError } from '../usage-error.js';
+} from '../transfer/export-format.ts';
+import { AtomicFile } from '../transfer/files.ts';
+import { closeValue } from '../transfer/large/spooled-collection.ts';
+import { type RecordLine, splitRecord } from '../transfer/record-line.ts';
+import { UsageError } from '../usage-error.ts';
 
 export interface ExportOptions {
   /** Exports only the keys with this prefix, which is encoded like a key. Undefined exports all keys. */

@@ -2,16 +2,16 @@
  * `health [--wait]`: checks that every member serves and reaches the others, and that every slot has its replicas.
  * `--can-stop` checks instead that the cluster can do without one member.
  */
-import { checkHealth, healthLine } from '../../src/monitoring/cluster-health.js';
-import { type NodeReport, text } from '../../src/monitoring/status-fields.js';
-import { stopProblem } from '../../src/monitoring/stop-safety.js';
-import { conditionLines } from '../output/conditions-view.js';
-import { viewError, writeError } from '../output/error-view.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { DONE, type ExitCode, FAILED, pause, type Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
-import { clusterConditions, placementOf } from './conditions.js';
-import { isUnreachable, membersOf, reportsOf, statusOfFirstHost } from './nodes.js';
+import { checkHealth, healthLine } from '../../src/monitoring/cluster-health.ts';
+import { type NodeReport, text } from '../../src/monitoring/status-fields.ts';
+import { stopProblem } from '../../src/monitoring/stop-safety.ts';
+import { conditionLines } from '../output/conditions-view.ts';
+import { viewError, writeError } from '../output/error-view.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { DONE, type ExitCode, FAILED, pause, type Session } from '../session.ts';
+import { UsageError } from '../usage-error.ts';
+import { clusterConditions, placementOf } from './conditions.ts';
+import { isUnreachable, membersOf, reportsOf, statusOfFirstHost } from './nodes.ts';
 
 export interface HealthOptions {
   /** How long to wait for the cluster to become healthy. Undefined checks once. */

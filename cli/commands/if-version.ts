@@ -2,15 +2,15 @@
  * `--if-version` for read-modify-write commands. kvcli reads the key, computes the result locally, and stores it with
  * compare-and-set. A version identifies exactly one value, so a successful write is based on the value that was read.
  */
-import type { SetOptions } from '../../src/client/index.js';
-import { isCollection, standInFor, type Value } from '../../src/collections/collection.js';
-import { evaluate } from '../../src/ops/evaluate.js';
-import type { Operation, ResultOf } from '../../src/ops/table.js';
-import { NO_VERSION, type Version } from '../../src/version/version.js';
-import type { CliClient, RequestOptions } from '../client.js';
-import type { Session } from '../session.js';
-import { readEntry } from '../transfer/cluster-values.js';
-import { versionOf } from './arguments.js';
+import type { SetOptions } from '../../src/client/index.ts';
+import { isCollection, standInFor, type Value } from '../../src/collections/collection.ts';
+import { evaluate } from '../../src/ops/evaluate.ts';
+import type { Operation, ResultOf } from '../../src/ops/table.ts';
+import { NO_VERSION, type Version } from '../../src/version/version.ts';
+import type { CliClient, RequestOptions } from '../client.ts';
+import type { Session } from '../session.ts';
+import { readEntry } from '../transfer/cluster-values.ts';
+import { versionOf } from './arguments.ts';
 
 type AtomicOperations = Pick<CliClient, 'increment' | 'append' | 'expire' | 'persist' | 'getAndDeleteBuffer'>;
 

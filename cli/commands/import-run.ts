@@ -6,29 +6,29 @@
  * number and does not stop the import. The parts of a large collection count as one record, which is stored alone.
  */
 
-import { formatDuration } from '../../src/base/duration.js';
-import { messageOf } from '../../src/base/errors.js';
-import { formatCount, plural } from '../../src/base/quantity.js';
-import type { CliClient } from '../client.js';
-import { errorLine, viewError } from '../output/error-view.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { type Progress, startProgress } from '../output/progress.js';
-import { DONE, type ExitCode, FAILED, nextTurn, type Session } from '../session.js';
-import { fileError } from '../system-error.js';
-import { jsonBytes, shortKey } from '../text/byte-encoding.js';
-import { clientKey, withAttempts } from '../transfer/cluster-keys.js';
-import { ClusterWriter } from '../transfer/cluster-writer.js';
-import type { AtomicFile } from '../transfer/files.js';
-import { InFlight } from '../transfer/in-flight.js';
-import type { Item } from '../transfer/input/item.js';
-import type { Items } from '../transfer/input/read-items.js';
-import { isPart, type PartRecord, SplitRecord } from '../transfer/input/split-record.js';
-import { lastDeadlineOf } from '../transfer/large/timed-hash.js';
-import { type LeasedCounts, type LeasePolicy, leasedSummary, leaseObjection } from '../transfer/leases.js';
-import { MalformedLine } from '../transfer/malformed-line.js';
-import type { WholeRecord } from '../transfer/record-line.js';
-import { CONSECUTIVE_FAILURES_MAX } from '../transfer/retry.js';
-import { UsageError } from '../usage-error.js';
+import { formatDuration } from '../../src/base/duration.ts';
+import { messageOf } from '../../src/base/errors.ts';
+import { formatCount, plural } from '../../src/base/quantity.ts';
+import type { CliClient } from '../client.ts';
+import { errorLine, viewError } from '../output/error-view.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { type Progress, startProgress } from '../output/progress.ts';
+import { DONE, type ExitCode, FAILED, nextTurn, type Session } from '../session.ts';
+import { fileError } from '../system-error.ts';
+import { jsonBytes, shortKey } from '../text/byte-encoding.ts';
+import { clientKey, withAttempts } from '../transfer/cluster-keys.ts';
+import { ClusterWriter } from '../transfer/cluster-writer.ts';
+import type { AtomicFile } from '../transfer/files.ts';
+import { InFlight } from '../transfer/in-flight.ts';
+import type { Item } from '../transfer/input/item.ts';
+import type { Items } from '../transfer/input/read-items.ts';
+import { isPart, type PartRecord, SplitRecord } from '../transfer/input/split-record.ts';
+import { lastDeadlineOf } from '../transfer/large/timed-hash.ts';
+import { type LeasedCounts, type LeasePolicy, leasedSummary, leaseObjection } from '../transfer/leases.ts';
+import { MalformedLine } from '../transfer/malformed-line.ts';
+import type { WholeRecord } from '../transfer/record-line.ts';
+import { CONSECUTIVE_FAILURES_MAX } from '../transfer/retry.ts';
+import { UsageError } from '../usage-error.ts';
 
 export interface RunOptions {
   /** The maximum number of records in flight. */

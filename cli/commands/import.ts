@@ -1,12 +1,12 @@
 /** `kvcli import FILE|-`: opens the input and the rejects file, detects the format, and starts an {@link ImportRun}. */
-import { redisCliOptions } from '../hosts.js';
-import type { ExitCode, Session } from '../session.js';
-import { fileError } from '../system-error.js';
-import { AtomicFile, hasContent, isSameFile, openSource, type Source } from '../transfer/files.js';
-import type { Item } from '../transfer/input/item.js';
-import { type Items, type ReadOptions, readItems } from '../transfer/input/read-items.js';
-import { UsageError } from '../usage-error.js';
-import { ImportRun, type RunOptions } from './import-run.js';
+import { redisCliOptions } from '../hosts.ts';
+import type { ExitCode, Session } from '../session.ts';
+import { fileError } from '../system-error.ts';
+import { AtomicFile, hasContent, isSameFile, openSource, type Source } from '../transfer/files.ts';
+import type { Item } from '../transfer/input/item.ts';
+import { type Items, type ReadOptions, readItems } from '../transfer/input/read-items.ts';
+import { UsageError } from '../usage-error.ts';
+import { ImportRun, type RunOptions } from './import-run.ts';
 
 export interface ImportOptions
   extends RunOptions,

@@ -1,8 +1,8 @@
 /** `kvcli list [PREFIX]`: streams or counts the keys of a range, in key order. */
-import { writeJson, writeLine } from '../output/output.js';
-import { DONE, type ExitCode, readOptions, type Session } from '../session.js';
-import { decodeArgument } from '../text/byte-encoding.js';
-import { PAGE_SIZE_MAX, printKeys } from './print-keys.js';
+import { writeJson, writeLine } from '../output/output.ts';
+import { DONE, type ExitCode, readOptions, type Session } from '../session.ts';
+import { decodeArgument } from '../text/byte-encoding.ts';
+import { PAGE_SIZE_MAX, printKeys } from './print-keys.ts';
 
 export interface ListCommandOptions {
   readonly from?: string;

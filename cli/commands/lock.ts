@@ -1,18 +1,18 @@
 /** `kvcli lock NAME -- COMMAND`: runs a command under a self-renewing lock, and stops it if the lock is lost. */
 import { once } from 'node:events';
-import { asKvError, messageOf } from '../../src/base/errors.js';
-import type { RenewingLock } from '../../src/client/index.js';
-import { MARGIN_SHARE } from '../../src/client/leases/tenure.js';
-import { LEASE_TTL_MS_DEFAULT } from '../../src/client/options/lease-options.js';
-import { isRefusal } from '../../src/client/transport/retry.js';
-import { closeLostTerminalsAtExit, ignoreHangUps } from '../lock/hang-up.js';
-import type { StopOutcome } from '../lock/process-session.js';
-import { SupervisedCommand } from '../lock/supervised-command.js';
-import { writeError } from '../output/error-view.js';
-import { writeWarning } from '../output/warning.js';
-import { ABSENT, type ExitCode, FAILED, type Session } from '../session.js';
-import { systemCode } from '../system-error.js';
-import { keyOf } from './arguments.js';
+import { asKvError, messageOf } from '../../src/base/errors.ts';
+import type { RenewingLock } from '../../src/client/index.ts';
+import { MARGIN_SHARE } from '../../src/client/leases/tenure.ts';
+import { LEASE_TTL_MS_DEFAULT } from '../../src/client/options/lease-options.ts';
+import { isRefusal } from '../../src/client/transport/retry.ts';
+import { closeLostTerminalsAtExit, ignoreHangUps } from '../lock/hang-up.ts';
+import type { StopOutcome } from '../lock/process-session.ts';
+import { SupervisedCommand } from '../lock/supervised-command.ts';
+import { writeError } from '../output/error-view.ts';
+import { writeWarning } from '../output/warning.ts';
+import { ABSENT, type ExitCode, FAILED, type Session } from '../session.ts';
+import { systemCode } from '../system-error.ts';
+import { keyOf } from './arguments.ts';
 
 const GRACE_MS_MAX = 10_000;
 /** As in a shell. */

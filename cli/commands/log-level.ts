@@ -1,12 +1,12 @@
 /** `log-level`: shows or changes the log level of a running node. */
 
-import { readStatus } from '../../src/base/node-status.js';
-import { text } from '../../src/monitoring/status-fields.js';
-import { LOG_LEVELS } from '../../src/ports/log.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { DONE, type ExitCode, FAILED, readOptions, type Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
-import { allMembers, type NamedNode, queryFirstHost, reportFailure } from './nodes.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { text } from '../../src/monitoring/status-fields.ts';
+import { LOG_LEVELS } from '../../src/ports/log.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { DONE, type ExitCode, FAILED, readOptions, type Session } from '../session.ts';
+import { UsageError } from '../usage-error.ts';
+import { allMembers, type NamedNode, queryFirstHost, reportFailure } from './nodes.ts';
 
 /** With `all`, applies to every member and exits 2 if one does not respond. */
 export async function logLevel(

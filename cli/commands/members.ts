@@ -1,13 +1,13 @@
 /** `members [--watch]`: prints the members as one node sees them, once or until Ctrl-C. */
 
-import { type ReportedStatus, readStatus } from '../../src/base/node-status.js';
-import { describeMember } from '../../src/monitoring/member-words.js';
-import { text } from '../../src/monitoring/status-fields.js';
-import { memberConditions, renderMembers } from '../output/members-view.js';
-import { type Output, writeJson, writeLine } from '../output/output.js';
-import { Repaint } from '../output/repaint.js';
-import { styleOf } from '../output/table.js';
-import { DONE, type ExitCode, pause, type Session } from '../session.js';
+import { type ReportedStatus, readStatus } from '../../src/base/node-status.ts';
+import { describeMember } from '../../src/monitoring/member-words.ts';
+import { text } from '../../src/monitoring/status-fields.ts';
+import { memberConditions, renderMembers } from '../output/members-view.ts';
+import { type Output, writeJson, writeLine } from '../output/output.ts';
+import { Repaint } from '../output/repaint.ts';
+import { styleOf } from '../output/table.ts';
+import { DONE, type ExitCode, pause, type Session } from '../session.ts';
 import {
   isRefused,
   isUnreachable,
@@ -15,7 +15,7 @@ import {
   membersOf,
   shortProblem,
   statusOfFirstHost,
-} from './nodes.js';
+} from './nodes.ts';
 
 export async function members(session: Session, watchMs: number | undefined): Promise<ExitCode> {
   const { output, settings } = session;

@@ -1,25 +1,25 @@
 /** `kvcli import redis://…` and `kvcli export redis://…`: connects to both sides, runs the migration, and reports its outcome. */
-import { formatBytes, plural } from '../../src/base/quantity.js';
-import { OutputClosed } from '../output/output.js';
-import { startProgress } from '../output/progress.js';
-import { writeWarning } from '../output/warning.js';
-import { ABSENT, DONE, type ExitCode, FAILED, type Session } from '../session.js';
-import { hiddenKeysWarning, incompleteCopy } from '../transfer/cluster-view.js';
-import { checkCompatibility } from '../transfer/compatibility/check.js';
-import { type Compatibility, warningsOf } from '../transfer/compatibility/compatibility.js';
-import { AtomicFile } from '../transfer/files.js';
-import { DIFFERENCES, Findings, isFailure } from '../transfer/migration/findings.js';
-import { FinishRequest } from '../transfer/migration/follow/finish-request.js';
-import { Follower } from '../transfer/migration/follow/follower.js';
-import { Migration, type MigrationOptions, workOf } from '../transfer/migration/migration.js';
-import { type OpenSides, openSides, type SidesOptions } from '../transfer/migration/open-sides.js';
-import { type Outcome, report, stopReason, type Tally } from '../transfer/migration/report.js';
-import type { Scope, Store } from '../transfer/migration/store.js';
-import { hiddenOnEitherSide } from '../transfer/migration/views.js';
-import { parseRedisUrl, type RedisUrl } from '../transfer/redis/url.js';
-import { Leftovers } from '../transfer/redis/write-fence.js';
-import { UsageError } from '../usage-error.js';
-import { checkRejects, type RejectsOptions } from './import.js';
+import { formatBytes, plural } from '../../src/base/quantity.ts';
+import { OutputClosed } from '../output/output.ts';
+import { startProgress } from '../output/progress.ts';
+import { writeWarning } from '../output/warning.ts';
+import { ABSENT, DONE, type ExitCode, FAILED, type Session } from '../session.ts';
+import { hiddenKeysWarning, incompleteCopy } from '../transfer/cluster-view.ts';
+import { checkCompatibility } from '../transfer/compatibility/check.ts';
+import { type Compatibility, warningsOf } from '../transfer/compatibility/compatibility.ts';
+import { AtomicFile } from '../transfer/files.ts';
+import { DIFFERENCES, Findings, isFailure } from '../transfer/migration/findings.ts';
+import { FinishRequest } from '../transfer/migration/follow/finish-request.ts';
+import { Follower } from '../transfer/migration/follow/follower.ts';
+import { Migration, type MigrationOptions, workOf } from '../transfer/migration/migration.ts';
+import { type OpenSides, openSides, type SidesOptions } from '../transfer/migration/open-sides.ts';
+import { type Outcome, report, stopReason, type Tally } from '../transfer/migration/report.ts';
+import type { Scope, Store } from '../transfer/migration/store.ts';
+import { hiddenOnEitherSide } from '../transfer/migration/views.ts';
+import { parseRedisUrl, type RedisUrl } from '../transfer/redis/url.ts';
+import { Leftovers } from '../transfer/redis/write-fence.ts';
+import { UsageError } from '../usage-error.ts';
+import { checkRejects, type RejectsOptions } from './import.ts';
 
 export interface MigrateOptions
   extends MigrationOptions,

@@ -1,12 +1,12 @@
 /** `kvcli monitor`: prints the commands that all nodes receive, one per line. */
-import { latin1 } from '../../src/base/bytes.js';
-import { isNoticeLine, monitorJson } from '../../src/wire/resp/monitor-line.js';
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { errorOfReply } from '../redis/error-reply.js';
-import { followSubscription } from '../redis/subscription.js';
-import { DONE, type ExitCode, type Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { isNoticeLine, monitorJson } from '../../src/wire/resp/monitor-line.ts';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { errorOfReply } from '../redis/error-reply.ts';
+import { followSubscription } from '../redis/subscription.ts';
+import { DONE, type ExitCode, type Session } from '../session.ts';
+import { UsageError } from '../usage-error.ts';
 
 /** @param limit exits after this many commands. */
 export async function monitor(session: Session, limit = Number.POSITIVE_INFINITY): Promise<ExitCode> {

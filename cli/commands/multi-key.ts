@@ -3,11 +3,11 @@
  * and do not affect the other keys.
  */
 
-import type { SetOptions } from '../../src/client/index.js';
-import type { AnyEntry, CliClient } from '../client.js';
-import { type Effect, viewError, writeError } from '../output/error-view.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { renderTable } from '../output/table.js';
+import type { SetOptions } from '../../src/client/index.ts';
+import type { AnyEntry, CliClient } from '../client.ts';
+import { type Effect, viewError, writeError } from '../output/error-view.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { renderTable } from '../output/table.ts';
 import {
   ABSENT,
   DONE,
@@ -17,13 +17,13 @@ import {
   type Session,
   type Settings,
   writeOptions,
-} from '../session.js';
-import { decodeArgument, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.js';
-import { showValue } from '../text/typed-value.js';
-import { readEntry } from '../transfer/cluster-values.js';
-import { UsageError } from '../usage-error.js';
-import { checkSize, entryJson, keyOf, ttlOption } from './arguments.js';
-import { needsDownload, printLarge } from './print-value.js';
+} from '../session.ts';
+import { decodeArgument, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.ts';
+import { showValue } from '../text/typed-value.ts';
+import { readEntry } from '../transfer/cluster-values.ts';
+import { UsageError } from '../usage-error.ts';
+import { checkSize, entryJson, keyOf, ttlOption } from './arguments.ts';
+import { needsDownload, printLarge } from './print-value.ts';
 
 /** `mset KEY VALUE [KEY VALUE…] [--ttl T]`. */
 export async function setMany(session: Session, args: readonly string[], ttlMs?: number): Promise<ExitCode> {

@@ -1,12 +1,12 @@
 /** Selects and queries the nodes for an operator command: the node given with -h, or every member. */
-import { KvError, messageOf } from '../../src/base/errors.js';
-import { reasonIn } from '../../src/base/network-errors.js';
-import { type ReportedStatus, readStatus } from '../../src/base/node-status.js';
-import { isLoginRefusal } from '../../src/client/transport/login.js';
-import { byName, type NodeReport, text } from '../../src/monitoring/status-fields.js';
-import type { CliClient } from '../client.js';
-import { viewError } from '../output/error-view.js';
-import { readOptions, type Session } from '../session.js';
+import { KvError, messageOf } from '../../src/base/errors.ts';
+import { reasonIn } from '../../src/base/network-errors.ts';
+import { type ReportedStatus, readStatus } from '../../src/base/node-status.ts';
+import { isLoginRefusal } from '../../src/client/transport/login.ts';
+import { byName, type NodeReport, text } from '../../src/monitoring/status-fields.ts';
+import type { CliClient } from '../client.ts';
+import { viewError } from '../output/error-view.ts';
+import { readOptions, type Session } from '../session.ts';
 
 /** The share of the default timeout after which a command goes on without a member's status. */
 export const MEMBER_TIMEOUT_SHARE = 1 / 2;

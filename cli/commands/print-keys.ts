@@ -1,13 +1,13 @@
 /** Prints the entries of `kvcli scan` and `kvcli list`. */
-import { plural } from '../../src/base/quantity.js';
-import type { ScanEntry } from '../client.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
-import { showBytes } from '../text/byte-encoding.js';
-import { shellWord } from '../text/shell-word.js';
-import { showValue } from '../text/typed-value.js';
-import { entryJson } from './arguments.js';
-import { needsDownload, printLarge } from './print-value.js';
+import { plural } from '../../src/base/quantity.ts';
+import type { ScanEntry } from '../client.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { DONE, type ExitCode, FAILED, type Session } from '../session.ts';
+import { showBytes } from '../text/byte-encoding.ts';
+import { shellWord } from '../text/shell-word.ts';
+import { showValue } from '../text/typed-value.ts';
+import { entryJson } from './arguments.ts';
+import { needsDownload, printLarge } from './print-value.ts';
 
 export const PAGE_SIZE_MAX = 1000;
 

@@ -1,21 +1,21 @@
 /** Prints values of any size: as the records of an export, or as one line of text. */
-import { printableJson } from '../../src/collections/json.js';
-import { asBase64, asText } from '../../src/collections/json-strings.js';
-import { streamJsonPieces } from '../../src/collections/stream/to-json.js';
-import type { ScanEntry } from '../client.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { nextTurn, readOptions, type Session } from '../session.js';
-import { showBytes, showJson } from '../text/byte-encoding.js';
-import { showCollection } from '../text/typed-value.js';
-import { readWhole, type WholeEntry } from '../transfer/cluster-values.js';
+import { printableJson } from '../../src/collections/json.ts';
+import { asBase64, asText } from '../../src/collections/json-strings.ts';
+import { streamJsonPieces } from '../../src/collections/stream/to-json.ts';
+import type { ScanEntry } from '../client.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { nextTurn, readOptions, type Session } from '../session.ts';
+import { showBytes, showJson } from '../text/byte-encoding.ts';
+import { showCollection } from '../text/typed-value.ts';
+import { readWhole, type WholeEntry } from '../transfer/cluster-values.ts';
 import {
   type AnyValue,
   closeValue,
   SpooledCollection,
   stringsOf,
-} from '../transfer/large/spooled-collection.js';
-import { recordJson, splitRecord } from '../transfer/record-line.js';
-import { entryJson } from './arguments.js';
+} from '../transfer/large/spooled-collection.ts';
+import { recordJson, splitRecord } from '../transfer/record-line.ts';
+import { entryJson } from './arguments.ts';
 
 /** Whether {@link printLarge} prints this entry of a list of keys. A terminal gets only a summary. */
 export function needsDownload(

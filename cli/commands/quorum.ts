@@ -4,10 +4,10 @@
  * A change raises quorums first, then repairs, and lowers quorums last, so that no read misses an acknowledged write
  * (`src/docs/quorums.md`). kvcli drives these steps itself. If it stops between two, the larger quorums stay in force.
  */
-import { definite, indefinite } from '../../src/base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { plural } from '../../src/base/quantity.js';
-import { effectiveReplicas } from '../../src/membership/config/cluster-config.js';
+import { definite, indefinite } from '../../src/base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { plural } from '../../src/base/quantity.ts';
+import { effectiveReplicas } from '../../src/membership/config/cluster-config.ts';
 import {
   describeQuorums,
   intersects,
@@ -19,15 +19,15 @@ import {
   type Quorums,
   quorumSizes,
   REPAIR_WARNING,
-} from '../../src/membership/config/quorum-change.js';
-import { type NodeReport, numberOf, text } from '../../src/monitoring/status-fields.js';
-import type { RingInfo } from '../client.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { writeWarning } from '../output/warning.js';
-import { DONE, type ExitCode, pause, readOptions, type Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
-import { allMembers, reportsOf } from './nodes.js';
-import { repair } from './repair.js';
+} from '../../src/membership/config/quorum-change.ts';
+import { type NodeReport, numberOf, text } from '../../src/monitoring/status-fields.ts';
+import type { RingInfo } from '../client.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { writeWarning } from '../output/warning.ts';
+import { DONE, type ExitCode, pause, readOptions, type Session } from '../session.ts';
+import { UsageError } from '../usage-error.ts';
+import { allMembers, reportsOf } from './nodes.ts';
+import { repair } from './repair.ts';
 
 const POLL_MS = 250;
 /** How long the members may take to adopt a configuration. */

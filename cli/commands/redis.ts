@@ -3,19 +3,19 @@
  * kvcli, rejects an unknown command.
  */
 
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import { adviceOnAccess } from '../output/access-advice.js';
-import { type ErrorView, writeError } from '../output/error-view.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { type CommandHint, hintOf, namesText, redisCommands } from '../redis/command-docs.js';
-import { ConnectionState, nameOf } from '../redis/connection-state.js';
-import { errorOfReply, INDEFINITE } from '../redis/error-reply.js';
-import { KeptConnection } from '../redis/kept-connection.js';
-import { replyBytes, replyJson, replyText } from '../redis/reply-text.js';
-import { followSubscription, isSubscription } from '../redis/subscription.js';
-import { ABSENT, DONE, type ExitCode, FAILED, type Session, type Settings } from '../session.js';
-import { showBytes } from '../text/byte-encoding.js';
-import { UsageError } from '../usage-error.js';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import { adviceOnAccess } from '../output/access-advice.ts';
+import { type ErrorView, writeError } from '../output/error-view.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { type CommandHint, hintOf, namesText, redisCommands } from '../redis/command-docs.ts';
+import { ConnectionState, nameOf } from '../redis/connection-state.ts';
+import { errorOfReply, INDEFINITE } from '../redis/error-reply.ts';
+import { KeptConnection } from '../redis/kept-connection.ts';
+import { replyBytes, replyJson, replyText } from '../redis/reply-text.ts';
+import { followSubscription, isSubscription } from '../redis/subscription.ts';
+import { ABSENT, DONE, type ExitCode, FAILED, type Session, type Settings } from '../session.ts';
+import { showBytes } from '../text/byte-encoding.ts';
+import { UsageError } from '../usage-error.ts';
 
 type ErrorReply = Extract<Reply, { bytes: Uint8Array }>;
 

@@ -2,18 +2,18 @@
  * `repair --key KEY`: recovers a key that is unreadable because too many of its replicas are corrupt. The remaining
  * copies may be stale, so falling back to them requires the operator's `--accept-loss`.
  */
-import { definite, KvError } from '../../src/base/errors.js';
-import { BLOCKED_BY_CORRUPTION, readStatus } from '../../src/base/node-status.js';
-import type { CollectionParts } from '../../src/client/parts.js';
-import type { OwnersView } from '../../src/client/requests/views.js';
-import type { CliClient, RequestOptions } from '../client.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.js';
-import { jsonBytes, shortKey } from '../text/byte-encoding.js';
-import { download, readEntry, readWhole, storeValue, type WholeEntry } from '../transfer/cluster-values.js';
-import { closeValue } from '../transfer/large/spooled-collection.js';
-import { formatRecord, splitRecord } from '../transfer/record-line.js';
-import { keyOf } from './arguments.js';
+import { definite, KvError } from '../../src/base/errors.ts';
+import { BLOCKED_BY_CORRUPTION, readStatus } from '../../src/base/node-status.ts';
+import type { CollectionParts } from '../../src/client/parts.ts';
+import type { OwnersView } from '../../src/client/requests/views.ts';
+import type { CliClient, RequestOptions } from '../client.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { DONE, type ExitCode, readOptions, type Session, writeOptions } from '../session.ts';
+import { jsonBytes, shortKey } from '../text/byte-encoding.ts';
+import { download, readEntry, readWhole, storeValue, type WholeEntry } from '../transfer/cluster-values.ts';
+import { closeValue } from '../transfer/large/spooled-collection.ts';
+import { formatRecord, splitRecord } from '../transfer/record-line.ts';
+import { keyOf } from './arguments.ts';
 
 type Outcome = 'readable' | 'written again' | 'deleted';
 

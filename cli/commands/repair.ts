@@ -1,17 +1,17 @@
 /** `repair`: runs anti-entropy between a node and all its live peers now, and shows progress. */
 
-import { definite, KvError } from '../../src/base/errors.js';
-import { readStatus } from '../../src/base/node-status.js';
-import { plural } from '../../src/base/quantity.js';
-import type { RepairView } from '../../src/client/requests/views.js';
-import { repairLine } from '../../src/monitoring/progress-text.js';
-import { numberOf, text } from '../../src/monitoring/status-fields.js';
-import type { CliClient } from '../client.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { type Steps, startSteps } from '../output/progress.js';
-import { repairReport } from '../output/repair-text.js';
-import { DONE, type ExitCode, FAILED, pause, type Session } from '../session.js';
-import { allMembers, type NamedNode, queryFirstHost, reportFailure } from './nodes.js';
+import { definite, KvError } from '../../src/base/errors.ts';
+import { readStatus } from '../../src/base/node-status.ts';
+import { plural } from '../../src/base/quantity.ts';
+import type { RepairView } from '../../src/client/requests/views.ts';
+import { repairLine } from '../../src/monitoring/progress-text.ts';
+import { numberOf, text } from '../../src/monitoring/status-fields.ts';
+import type { CliClient } from '../client.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { type Steps, startSteps } from '../output/progress.ts';
+import { repairReport } from '../output/repair-text.ts';
+import { DONE, type ExitCode, FAILED, pause, type Session } from '../session.ts';
+import { allMembers, type NamedNode, queryFirstHost, reportFailure } from './nodes.ts';
 
 const POLL_MS = 250;
 

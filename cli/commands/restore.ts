@@ -1,25 +1,25 @@
 /** `kvcli restore FILE|-`: verifies the whole backup, runs a {@link RestoreRun} on it, and reports the outcome. */
 
 import { randomUUID } from 'node:crypto';
-import { hasPrefix } from '../../src/base/bytes.js';
-import { storedKey } from '../../src/base/databases.js';
-import { formatDuration } from '../../src/base/duration.js';
-import { KvError } from '../../src/base/errors.js';
-import { formatCount, plural } from '../../src/base/quantity.js';
-import { REDIS_BEHAVIOR_CHECKS } from '../../src/base/redis-version.js';
-import { FIELD_ORDER_LEVEL } from '../../src/membership/config/feature-level.js';
-import { isOrderedHash } from '../../src/wire/backup-records.js';
-import { readKeyFile } from '../backup/encryption.js';
-import type { BackupHeader, RecordBlock } from '../backup/layout.js';
-import { openBackup, verifyBackup } from '../backup/reader.js';
-import { errorLine, viewError } from '../output/error-view.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { type Progress, startProgress } from '../output/progress.js';
-import { BackupSource } from '../restore/backup-source.js';
-import { RestoreRun, SYSTEM_PARTS } from '../restore/restore-run.js';
-import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
-import { decodeArgument } from '../text/byte-encoding.js';
-import { UsageError } from '../usage-error.js';
+import { hasPrefix } from '../../src/base/bytes.ts';
+import { storedKey } from '../../src/base/databases.ts';
+import { formatDuration } from '../../src/base/duration.ts';
+import { KvError } from '../../src/base/errors.ts';
+import { formatCount, plural } from '../../src/base/quantity.ts';
+import { REDIS_BEHAVIOR_CHECKS } from '../../src/base/redis-version.ts';
+import { FIELD_ORDER_LEVEL } from '../../src/membership/config/feature-level.ts';
+import { isOrderedHash } from '../../src/wire/backup-records.ts';
+import { readKeyFile } from '../backup/encryption.ts';
+import type { BackupHeader, RecordBlock } from '../backup/layout.ts';
+import { openBackup, verifyBackup } from '../backup/reader.ts';
+import { errorLine, viewError } from '../output/error-view.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { type Progress, startProgress } from '../output/progress.ts';
+import { BackupSource } from '../restore/backup-source.ts';
+import { RestoreRun, SYSTEM_PARTS } from '../restore/restore-run.ts';
+import { DONE, type ExitCode, FAILED, type Session } from '../session.ts';
+import { decodeArgument } from '../text/byte-encoding.ts';
+import { UsageError } from '../usage-error.ts';
 
 export interface RestoreOptions {
   /** Encoded like a key. */

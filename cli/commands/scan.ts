@@ -1,8 +1,8 @@
 /** `kvcli scan [PREFIX]`: streams the keys that start with the prefix, in any order. */
 
-import { type ExitCode, readOptions, type Session } from '../session.js';
-import { decodeArgument } from '../text/byte-encoding.js';
-import { PAGE_SIZE_MAX, printKeys } from './print-keys.js';
+import { type ExitCode, readOptions, type Session } from '../session.ts';
+import { decodeArgument } from '../text/byte-encoding.ts';
+import { PAGE_SIZE_MAX, printKeys } from './print-keys.ts';
 
 export interface ScanCommandOptions {
   readonly values: boolean;

@@ -1,7 +1,7 @@
 /** `kvcli secret new`: prints a random cluster secret, without contacting a node. */
-import { systemCrypto } from '../../src/os/system-crypto.js';
-import { writeLine } from '../output/output.js';
-import { DONE, type ExitCode, type Session } from '../session.js';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
+import { writeLine } from '../output/output.ts';
+import { DONE, type ExitCode, type Session } from '../session.ts';
 
 const SECRET_BYTES = 32;
 

@@ -1,13 +1,13 @@
 /** `status [--all]`: prints the state of a node and of the members that respond. */
 
-import { text } from '../../src/monitoring/status-fields.js';
-import { conditionLines } from '../output/conditions-view.js';
-import { writeJson } from '../output/output.js';
-import { renderStatus, renderStatusTable } from '../output/status-view.js';
-import { styleOf } from '../output/table.js';
-import { DONE, type ExitCode, FAILED, type Session } from '../session.js';
-import { clusterConditions } from './conditions.js';
-import { allMembers, membersOf, reportsOf, statusOfFirstHost } from './nodes.js';
+import { text } from '../../src/monitoring/status-fields.ts';
+import { conditionLines } from '../output/conditions-view.ts';
+import { writeJson } from '../output/output.ts';
+import { renderStatus, renderStatusTable } from '../output/status-view.ts';
+import { styleOf } from '../output/table.ts';
+import { DONE, type ExitCode, FAILED, type Session } from '../session.ts';
+import { clusterConditions } from './conditions.ts';
+import { allMembers, membersOf, reportsOf, statusOfFirstHost } from './nodes.ts';
 
 /** With `all`, prints one line per member and exits 2 if one does not respond. */
 export async function status(

@@ -3,14 +3,14 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { isIP, isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { domainToASCII } from 'node:url';
-import { messageOf } from '../../src/base/errors.js';
-import { writeLine } from '../output/output.js';
-import { DONE, type ExitCode, type Session } from '../session.js';
-import { systemCode } from '../system-error.js';
-import { showJson } from '../text/byte-encoding.js';
-import { shellWord } from '../text/shell-word.js';
-import { makeTrialCertificates, TRIAL_DAYS, type TrialCertificates } from '../tls/certificates.js';
-import { UsageError } from '../usage-error.js';
+import { messageOf } from '../../src/base/errors.ts';
+import { writeLine } from '../output/output.ts';
+import { DONE, type ExitCode, type Session } from '../session.ts';
+import { systemCode } from '../system-error.ts';
+import { showJson } from '../text/byte-encoding.ts';
+import { shellWord } from '../text/shell-word.ts';
+import { makeTrialCertificates, TRIAL_DAYS, type TrialCertificates } from '../tls/certificates.ts';
+import { UsageError } from '../usage-error.ts';
 
 const HOST_NAME = /^(\*\.)?[\w-]{1,63}(\.[\w-]{1,63})*$/;
 const FILES = [

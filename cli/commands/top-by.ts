@@ -1,10 +1,10 @@
 /** `top --by`: shows where the cluster's load goes. Refreshes on a terminal; otherwise prints once. */
-import type { TopReport, TopView } from '../../src/base/load-report.js';
-import { renderLoad } from '../output/load-view.js';
-import { writeJson } from '../output/output.js';
-import { Repaint } from '../output/repaint.js';
-import { DONE, type ExitCode, pause, type Session } from '../session.js';
-import { isUnreachable, queryReport, shortProblem } from './nodes.js';
+import type { TopReport, TopView } from '../../src/base/load-report.ts';
+import { renderLoad } from '../output/load-view.ts';
+import { writeJson } from '../output/output.ts';
+import { Repaint } from '../output/repaint.ts';
+import { DONE, type ExitCode, pause, type Session } from '../session.ts';
+import { isUnreachable, queryReport, shortProblem } from './nodes.ts';
 
 /** Waits are a snapshot, so they are polled this often until there is one. */
 const POLL_MS = 100;

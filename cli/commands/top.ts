@@ -1,11 +1,11 @@
 /** `top`: shows each member's request rates and resource use. Refreshes on a terminal; otherwise prints once. */
 
-import { byName, isNumber, type NodeReport, numberOf } from '../../src/monitoring/status-fields.js';
-import { writeJson } from '../output/output.js';
-import { Repaint } from '../output/repaint.js';
-import { type MemberRates, renderTop } from '../output/top-view.js';
-import { DONE, type ExitCode, pause, type Session } from '../session.js';
-import { allMembers, reportsOf } from './nodes.js';
+import { byName, isNumber, type NodeReport, numberOf } from '../../src/monitoring/status-fields.ts';
+import { writeJson } from '../output/output.ts';
+import { Repaint } from '../output/repaint.ts';
+import { type MemberRates, renderTop } from '../output/top-view.ts';
+import { DONE, type ExitCode, pause, type Session } from '../session.ts';
+import { allMembers, reportsOf } from './nodes.ts';
 
 /** Counters of one member, and when they were read. */
 interface Sample {

@@ -1,5 +1,5 @@
 /** The presets of `kvcli user add --role`, as ACL rules. */
-import { UsageError } from '../usage-error.js';
+import { UsageError } from '../usage-error.ts';
 
 export const ROLES = ['read-only', 'read-write', 'admin'] as const;
 export type Role = (typeof ROLES)[number];

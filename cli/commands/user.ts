@@ -3,17 +3,17 @@
  * generated one is all that goes to standard output, so that it can be redirected to a password file.
  */
 
-import { plural } from '../../src/base/quantity.js';
-import { parseSecretText, SECRET_FILE_BYTES_MAX } from '../../src/base/secret-text.js';
-import { readPassword } from '../access.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { renderTable, styleOf } from '../output/table.js';
-import { AclClient, type ListedUser } from '../redis/acl-client.js';
-import { ABSENT, DONE, type ExitCode, type Session } from '../session.js';
-import { shellWord } from '../text/shell-word.js';
-import { UsageError } from '../usage-error.js';
-import { newSecret } from './secret.js';
-import { type Role, roleOf, rulesOf } from './user-roles.js';
+import { plural } from '../../src/base/quantity.ts';
+import { parseSecretText, SECRET_FILE_BYTES_MAX } from '../../src/base/secret-text.ts';
+import { readPassword } from '../access.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { renderTable, styleOf } from '../output/table.ts';
+import { AclClient, type ListedUser } from '../redis/acl-client.ts';
+import { ABSENT, DONE, type ExitCode, type Session } from '../session.ts';
+import { shellWord } from '../text/shell-word.ts';
+import { UsageError } from '../usage-error.ts';
+import { newSecret } from './secret.ts';
+import { type Role, roleOf, rulesOf } from './user-roles.ts';
 
 export interface AddFlags {
   readonly role: Role;

@@ -1,14 +1,14 @@
 /** `kvcli watch KEY` and `kvcli watch --prefix PREFIX`: prints the current state, and then one line per change. */
 
-import { valueJson } from '../../src/collections/json.js';
-import { versionText } from '../../src/version/version-text.js';
-import type { WatchEvent } from '../client.js';
-import { writeJson, writeLine } from '../output/output.js';
-import { DONE, type ExitCode, type Session } from '../session.js';
-import { decodeArgument, jsonBytes, showBytes } from '../text/byte-encoding.js';
-import { showCollection, TOO_LARGE_TEXT } from '../text/typed-value.js';
-import { UsageError } from '../usage-error.js';
-import { keyOf } from './arguments.js';
+import { valueJson } from '../../src/collections/json.ts';
+import { versionText } from '../../src/version/version-text.ts';
+import type { WatchEvent } from '../client.ts';
+import { writeJson, writeLine } from '../output/output.ts';
+import { DONE, type ExitCode, type Session } from '../session.ts';
+import { decodeArgument, jsonBytes, showBytes } from '../text/byte-encoding.ts';
+import { showCollection, TOO_LARGE_TEXT } from '../text/typed-value.ts';
+import { UsageError } from '../usage-error.ts';
+import { keyOf } from './arguments.ts';
 
 export interface WatchCommandOptions {
   readonly prefix?: string;

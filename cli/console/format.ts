@@ -1,10 +1,10 @@
 /** Numbers and bytes as text, in the same forms as `kvcli` prints them. */
 
-import { formatDuration } from '../../src/base/duration.js';
-import { formatCount } from '../../src/base/quantity.js';
-import { escapeBytes } from '../text/byte-encoding.js';
+import { formatDuration } from '../../src/base/duration.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import { escapeBytes } from '../text/byte-encoding.ts';
 
-export { formatBytes, formatShare, plural } from '../../src/base/quantity.js';
+export { formatBytes, formatShare, plural } from '../../src/base/quantity.ts';
 export { escapeBytes, formatCount, formatDuration };
 
 const encoder = new TextEncoder();

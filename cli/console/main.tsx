@@ -2,9 +2,9 @@
 import './ui/tokens.css';
 import './ui/base.css';
 import { render } from 'preact';
-import { watchSession } from './session/session.js';
-import { App } from './shell/app.js';
-import { applyTheme } from './shell/theme.js';
+import { watchSession } from './session/session.ts';
+import { App } from './shell/app.tsx';
+import { applyTheme } from './shell/theme.ts';
 
 applyTheme();
 watchSession();

@@ -1,5 +1,5 @@
 /** The page's location, kept in the URL's fragment as `#/keys?prefix=a`, so that the node serves only one page. */
-import { Store, useStore } from './store.js';
+import { Store, useStore } from './store.ts';
 
 export type ViewName = 'overview' | 'load' | 'members' | 'events' | 'ring' | 'keys' | 'space' | 'operations';
 

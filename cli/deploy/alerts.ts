@@ -1,6 +1,6 @@
 /** The Prometheus alerting rules. Tests check them against the table of metrics, and that each one can fire. */
-import { instructions, quoted } from './file-text.js';
-import { restrict } from './promql.js';
+import { instructions, quoted } from './file-text.ts';
+import { restrict } from './promql.ts';
 
 export interface PrometheusOptions {
   readonly job: string;

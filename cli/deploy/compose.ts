@@ -1,6 +1,6 @@
 /** The Compose file of a cluster on one machine. The service names are the nodes' names and addresses. */
-import { DOCKER_SECRETS } from './dockerfile.js';
-import { indented, instructions, quoted, wholeSize } from './file-text.js';
+import { DOCKER_SECRETS } from './dockerfile.ts';
+import { indented, instructions, quoted, wholeSize } from './file-text.ts';
 import {
   clientComment,
   clusterEnvironment,
@@ -14,7 +14,7 @@ import {
   OPEN_FILES,
   PORT,
   STOP_SECONDS,
-} from './node-setup.js';
+} from './node-setup.ts';
 
 export interface ComposeOptions {
   readonly nodes: number;

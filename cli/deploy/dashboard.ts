@@ -1,5 +1,5 @@
 /** The Grafana dashboard. Tests check its queries against the table of metrics. */
-import { restrict } from './promql.js';
+import { restrict } from './promql.ts';
 
 export interface GrafanaOptions {
   /** The job that is selected at first. */

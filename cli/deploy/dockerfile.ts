@@ -1,6 +1,6 @@
 /** The Dockerfile of an image with kvd and kvcli, built from a clone of the repository. */
-import { instructions } from './file-text.js';
-import { credentialEnvironment, type Environment, HTTP_PORT, IMAGE_DATA, PORT } from './node-setup.js';
+import { instructions } from './file-text.ts';
+import { credentialEnvironment, type Environment, HTTP_PORT, IMAGE_DATA, PORT } from './node-setup.ts';
 
 export interface DockerOptions {
   readonly base: string;

@@ -1,6 +1,6 @@
 /** The Kubernetes manifests: a StatefulSet whose pod names are the nodes' names, two services and a disruption budget. */
-import { shellWord } from '../text/shell-word.js';
-import { indented, instructions, quoted, type Step, wholeSize } from './file-text.js';
+import { shellWord } from '../text/shell-word.ts';
+import { indented, instructions, quoted, type Step, wholeSize } from './file-text.ts';
 import {
   clientComment,
   clusterEnvironment,
@@ -13,7 +13,7 @@ import {
   kvcliCommand,
   PORT,
   STOP_SECONDS,
-} from './node-setup.js';
+} from './node-setup.ts';
 
 export interface KubernetesOptions {
   readonly name: string;

@@ -1,7 +1,7 @@
 /** What the deployment files have in common: a node's ports and credentials, and the settings of the cluster and its clients. */
-import { sentinelLoginNote, sentinelSettings } from '../text/sentinel-settings.js';
-import { shellWord } from '../text/shell-word.js';
-import { instructions } from './file-text.js';
+import { sentinelLoginNote, sentinelSettings } from '../text/sentinel-settings.ts';
+import { shellWord } from '../text/shell-word.ts';
+import { instructions } from './file-text.ts';
 
 /** The nodes that form a cluster. Fewer could not survive the loss of one. */
 export const FOUNDERS = 3;

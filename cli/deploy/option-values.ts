@@ -3,8 +3,8 @@
  * rejected later nor end its place in a file. They throw UsageError.
  */
 import { isIP } from 'node:net';
-import { formatBytes, parseBytes } from '../../src/base/quantity.js';
-import { UsageError } from '../usage-error.js';
+import { formatBytes, parseBytes } from '../../src/base/quantity.ts';
+import { UsageError } from '../usage-error.ts';
 
 const LABEL = '[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?';
 const DOMAIN = `${LABEL}(?:\\.${LABEL})*`;

@@ -1,9 +1,9 @@
 /** The systemd template unit. It is the same on every host; an instance is a node, with its addresses in a file of its own. */
 import { isIP, isIPv6 } from 'node:net';
-import { EXIT_REMOVED } from '../node/run-node.js';
-import { shellWord } from '../text/shell-word.js';
-import { UsageError } from '../usage-error.js';
-import { instructions, type Step, wholeSize } from './file-text.js';
+import { EXIT_REMOVED } from '../node/run-node.ts';
+import { shellWord } from '../text/shell-word.ts';
+import { UsageError } from '../usage-error.ts';
+import { instructions, type Step, wholeSize } from './file-text.ts';
 import {
   clientComment,
   clusterEnvironment,
@@ -16,7 +16,7 @@ import {
   OPEN_FILES,
   PORT,
   STOP_SECONDS,
-} from './node-setup.js';
+} from './node-setup.ts';
 
 export interface SystemdOptions {
   /** Host names or IP addresses, without ports and brackets. */

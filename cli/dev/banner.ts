@@ -3,11 +3,11 @@
  * line, so keep their wording.
  */
 
-import { plural } from '../../src/base/quantity.js';
-import { LOAD_RATE } from './load.js';
-import { LOAD_PREFIX } from './load-mix.js';
-import { secureCommands, secureProgram } from './secure-banner.js';
-import type { SecureFiles } from './secure-files.js';
+import { plural } from '../../src/base/quantity.ts';
+import { LOAD_RATE } from './load.ts';
+import { LOAD_PREFIX } from './load-mix.ts';
+import { secureCommands, secureProgram } from './secure-banner.ts';
+import type { SecureFiles } from './secure-files.ts';
 
 const KEY = 'greeting';
 const DEFAULT_ADDRESS = '127.0.0.1:7400';

@@ -5,7 +5,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { MEMORY_FLAGS } from '../../src/os/memory-settings.js';
+import { MEMORY_FLAGS } from '../../src/os/memory-settings.ts';
 
 /** The flag that makes kvd stop when the channel to its parent closes. */
 export const EXIT_WITH_PARENT_FLAG = '--exit-with-parent';

@@ -6,28 +6,28 @@
  * not restarted, so that users can experiment with failures.
  */
 import { join } from 'node:path';
-import { messageOf } from '../../src/base/errors.js';
-import type { Clock } from '../../src/ports/clock.js';
-import { onStopSignals, type SignalSource } from '../node/stop-signals.js';
-import type { Colour } from '../output/colour.js';
-import type { Output } from '../output/output.js';
-import { renderTable } from '../output/table.js';
-import { pause } from '../session.js';
-import { shellWord } from '../text/shell-word.js';
-import { absentNote, type FetchMembers, highestNode } from './absent-members.js';
-import { renderBanner } from './banner.js';
-import type { SpawnNode } from './child-node.js';
-import type { AddResult, ListenForAdd } from './control.js';
-import { DevNode, describeExit } from './dev-node.js';
-import { DevRegions } from './dev-regions.js';
-import { EventFilter } from './event-filter.js';
-import { type ConnectLoad, runLoad } from './load.js';
-import { readLogLine } from './log-line.js';
-import { freeBasePort, HTTP_PORT_STEP, type IsPortFree, PORT_MAX, takenPort } from './ports.js';
-import type { Programs } from './programs.js';
-import { awaitLinks, awaitReplication, type FetchStatuses } from './replication-wait.js';
-import { secureAlias } from './secure-banner.js';
-import { type SecureFiles, secureNodeOptions } from './secure-files.js';
+import { messageOf } from '../../src/base/errors.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import { onStopSignals, type SignalSource } from '../node/stop-signals.ts';
+import type { Colour } from '../output/colour.ts';
+import type { Output } from '../output/output.ts';
+import { renderTable } from '../output/table.ts';
+import { pause } from '../session.ts';
+import { shellWord } from '../text/shell-word.ts';
+import { absentNote, type FetchMembers, highestNode } from './absent-members.ts';
+import { renderBanner } from './banner.ts';
+import type { SpawnNode } from './child-node.ts';
+import type { AddResult, ListenForAdd } from './control.ts';
+import { DevNode, describeExit } from './dev-node.ts';
+import { DevRegions } from './dev-regions.ts';
+import { EventFilter } from './event-filter.ts';
+import { type ConnectLoad, runLoad } from './load.ts';
+import { readLogLine } from './log-line.ts';
+import { freeBasePort, HTTP_PORT_STEP, type IsPortFree, PORT_MAX, takenPort } from './ports.ts';
+import type { Programs } from './programs.ts';
+import { awaitLinks, awaitReplication, type FetchStatuses } from './replication-wait.ts';
+import { secureAlias } from './secure-banner.ts';
+import { type SecureFiles, secureNodeOptions } from './secure-files.ts';
 
 export interface DevOptions {
   readonly nodes: number;

@@ -1,8 +1,8 @@
 /** One node of a development cluster: its command line and process state. */
 import { resolve } from 'node:path';
-import { EXIT_REMOVED } from '../node/run-node.js';
-import { shellWord } from '../text/shell-word.js';
-import type { ChildExit, ChildListeners, ChildNode, SpawnNode } from './child-node.js';
+import { EXIT_REMOVED } from '../node/run-node.ts';
+import { shellWord } from '../text/shell-word.ts';
+import type { ChildExit, ChildListeners, ChildNode, SpawnNode } from './child-node.ts';
 
 export class DevNode {
   readonly name: string;

@@ -1,7 +1,7 @@
 /** `kvd dev --latency`: puts each node in a zone of its own, behind a proxy that takes its usual port. */
-import { splitAddress } from '../../src/ports/network.js';
-import { anyFreePort } from './ports.js';
-import { betweenServers, LinkProxy } from './proxy/link-proxy.js';
+import { splitAddress } from '../../src/ports/network.ts';
+import { anyFreePort } from './ports.ts';
+import { betweenServers, LinkProxy } from './proxy/link-proxy.ts';
 
 export class DevRegions {
   readonly #proxy: LinkProxy;

@@ -2,8 +2,8 @@
  * Reduces the logs of all nodes to the events that the user of `kvd dev` should know about. Every node logs its own view
  * of the cluster, so most events arrive several times.
  */
-import type { Clock } from '../../src/ports/clock.js';
-import { type LogLine, readLogLine } from './log-line.js';
+import type { Clock } from '../../src/ports/clock.ts';
+import { type LogLine, readLogLine } from './log-line.ts';
 
 /** A line to print, and the node that it is about. */
 export interface DevEvent {

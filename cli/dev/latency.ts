@@ -1,6 +1,6 @@
 /** The value of `kvd dev --latency`: the round trip between two nodes. */
-import { durationMs } from '../../src/base/duration.js';
-import { UsageError } from '../usage-error.js';
+import { durationMs } from '../../src/base/duration.ts';
+import { UsageError } from '../usage-error.ts';
 
 /** The longest round trip that the tests cover. */
 export const LATENCY_MS_MAX = 300;

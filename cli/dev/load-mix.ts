@@ -1,5 +1,5 @@
 /** The requests of `kvd dev --load`: those of a small web shop, on a fixed set of keys under {@link LOAD_PREFIX}. */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
 
 export const LOAD_PREFIX = 'demo:';
 

@@ -3,10 +3,10 @@
  *
  * It reports no errors. Users kill nodes on purpose, and may overwrite a counter with text.
  */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { Clock } from '../../src/ports/clock.js';
-import { pause } from '../session.js';
-import { type LoadRequest, nextRequest } from './load-mix.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import { pause } from '../session.ts';
+import { type LoadRequest, nextRequest } from './load-mix.ts';
 
 /** The part of the client library that the load uses. */
 export interface LoadClient {

@@ -1,7 +1,7 @@
 /** Decides which options of a node `kvd dev` passes to all its nodes: every option that has no reason against it here. */
-import { OPTION_SPECS, type OptionKey } from '../../src/options/table.js';
-import { type OptionSources, resolveNodeOptions } from '../node/node-options.js';
-import { UsageError } from '../usage-error.js';
+import { OPTION_SPECS, type OptionKey } from '../../src/options/table.ts';
+import { type OptionSources, resolveNodeOptions } from '../node/node-options.ts';
+import { UsageError } from '../usage-error.ts';
 
 const MAIN_PORTS = 'each node has its own port on 127.0.0.1; set the first with --base-port';
 const SENTINEL_PORTS = 'each node has its own sentinel port; set the first with --sentinel-port';

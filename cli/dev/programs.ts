@@ -4,7 +4,7 @@
  */
 import { realpath } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { shellWord } from '../text/shell-word.js';
+import { shellWord } from '../text/shell-word.ts';
 
 export interface Programs {
   /** A shell command that defines `kvcli`. Undefined if it is already on the PATH. */

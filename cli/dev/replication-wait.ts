@@ -3,12 +3,12 @@
  * before it says that they serve, so that the user can kill one at once.
  */
 
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
-import { isServing, replicationProblems } from '../../src/monitoring/cluster-health.js';
-import { text } from '../../src/monitoring/status-fields.js';
-import type { Clock } from '../../src/ports/clock.js';
-import { pause } from '../session.js';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.ts';
+import { isServing, replicationProblems } from '../../src/monitoring/cluster-health.ts';
+import { text } from '../../src/monitoring/status-fields.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import { pause } from '../session.ts';
 
 /** Fetches the statuses of the nodes at these addresses. */
 export type FetchStatuses = (addresses: readonly string[]) => Promise<readonly ReportedStatus[]>;

@@ -1,7 +1,7 @@
 /** The parts of the banner that show how to connect to `kvd dev --secure`. They name files, and never show a secret. */
-import { redisCliOptions } from '../hosts.js';
-import { shellWord } from '../text/shell-word.js';
-import type { SecureFiles } from './secure-files.js';
+import { redisCliOptions } from '../hosts.ts';
+import { shellWord } from '../text/shell-word.ts';
+import type { SecureFiles } from './secure-files.ts';
 
 /** Defines `kvcli` with the credentials. `program` is the command that runs kvcli. */
 export function secureAlias(program: string, { ca, password }: SecureFiles): string {

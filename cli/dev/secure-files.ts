@@ -3,9 +3,9 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { newSecret } from '../commands/secret.js';
-import { fileError } from '../system-error.js';
-import { makeTrialCertificates } from '../tls/certificates.js';
+import { newSecret } from '../commands/secret.ts';
+import { fileError } from '../system-error.ts';
+import { makeTrialCertificates } from '../tls/certificates.ts';
 
 /** Absolute paths, so that the printed commands work from any directory. */
 export interface SecureFiles {

@@ -3,15 +3,15 @@
  * `bootstrapExpect`, which form a new cluster without rebalancing, reopen a stored one at new addresses, and add nodes.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import { isServing, replicationProblems } from '../../src/monitoring/cluster-health.js';
-import { text } from '../../src/monitoring/status-fields.js';
-import type { ServerOptions } from '../../src/options/table.js';
-import { hasFiles } from './data-directory.js';
-import { handleOf } from './handle.js';
-import { type LaunchedNode, launchNode } from './node.js';
-import type { Startup } from './startup.js';
-import type { EmbeddedCluster } from './types.js';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { isServing, replicationProblems } from '../../src/monitoring/cluster-health.ts';
+import { text } from '../../src/monitoring/status-fields.ts';
+import type { ServerOptions } from '../../src/options/table.ts';
+import { hasFiles } from './data-directory.ts';
+import { handleOf } from './handle.ts';
+import { type LaunchedNode, launchNode } from './node.ts';
+import type { Startup } from './startup.ts';
+import type { EmbeddedCluster } from './types.ts';
 
 const POLL_MS = 25;
 

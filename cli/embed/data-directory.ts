@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { definite } from '../../src/base/errors.js';
-import { removeStore } from '../../src/server/index.js';
+import { definite } from '../../src/base/errors.ts';
+import { removeStore } from '../../src/server/index.ts';
 
 /**
  * The real paths in use. The engine's lock is not enough: a node releases it during a reopen, and before it removes a new

@@ -1,6 +1,6 @@
 /** Builds the part of the returned object that a node and a cluster have in common. */
-import type { ServerOptions } from '../../src/options/table.js';
-import type { Embedded } from './types.js';
+import type { ServerOptions } from '../../src/options/table.ts';
+import type { Embedded } from './types.ts';
 
 /** @param shutDown is called at most once. */
 export function handleOf(

@@ -1,13 +1,13 @@
 /** Starts one embedded node, alone or as part of a cluster. */
 
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import type { ServerOptions } from '../../src/options/table.js';
-import { serveEmbedded } from '../../src/server/index.js';
-import { CONSOLE_FOLDER } from '../console-folder.js';
-import { DataDirectory } from './data-directory.js';
-import { handleOf } from './handle.js';
-import { publicError, type Startup } from './startup.js';
-import type { EmbeddedNode } from './types.js';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import type { ServerOptions } from '../../src/options/table.ts';
+import { serveEmbedded } from '../../src/server/index.ts';
+import { CONSOLE_FOLDER } from '../console-folder.ts';
+import { DataDirectory } from './data-directory.ts';
+import { handleOf } from './handle.ts';
+import { publicError, type Startup } from './startup.ts';
+import type { EmbeddedNode } from './types.ts';
 
 export interface LaunchedNode {
   readonly node: EmbeddedNode;

@@ -6,12 +6,12 @@ import { randomBytes } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { inspect } from 'node:util';
-import { definite, messageOf } from '../../src/base/errors.js';
-import { OPTION_KEYS, OPTION_SPECS, type ServerOptions } from '../../src/options/table.js';
-import { highestNode } from '../dev/absent-members.js';
-import { resolveNodeOptions } from '../node/node-options.js';
-import type { StartupOptions } from './startup.js';
-import type { ClusterOptions, DaemonOptions, ManagedOption, NodeOptions, StartOptions } from './types.js';
+import { definite, messageOf } from '../../src/base/errors.ts';
+import { OPTION_KEYS, OPTION_SPECS, type ServerOptions } from '../../src/options/table.ts';
+import { highestNode } from '../dev/absent-members.ts';
+import { resolveNodeOptions } from '../node/node-options.ts';
+import type { StartupOptions } from './startup.ts';
+import type { ClusterOptions, DaemonOptions, ManagedOption, NodeOptions, StartOptions } from './types.ts';
 
 const START_TIMEOUT_MS = 120_000;
 /** A timer with a longer delay would fire at once. */

@@ -1,7 +1,7 @@
 /** One call of `startNode` or `startCluster`: its deadline, its log, and what to undo if it fails. */
 import { setMaxListeners } from 'node:events';
-import { definite, KvError, messageOf } from '../../src/base/errors.js';
-import type { LogEntry } from './types.js';
+import { definite, KvError, messageOf } from '../../src/base/errors.ts';
+import type { LogEntry } from './types.ts';
 
 export interface StartupOptions {
   readonly onLog: ((entry: LogEntry) => void) | undefined;

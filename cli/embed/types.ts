@@ -1,7 +1,7 @@
 /** The public types of `quoral/server`. This file may import only types that the package contains. */
-import '../../src/client/async-dispose.js';
-import type { GivenOptions } from '../../src/options/table.js';
-import type { LogLevel } from '../../src/ports/log.js';
+import '../../src/client/async-dispose.ts';
+import type { GivenOptions } from '../../src/options/table.ts';
+import type { LogLevel } from '../../src/ports/log.ts';
 
 /** A line of a node's log, with the fields that `kvd` prints. */
 export interface LogEntry {

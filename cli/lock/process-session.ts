@@ -5,10 +5,10 @@
  * Where the table lacks session ids, as on macOS, members are found through their parents and groups. That misses a
  * process in another group whose parent ended before the first look.
  */
-import type { Clock } from '../../src/ports/clock.js';
-import { pause } from '../session.js';
-import { systemCode } from '../system-error.js';
-import { type ProcessEntry, type ProcessTable, systemTable } from './process-table.js';
+import type { Clock } from '../../src/ports/clock.ts';
+import { pause } from '../session.ts';
+import { systemCode } from '../system-error.ts';
+import { type ProcessEntry, type ProcessTable, systemTable } from './process-table.ts';
 
 const HAS_GROUPS = process.platform !== 'win32';
 const POLL_MS = 20;

@@ -5,9 +5,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
-import type { Clock } from '../../src/ports/clock.js';
-import { LOCK_WATCHDOG } from '../lock-watchdog-path.js';
-import { ProcessSession, type StopOutcome } from './process-session.js';
+import type { Clock } from '../../src/ports/clock.ts';
+import { LOCK_WATCHDOG } from '../lock-watchdog-path.ts';
+import { ProcessSession, type StopOutcome } from './process-session.ts';
 
 const HAS_SESSIONS = process.platform !== 'win32';
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const;

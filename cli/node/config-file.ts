@@ -1,11 +1,11 @@
 /** Reads the JSON file of `kvd --config`. */
 import { readFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
-import { messageOf } from '../../src/base/errors.js';
-import { fileError } from '../system-error.js';
-import { readParts, splitMember } from '../transfer/input/json-parts.js';
-import { decodeText } from '../transfer/input/text.js';
-import { UsageError } from '../usage-error.js';
+import { messageOf } from '../../src/base/errors.ts';
+import { fileError } from '../system-error.ts';
+import { readParts, splitMember } from '../transfer/input/json-parts.ts';
+import { decodeText } from '../transfer/input/text.ts';
+import { UsageError } from '../usage-error.ts';
 
 export interface ConfigFile {
   readonly path: string;

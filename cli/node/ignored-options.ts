@@ -2,12 +2,12 @@
  * Finds the options that the cluster's configuration overrides. They apply only when a node bootstraps or first joins a
  * cluster; afterwards a kvcli command changes the setting.
  */
-import { type ClusterConfig, memberNamed, quorumOf } from '../../src/membership/config/cluster-config.js';
-import { FEATURE_LEVEL_MAX, featureLevelOf } from '../../src/membership/config/feature-level.js';
-import { OPTION_SPECS, type OptionKey } from '../../src/options/table.js';
-import { shellWord } from '../text/shell-word.js';
-import type { OptionSources } from './node-options.js';
-import type { NodeOptions } from './server.js';
+import { type ClusterConfig, memberNamed, quorumOf } from '../../src/membership/config/cluster-config.ts';
+import { FEATURE_LEVEL_MAX, featureLevelOf } from '../../src/membership/config/feature-level.ts';
+import { OPTION_SPECS, type OptionKey } from '../../src/options/table.ts';
+import { shellWord } from '../text/shell-word.ts';
+import type { OptionSources } from './node-options.ts';
+import type { NodeOptions } from './server.ts';
 
 /** One warning for each option that was given and has no effect. Defaults are not compared: nobody asked for them. */
 export function ignoredOptions(

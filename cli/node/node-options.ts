@@ -4,17 +4,17 @@
  * source and the allowed values.
  */
 
-import { founderListProblem } from '../../src/membership/startup/founders.js';
+import { founderListProblem } from '../../src/membership/startup/founders.ts';
 import {
   defaultOptions,
   OPTION_KEYS,
   OPTION_SPECS,
   type OptionKey,
   type OptionSpec,
-} from '../../src/options/table.js';
-import { closestName } from '../text/closest-name.js';
-import { UsageError } from '../usage-error.js';
-import type { NodeOptions } from './server.js';
+} from '../../src/options/table.ts';
+import { closestName } from '../text/closest-name.ts';
+import { UsageError } from '../usage-error.ts';
+import type { NodeOptions } from './server.ts';
 
 export interface OptionSources {
   /** The raw flag values by key: true for a switch, undefined if not given. */

@@ -2,12 +2,12 @@
  * Runs one node until it is stopped or fails. Standard output gets a single line when the node starts serving; logs and
  * errors go to standard error.
  */
-import { type KvError, messageOf } from '../../src/base/errors.js';
-import type { Clock, Timer } from '../../src/ports/clock.js';
-import { type Output, writeLine } from '../output/output.js';
-import { systemCode } from '../system-error.js';
-import type { NodeOptions, RunningNode, Serve } from './server.js';
-import { onStopSignals, type SignalSource } from './stop-signals.js';
+import { type KvError, messageOf } from '../../src/base/errors.ts';
+import type { Clock, Timer } from '../../src/ports/clock.ts';
+import { type Output, writeLine } from '../output/output.ts';
+import { systemCode } from '../system-error.ts';
+import type { NodeOptions, RunningNode, Serve } from './server.ts';
+import { onStopSignals, type SignalSource } from './stop-signals.ts';
 
 export interface NodeProcess extends SignalSource {
   /** Exits immediately. */

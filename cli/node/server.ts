@@ -1,7 +1,7 @@
 /** The types that kvd needs from `src/server/`. No code is imported, so tests can substitute a fake node. */
 
-import type { ServerOptions } from '../../src/options/table.js';
-import type { RunningServer } from '../../src/server/serve.js';
+import type { ServerOptions } from '../../src/options/table.ts';
+import type { RunningServer } from '../../src/server/serve.ts';
 
 export type { RunningServer as RunningNode, ServerOptions as NodeOptions };
 

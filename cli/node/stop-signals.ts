@@ -4,7 +4,7 @@
  * One Ctrl-C often arrives twice within milliseconds, because the terminal signals every process and npm also forwards
  * the signal. Signals within half a second of the first are therefore ignored.
  */
-import type { Clock } from '../../src/ports/clock.js';
+import type { Clock } from '../../src/ports/clock.ts';
 
 const DUPLICATE_SIGNAL_MS = 500;
 

@@ -1,5 +1,5 @@
 /** Names the option to pass after a failed login or TLS handshake. kvcli and the benchmark have the same options. */
-import type { ErrorCode, KvError } from '../../src/base/errors.js';
+import type { ErrorCode, KvError } from '../../src/base/errors.ts';
 
 export const PASSWORD_ADVICE = 'pass --password-file FILE, or set $QUORAL_PASSWORD';
 

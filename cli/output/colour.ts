@@ -1,6 +1,6 @@
 /** Terminal colours. */
 import { styleText } from 'node:util';
-import { ownSequence } from './terminal-filter.js';
+import { ownSequence } from './terminal-filter.ts';
 
 export interface Colour {
   bold(text: string): string;

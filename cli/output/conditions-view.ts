@@ -1,6 +1,6 @@
 /** Renders the conditions of a cluster for `kvcli status` and `kvcli health`. Each has a line that starts with `!`, and its details below. */
-import { type Condition, conditionDetail } from '../../src/base/condition.js';
-import type { Colour } from './colour.js';
+import { type Condition, conditionDetail } from '../../src/base/condition.ts';
+import type { Colour } from './colour.ts';
 
 const COLOURS = { critical: 'red', warning: 'yellow', notice: 'dim' } as const;
 

@@ -3,9 +3,9 @@
  * they can be imported. Other output is small, so it is buffered and its header is the union of all field names.
  */
 
-import { EXPORT_HEADER, escapeFormula, formatRow } from '../transfer/csv-row.js';
-import { UsageError } from '../usage-error.js';
-import type { Output } from './output.js';
+import { EXPORT_HEADER, escapeFormula, formatRow } from '../transfer/csv-row.ts';
+import { UsageError } from '../usage-error.ts';
+import type { Output } from './output.ts';
 
 /** Keys listed without values get no value column, so that an import cannot store them as empty values. */
 const KEY_HEADER = EXPORT_HEADER.filter((title) => !title.startsWith('value'));

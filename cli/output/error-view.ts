@@ -3,14 +3,14 @@
  * With --json, the same fields form one JSON value.
  */
 
-import { type ErrorCode, KvError, messageOf } from '../../src/base/errors.js';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { reasonIn } from '../../src/base/network-errors.js';
-import { formatCount } from '../../src/base/quantity.js';
-import { systemCode } from '../system-error.js';
-import { UsageError } from '../usage-error.js';
-import { adviceOnAccess } from './access-advice.js';
-import type { Output } from './output.js';
+import { type ErrorCode, KvError, messageOf } from '../../src/base/errors.ts';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { reasonIn } from '../../src/base/network-errors.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import { systemCode } from '../system-error.ts';
+import { UsageError } from '../usage-error.ts';
+import { adviceOnAccess } from './access-advice.ts';
+import type { Output } from './output.ts';
 
 /**
  * The kind of operation that failed, which determines the outcome suffix and the advice.

@@ -1,7 +1,7 @@
 /** Renders `kvcli events`: one line for each event, which is never cut, so that `grep` finds every cause. */
-import type { ClusterEvent, EventsReport } from '../../src/base/cluster-event.js';
-import { missingTexts, plainText } from '../text/attribution.js';
-import type { Output } from './output.js';
+import type { ClusterEvent, EventsReport } from '../../src/base/cluster-event.ts';
+import { missingTexts, plainText } from '../text/attribution.ts';
+import type { Output } from './output.ts';
 
 export function renderEvents(report: EventsReport, output: Output): string {
   const { events, hasMore } = report;

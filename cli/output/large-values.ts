@@ -1,5 +1,5 @@
 /** Counts the bytes of the large values that are in transit, because one of them can take longer than all other keys together. */
-import { formatBytes } from '../../src/base/quantity.js';
+import { formatBytes } from '../../src/base/quantity.ts';
 
 /** Reports one pass over a value. `totalBytes` may be an estimate. */
 export type OnBytes = (verb: 'read' | 'written', doneBytes: number, totalBytes: number) => void;

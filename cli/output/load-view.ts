@@ -1,6 +1,6 @@
 /** Renders `kvcli top --by`. */
-import type { Attribution, Dimension, HolderRow, LoadRow, TopReport } from '../../src/base/load-report.js';
-import { formatCount, formatShare } from '../../src/base/quantity.js';
+import type { Attribution, Dimension, HolderRow, LoadRow, TopReport } from '../../src/base/load-report.ts';
+import { formatCount, formatShare } from '../../src/base/quantity.ts';
 import {
   clientText,
   connectionText,
@@ -12,10 +12,10 @@ import {
   requestText,
   scriptText,
   summaryText,
-} from '../text/attribution.js';
-import { escapeBytes, fromBase64 } from '../text/byte-encoding.js';
-import type { Output } from './output.js';
-import { type Column, renderTable } from './table.js';
+} from '../text/attribution.ts';
+import { escapeBytes, fromBase64 } from '../text/byte-encoding.ts';
+import type { Output } from './output.ts';
+import { type Column, renderTable } from './table.ts';
 
 const CELL_LENGTH_MAX = 80;
 

@@ -1,13 +1,13 @@
 /** Renders the member table of `kvcli members`. */
 
-import type { ReportedMember, ReportedStatus } from '../../src/base/node-status.js';
-import { formatShare } from '../../src/base/quantity.js';
-import { describePendingChange } from '../../src/membership/changes/move-progress.js';
-import { conditionOf } from '../../src/monitoring/member-condition.js';
-import type { MemberCondition } from '../../src/monitoring/member-words.js';
-import { byName, isNumber, text, UNKNOWN } from '../../src/monitoring/status-fields.js';
-import { sinceCell, stateCell } from './state-cell.js';
-import { renderTable, type TableStyle } from './table.js';
+import type { ReportedMember, ReportedStatus } from '../../src/base/node-status.ts';
+import { formatShare } from '../../src/base/quantity.ts';
+import { describePendingChange } from '../../src/membership/changes/move-progress.ts';
+import { conditionOf } from '../../src/monitoring/member-condition.ts';
+import type { MemberCondition } from '../../src/monitoring/member-words.ts';
+import { byName, isNumber, text, UNKNOWN } from '../../src/monitoring/status-fields.ts';
+import { sinceCell, stateCell } from './state-cell.ts';
+import { renderTable, type TableStyle } from './table.ts';
 
 export function renderMembers(status: ReportedStatus, style: TableStyle): string {
   const columns = [

@@ -1,7 +1,7 @@
 /** Derives the progress of a rebalance from the nodes' statuses. */
-import type { MoveProgress } from '../../src/base/overview.js';
-import { moveProgress } from '../../src/membership/changes/move-progress.js';
-import type { NodeReport } from '../../src/monitoring/status-fields.js';
+import type { MoveProgress } from '../../src/base/overview.ts';
+import { moveProgress } from '../../src/membership/changes/move-progress.ts';
+import type { NodeReport } from '../../src/monitoring/status-fields.ts';
 
 /** Undefined if no node reports a rebalance. */
 export function movesOf(reports: readonly NodeReport[]): MoveProgress | undefined {

@@ -2,11 +2,11 @@
  * The output of commands. Data goes to standard output; errors, progress and counts go to standard error. This keeps
  * `kvcli export | gzip` and `kvcli get key > file` free of anything but data.
  */
-import { ErrorOutput } from '../../src/os/error-output.js';
-import { fileError, systemCode } from '../system-error.js';
-import { showJson } from '../text/byte-encoding.js';
-import { type Colour, colour, wantsColour } from './colour.js';
-import { filterOutput } from './terminal-filter.js';
+import { ErrorOutput } from '../../src/os/error-output.ts';
+import { fileError, systemCode } from '../system-error.ts';
+import { showJson } from '../text/byte-encoding.ts';
+import { type Colour, colour, wantsColour } from './colour.ts';
+import { filterOutput } from './terminal-filter.ts';
 
 export interface Output {
   /** Whether standard output is a terminal. */

@@ -1,7 +1,7 @@
 /** Describes the plan of a cluster change, for `kvcli` and the web console. */
-import { formatBytes, formatCount, formatShare, plural } from '../../src/base/quantity.js';
-import type { ChangePlan, MemberPlan } from '../../src/membership/changes/change-plan.js';
-import { byName, UNKNOWN } from '../../src/monitoring/status-fields.js';
+import { formatBytes, formatCount, formatShare, plural } from '../../src/base/quantity.ts';
+import type { ChangePlan, MemberPlan } from '../../src/membership/changes/change-plan.ts';
+import { byName, UNKNOWN } from '../../src/monitoring/status-fields.ts';
 
 /** For each member: its name, its change, its share before and after, and the slots and bytes that it copies. */
 export function planRows(plan: ChangePlan): string[][] {

@@ -1,8 +1,8 @@
 /** Renders the plan of a cluster change: each member's share before and after, and the data to copy. */
 
-import type { ChangePlan } from '../client.js';
-import { planRows, planSummary } from './plan-text.js';
-import { renderTable, type TableStyle } from './table.js';
+import type { ChangePlan } from '../client.ts';
+import { planRows, planSummary } from './plan-text.ts';
+import { renderTable, type TableStyle } from './table.ts';
 
 export function renderPlan(plan: ChangePlan, style: TableStyle): string {
   const columns = [

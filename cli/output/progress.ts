@@ -3,12 +3,12 @@
  * few seconds, and nothing in quiet mode. The only file that imports cli-progress.
  */
 import cliProgress from 'cli-progress';
-import { formatDuration } from '../../src/base/duration.js';
-import { formatCount } from '../../src/base/quantity.js';
-import { escapeControls } from '../../src/base/terminal-text.js';
-import type { Clock } from '../../src/ports/clock.js';
-import { LargeValues } from './large-values.js';
-import type { Output } from './output.js';
+import { formatDuration } from '../../src/base/duration.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import { escapeControls } from '../../src/base/terminal-text.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import { LargeValues } from './large-values.ts';
+import type { Output } from './output.ts';
 
 const LINE_INTERVAL_MS = 5000;
 

@@ -1,7 +1,7 @@
 /** Redraws a block of text in place on a terminal. */
 import { stripVTControlCharacters } from 'node:util';
-import type { Output } from './output.js';
-import { ownSequence } from './terminal-filter.js';
+import type { Output } from './output.ts';
+import { ownSequence } from './terminal-filter.ts';
 
 const ESCAPE = '\u001b[';
 

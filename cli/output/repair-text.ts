@@ -1,8 +1,8 @@
 /** Describes the result of a manual repair, for `kvcli` and the web console. */
-import { formatDuration } from '../../src/base/duration.js';
-import { formatBytes, formatCount, plural } from '../../src/base/quantity.js';
-import type { RepairView } from '../../src/client/requests/views.js';
-import { compareNames } from '../../src/monitoring/status-fields.js';
+import { formatDuration } from '../../src/base/duration.ts';
+import { formatBytes, formatCount, plural } from '../../src/base/quantity.ts';
+import type { RepairView } from '../../src/client/requests/views.ts';
+import { compareNames } from '../../src/monitoring/status-fields.ts';
 
 export interface RepairReport {
   /** Every slot was compared with every peer. */

@@ -1,9 +1,9 @@
 /** The tables of `kvcli du`. */
-import { toBytes } from '../../src/base/bytes.js';
-import { formatDuration } from '../../src/base/duration.js';
-import { formatBytes } from '../../src/base/quantity.js';
-import type { SpaceUsage } from '../../src/wire/requests/space.js';
-import { type ByteEncoding, showBytes } from '../text/byte-encoding.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { formatDuration } from '../../src/base/duration.ts';
+import { formatBytes } from '../../src/base/quantity.ts';
+import type { SpaceUsage } from '../../src/wire/requests/space.ts';
+import { type ByteEncoding, showBytes } from '../text/byte-encoding.ts';
 import {
   accuracyText,
   type Growing,
@@ -12,8 +12,8 @@ import {
   keysText,
   shareText,
   sizeText,
-} from '../text/space-text.js';
-import { type Column, renderTable, type TableStyle } from './table.js';
+} from '../text/space-text.ts';
+import { type Column, renderTable, type TableStyle } from './table.ts';
 
 /** Names come last, so that a long one does not push the figures apart. */
 const PREFIX_COLUMNS: readonly Column[] = [

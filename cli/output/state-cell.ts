@@ -1,8 +1,8 @@
 /** The table cells for the state of a member. */
-import type { ReportedMember } from '../../src/base/node-status.js';
-import { describeMember, type MemberCondition } from '../../src/monitoring/member-words.js';
-import { duration, UNKNOWN } from '../../src/monitoring/status-fields.js';
-import type { Colour } from './colour.js';
+import type { ReportedMember } from '../../src/base/node-status.ts';
+import { describeMember, type MemberCondition } from '../../src/monitoring/member-words.ts';
+import { duration, UNKNOWN } from '../../src/monitoring/status-fields.ts';
+import type { Colour } from './colour.ts';
 
 const COLOURS = { ok: 'green', warn: 'yellow', bad: 'red' } as const;
 

@@ -3,16 +3,16 @@
  * with `--verbose`.
  */
 
-import type { Condition } from '../../src/base/condition.js';
-import { formatDuration } from '../../src/base/duration.js';
-import type { ReportedMember, ReportedPart, ReportedStatus } from '../../src/base/node-status.js';
-import { formatCount, formatShare, plural } from '../../src/base/quantity.js';
-import { describePendingChange } from '../../src/membership/changes/move-progress.js';
-import { cacheLines, evictionLine, isEvicting } from '../../src/monitoring/eviction-status.js';
-import { conditionOf, reportedCondition } from '../../src/monitoring/member-condition.js';
-import type { MemberCondition } from '../../src/monitoring/member-words.js';
-import { keysUse, memoryUse } from '../../src/monitoring/memory-status.js';
-import { movesLine, repairLine } from '../../src/monitoring/progress-text.js';
+import type { Condition } from '../../src/base/condition.ts';
+import { formatDuration } from '../../src/base/duration.ts';
+import type { ReportedMember, ReportedPart, ReportedStatus } from '../../src/base/node-status.ts';
+import { formatCount, formatShare, plural } from '../../src/base/quantity.ts';
+import { describePendingChange } from '../../src/membership/changes/move-progress.ts';
+import { cacheLines, evictionLine, isEvicting } from '../../src/monitoring/eviction-status.ts';
+import { conditionOf, reportedCondition } from '../../src/monitoring/member-condition.ts';
+import type { MemberCondition } from '../../src/monitoring/member-words.ts';
+import { keysUse, memoryUse } from '../../src/monitoring/memory-status.ts';
+import { movesLine, repairLine } from '../../src/monitoring/progress-text.ts';
 import {
   byName,
   bytes,
@@ -24,13 +24,13 @@ import {
   releaseOf,
   text,
   UNKNOWN,
-} from '../../src/monitoring/status-fields.js';
-import type { Colour } from './colour.js';
-import { conditionLines } from './conditions-view.js';
-import { clockCell, shareCell } from './members-view.js';
-import { movesOf } from './moves-view.js';
-import { sinceCell, stateCell } from './state-cell.js';
-import { renderFacts, renderTable, type TableStyle } from './table.js';
+} from '../../src/monitoring/status-fields.ts';
+import type { Colour } from './colour.ts';
+import { conditionLines } from './conditions-view.ts';
+import { clockCell, shareCell } from './members-view.ts';
+import { movesOf } from './moves-view.ts';
+import { sinceCell, stateCell } from './state-cell.ts';
+import { renderFacts, renderTable, type TableStyle } from './table.ts';
 
 export interface StatusView {
   readonly status: ReportedStatus;

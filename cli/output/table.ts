@@ -1,8 +1,8 @@
 /** Borderless tables with aligned columns; the only file that imports cli-table3. */
 import { stripVTControlCharacters } from 'node:util';
 import Table from 'cli-table3';
-import type { Colour } from './colour.js';
-import type { Output } from './output.js';
+import type { Colour } from './colour.ts';
+import type { Output } from './output.ts';
 
 export interface Column {
   readonly title: string;

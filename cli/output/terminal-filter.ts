@@ -2,7 +2,7 @@
  * The last step of all output. A terminal gets only the control sequences that the program has marked as its own, and
  * every other control character is escaped. A command therefore cannot forget to escape a key, a value or a message.
  */
-import { escapeControls } from '../../src/base/terminal-text.js';
+import { escapeControls } from '../../src/base/terminal-text.ts';
 
 /**
  * Random and never written, so data cannot contain it. It has the form of an unassigned colour code, so that code which

@@ -1,10 +1,10 @@
 /** Renders `kvcli top`: one line per member, and a total. */
-import { formatCount } from '../../src/base/quantity.js';
-import { reportedCondition } from '../../src/monitoring/member-condition.js';
-import { bytes, count, type NodeReport, UNKNOWN } from '../../src/monitoring/status-fields.js';
-import type { Output } from './output.js';
-import { stateCell } from './state-cell.js';
-import { renderTable, styleOf } from './table.js';
+import { formatCount } from '../../src/base/quantity.ts';
+import { reportedCondition } from '../../src/monitoring/member-condition.ts';
+import { bytes, count, type NodeReport, UNKNOWN } from '../../src/monitoring/status-fields.ts';
+import type { Output } from './output.ts';
+import { stateCell } from './state-cell.ts';
+import { renderTable, styleOf } from './table.ts';
 
 /** Per-second rates. */
 export interface MemberRates {

@@ -1,5 +1,5 @@
 /** Writes kvcli's warnings to standard error, as text or JSON. */
-import type { Output } from './output.js';
+import type { Output } from './output.ts';
 
 export function writeWarning(
   { output, settings }: { readonly output: Output; readonly settings: { readonly json: boolean } },

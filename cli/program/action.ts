@@ -1,9 +1,9 @@
 /** Dispatches a parsed command line to a function in `commands/`. */
-import type { Command } from '../command-line.js';
-import type { EndpointFlags } from '../endpoint.js';
-import type { Effect } from '../output/error-view.js';
-import type { ExitCode, Session, Settings } from '../session.js';
-import { endpointFlagsOf, type GlobalOptions, settingsOf } from './global-options.js';
+import type { Command } from '../command-line.ts';
+import type { EndpointFlags } from '../endpoint.ts';
+import type { Effect } from '../output/error-view.ts';
+import type { ExitCode, Session, Settings } from '../session.ts';
+import { endpointFlagsOf, type GlobalOptions, settingsOf } from './global-options.ts';
 
 /** A parsed command line. `settings` are the global options; `endpoint` is -h with the login and TLS options. */
 export interface Chosen {

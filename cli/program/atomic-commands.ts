@@ -1,5 +1,5 @@
 /** Defines `incr`, `append`, `cas` and the other atomic commands. */
-import type { Command } from '../command-line.js';
+import type { Command } from '../command-line.ts';
 import {
   append,
   compareAndSet,
@@ -9,9 +9,9 @@ import {
   increment,
   persist,
   setIfAbsent,
-} from '../commands/atomic.js';
-import type { ActionMaker } from './action.js';
-import { ifVersionOption, ttlOption } from './data-commands.js';
+} from '../commands/atomic.ts';
+import type { ActionMaker } from './action.ts';
+import { ifVersionOption, ttlOption } from './data-commands.ts';
 
 export function addAtomicCommands(program: Command, action: ActionMaker): void {
   type Ttl = { ttl?: number };

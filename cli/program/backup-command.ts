@@ -1,8 +1,8 @@
 /** Defines the `backup` command and its `verify` subcommand. */
-import type { Command } from '../command-line.js';
-import { type BackupOptions, takeBackup } from '../commands/backup.js';
-import { verifyBackupFile } from '../commands/backup-verify.js';
-import type { ActionMaker } from './action.js';
+import type { Command } from '../command-line.ts';
+import { type BackupOptions, takeBackup } from '../commands/backup.ts';
+import { verifyBackupFile } from '../commands/backup-verify.ts';
+import type { ActionMaker } from './action.ts';
 
 const HELP = `
 If the backup contains a write, it contains every write that was acknowledged before that one began. It includes

@@ -1,9 +1,9 @@
 /** Defines `kvcli cluster` and `kvcli dev`. One table of changes serves both `cluster` and `cluster plan`. */
 
-import { formatBytes, parseBytes } from '../../src/base/quantity.js';
-import { REPLICAS_MAX, WEIGHT_MAX } from '../../src/membership/config/cluster-config.js';
-import type { ClusterChange, ImaginedJoin } from '../client.js';
-import { type Command, Option } from '../command-line.js';
+import { formatBytes, parseBytes } from '../../src/base/quantity.ts';
+import { REPLICAS_MAX, WEIGHT_MAX } from '../../src/membership/config/cluster-config.ts';
+import type { ClusterChange, ImaginedJoin } from '../client.ts';
+import { type Command, Option } from '../command-line.ts';
 import {
   changeCluster,
   controlRebalance,
@@ -11,13 +11,13 @@ import {
   moves,
   planChange,
   type WaitFlags,
-} from '../commands/change-cluster.js';
-import { addDevNode, removeDevNode } from '../commands/dev.js';
-import { quorum } from '../commands/quorum.js';
-import type { WordTree } from '../prompt/completer.js';
-import type { Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
-import type { ActionMaker } from './action.js';
+} from '../commands/change-cluster.ts';
+import { addDevNode, removeDevNode } from '../commands/dev.ts';
+import { quorum } from '../commands/quorum.ts';
+import type { WordTree } from '../prompt/completer.ts';
+import type { Session } from '../session.ts';
+import { UsageError } from '../usage-error.ts';
+import type { ActionMaker } from './action.ts';
 
 interface ChangeFlags {
   readonly force?: true;

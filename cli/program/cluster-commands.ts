@@ -1,6 +1,6 @@
 /** Defines the operator commands: `status`, `members`, `repair` and others. */
 
-import { EVENTS_DEFAULT, EVENTS_MAX } from '../../src/base/cluster-event.js';
+import { EVENTS_DEFAULT, EVENTS_MAX } from '../../src/base/cluster-event.ts';
 import {
   TOP_ROWS_DEFAULT,
   TOP_ROWS_MAX,
@@ -8,24 +8,24 @@ import {
   type TopView,
   WINDOW_MS_DEFAULT,
   WINDOW_MS_MAX,
-} from '../../src/base/load-report.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { SPACE_ROWS_DEFAULT, SPACE_ROWS_MAX } from '../../src/wire/requests/space.js';
-import { argument, type Command, integerParser, Option } from '../command-line.js';
-import { owners, ring } from '../commands/cluster.js';
-import { du } from '../commands/du.js';
-import { type EventsOptions, events, parseSince } from '../commands/events.js';
-import { health } from '../commands/health.js';
-import { logLevel } from '../commands/log-level.js';
-import { members } from '../commands/members.js';
-import { repair } from '../commands/repair.js';
-import { repairKey } from '../commands/repair-key.js';
-import { status } from '../commands/status.js';
-import { top } from '../commands/top.js';
-import { type TopByOptions, topBy } from '../commands/top-by.js';
-import { parseDurationMs } from '../text/duration.js';
-import { UsageError } from '../usage-error.js';
-import type { ActionMaker } from './action.js';
+} from '../../src/base/load-report.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { SPACE_ROWS_DEFAULT, SPACE_ROWS_MAX } from '../../src/wire/requests/space.ts';
+import { argument, type Command, integerParser, Option } from '../command-line.ts';
+import { owners, ring } from '../commands/cluster.ts';
+import { du } from '../commands/du.ts';
+import { type EventsOptions, events, parseSince } from '../commands/events.ts';
+import { health } from '../commands/health.ts';
+import { logLevel } from '../commands/log-level.ts';
+import { members } from '../commands/members.ts';
+import { repair } from '../commands/repair.ts';
+import { repairKey } from '../commands/repair-key.ts';
+import { status } from '../commands/status.ts';
+import { top } from '../commands/top.ts';
+import { type TopByOptions, topBy } from '../commands/top-by.ts';
+import { parseDurationMs } from '../text/duration.ts';
+import { UsageError } from '../usage-error.ts';
+import type { ActionMaker } from './action.ts';
 
 const WAIT_MS_DEFAULT = 60_000;
 const GROWTH_MS_DEFAULT = 10_000;

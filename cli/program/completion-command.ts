@@ -1,8 +1,8 @@
 /** Defines the `completion` command. */
-import { Argument, type Command } from '../command-line.js';
-import { completeLine, completionScript, lineOption, SHELLS, type Shell } from '../commands/completion.js';
-import { UsageError } from '../usage-error.js';
-import type { ActionMaker } from './action.js';
+import { Argument, type Command } from '../command-line.ts';
+import { completeLine, completionScript, lineOption, SHELLS, type Shell } from '../commands/completion.ts';
+import { UsageError } from '../usage-error.ts';
+import type { ActionMaker } from './action.ts';
 
 const HELP = `
 Add one of these lines to your shell's startup file:

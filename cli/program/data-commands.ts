@@ -1,14 +1,14 @@
 /** Defines `get`, `set` and the other commands that read and write keys. */
-import { argument, type Command, integerParser, Option } from '../command-line.js';
-import { compareAndDelete, compareAndSet } from '../commands/atomic.js';
-import { get, set, showType, ttl } from '../commands/data.js';
-import { type ListCommandOptions, list } from '../commands/list.js';
-import { monitor } from '../commands/monitor.js';
-import { exists, getMany, remove, setMany } from '../commands/multi-key.js';
-import { scan } from '../commands/scan.js';
-import { type WatchCommandOptions, watch } from '../commands/watch.js';
-import { parseDurationMs } from '../text/duration.js';
-import type { ActionMaker } from './action.js';
+import { argument, type Command, integerParser, Option } from '../command-line.ts';
+import { compareAndDelete, compareAndSet } from '../commands/atomic.ts';
+import { get, set, showType, ttl } from '../commands/data.ts';
+import { type ListCommandOptions, list } from '../commands/list.ts';
+import { monitor } from '../commands/monitor.ts';
+import { exists, getMany, remove, setMany } from '../commands/multi-key.ts';
+import { scan } from '../commands/scan.ts';
+import { type WatchCommandOptions, watch } from '../commands/watch.ts';
+import { parseDurationMs } from '../text/duration.ts';
+import type { ActionMaker } from './action.ts';
 
 export function ttlOption(): Option {
   const parse = argument((text: string) => parseDurationMs(text, 's', 'The TTL'));

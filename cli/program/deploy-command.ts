@@ -1,12 +1,12 @@
 /** Defines the `deploy` command. */
-import { argument, type Command, integerParser, Option, packageVersion } from '../command-line.js';
-import { printFile } from '../commands/deploy.js';
-import { prometheusRules } from '../deploy/alerts.js';
-import { composeFile } from '../deploy/compose.js';
-import { grafanaDashboard } from '../deploy/dashboard.js';
-import { dockerfile } from '../deploy/dockerfile.js';
-import { kubernetesManifests } from '../deploy/kubernetes.js';
-import { FOUNDERS, NODES_MAX } from '../deploy/node-setup.js';
+import { argument, type Command, integerParser, Option, packageVersion } from '../command-line.ts';
+import { printFile } from '../commands/deploy.ts';
+import { prometheusRules } from '../deploy/alerts.ts';
+import { composeFile } from '../deploy/compose.ts';
+import { grafanaDashboard } from '../deploy/dashboard.ts';
+import { dockerfile } from '../deploy/dockerfile.ts';
+import { kubernetesManifests } from '../deploy/kubernetes.ts';
+import { FOUNDERS, NODES_MAX } from '../deploy/node-setup.ts';
 import {
   parseHosts,
   parseImage,
@@ -17,9 +17,9 @@ import {
   parseSecretName,
   parseStorageClass,
   sizeParser,
-} from '../deploy/option-values.js';
-import { systemdUnit } from '../deploy/systemd.js';
-import type { ActionMaker } from './action.js';
+} from '../deploy/option-values.ts';
+import { systemdUnit } from '../deploy/systemd.ts';
+import type { ActionMaker } from './action.ts';
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;

@@ -1,15 +1,15 @@
 /** The options that every kvcli command accepts. */
 
 import { isIPv6 } from 'node:net';
-import { DATABASE_COUNT } from '../../src/base/databases.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { REPLICAS_MAX } from '../../src/membership/config/cluster-config.js';
-import { ACCESS_OPTIONS, type AccessFlags } from '../access.js';
-import { argument, type Command, integerParser, Option, packageVersion } from '../command-line.js';
-import type { EndpointFlags } from '../endpoint.js';
-import type { Settings } from '../session.js';
-import { parseDurationMs } from '../text/duration.js';
-import { UsageError } from '../usage-error.js';
+import { DATABASE_COUNT } from '../../src/base/databases.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { REPLICAS_MAX } from '../../src/membership/config/cluster-config.ts';
+import { ACCESS_OPTIONS, type AccessFlags } from '../access.ts';
+import { argument, type Command, integerParser, Option, packageVersion } from '../command-line.ts';
+import type { EndpointFlags } from '../endpoint.ts';
+import type { Settings } from '../session.ts';
+import { parseDurationMs } from '../text/duration.ts';
+import { UsageError } from '../usage-error.ts';
 
 export interface GlobalOptions extends AccessFlags {
   readonly host?: string;

@@ -1,8 +1,8 @@
 /** Defines `lock`. */
-import { argument, type Command } from '../command-line.js';
-import { type LockCommandOptions, runLocked } from '../commands/lock.js';
-import { parseDurationMs } from '../text/duration.js';
-import type { ActionMaker } from './action.js';
+import { argument, type Command } from '../command-line.ts';
+import { type LockCommandOptions, runLocked } from '../commands/lock.ts';
+import { parseDurationMs } from '../text/duration.ts';
+import type { ActionMaker } from './action.ts';
 
 const EPILOGUE = `
 The command gets the fencing token in $QUORAL_LOCK_TOKEN, and the signals that kvcli receives. kvcli exits with the

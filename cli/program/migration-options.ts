@@ -1,12 +1,12 @@
 /** The options that `import` and `export` take for a Redis URL. */
-import { latin1 } from '../../src/base/bytes.js';
-import { argument, type Command } from '../command-line.js';
-import { migrate } from '../commands/migrate.js';
-import type { ExitCode, Session } from '../session.js';
-import { decodeArgument } from '../text/byte-encoding.js';
-import { parseDurationMs } from '../text/duration.js';
-import type { Role } from '../transfer/redis/pipeline.js';
-import { UsageError } from '../usage-error.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { argument, type Command } from '../command-line.ts';
+import { migrate } from '../commands/migrate.ts';
+import type { ExitCode, Session } from '../session.ts';
+import { decodeArgument } from '../text/byte-encoding.ts';
+import { parseDurationMs } from '../text/duration.ts';
+import type { Role } from '../transfer/redis/pipeline.ts';
+import { UsageError } from '../usage-error.ts';
 
 type AccessFlag = `${Role}${'PasswordFile' | 'TlsCa' | 'TlsCert' | 'TlsKey'}`;
 

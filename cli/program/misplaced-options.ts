@@ -2,12 +2,12 @@
  * Refuses kvcli's options among the arguments of a Redis command, where they would be data: `unlink k --db 3` would delete three
  * keys of database 0. kvcli's own commands take options anywhere, so the mistake is easy to make.
  */
-import { Command, type Option } from '../command-line.js';
-import { mayHoldSecret } from '../secret-words.js';
-import { shellWord } from '../text/shell-word.js';
-import { UsageError } from '../usage-error.js';
-import { addGlobalOptions } from './global-options.js';
-import { VERBATIM_COMMAND } from './normalize-args.js';
+import { Command, type Option } from '../command-line.ts';
+import { mayHoldSecret } from '../secret-words.ts';
+import { shellWord } from '../text/shell-word.ts';
+import { UsageError } from '../usage-error.ts';
+import { addGlobalOptions } from './global-options.ts';
+import { VERBATIM_COMMAND } from './normalize-args.ts';
 
 /** An option as it was typed, with its value. */
 interface TypedOption {

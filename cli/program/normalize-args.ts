@@ -2,8 +2,8 @@
  * Normalizes arguments before parsing. Users of redis-cli type commands in upper case and use commands that only Redis
  * has; both work. A command that exists in both runs as kvcli's own, unless a Redis option follows it.
  */
-import type { Command } from '../command-line.js';
-import { redisCommands } from '../redis/command-docs.js';
+import type { Command } from '../command-line.ts';
+import { redisCommands } from '../redis/command-docs.ts';
 
 /** Everything after this command is sent to the node verbatim. */
 export const VERBATIM_COMMAND = 'redis';

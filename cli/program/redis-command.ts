@@ -1,8 +1,8 @@
 /** Defines the `redis` command, whose arguments are sent to the node verbatim. */
-import type { Command } from '../command-line.js';
-import { redis, redisHelp } from '../commands/redis.js';
-import type { ActionMaker } from './action.js';
-import { VERBATIM_COMMAND } from './normalize-args.js';
+import type { Command } from '../command-line.ts';
+import { redis, redisHelp } from '../commands/redis.ts';
+import type { ActionMaker } from './action.ts';
+import { VERBATIM_COMMAND } from './normalize-args.ts';
 
 export function addRedisCommand(program: Command, action: ActionMaker): void {
   const command = program.command(`${VERBATIM_COMMAND} [command] [args...]`);

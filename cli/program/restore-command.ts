@@ -1,8 +1,8 @@
 /** Defines the `restore` command. */
-import { argument, type Command, integerParser, Option } from '../command-line.js';
-import { type RestoreOptions, restoreBackup } from '../commands/restore.js';
-import { parseDurationMs } from '../text/duration.js';
-import type { ActionMaker } from './action.js';
+import { argument, type Command, integerParser, Option } from '../command-line.ts';
+import { type RestoreOptions, restoreBackup } from '../commands/restore.ts';
+import { parseDurationMs } from '../text/duration.ts';
+import type { ActionMaker } from './action.ts';
 
 const RETRY_FOR_MS_DEFAULT = 120_000;
 

@@ -1,7 +1,7 @@
 /** Defines the `secret` command. */
-import type { Command } from '../command-line.js';
-import { printNewSecret } from '../commands/secret.js';
-import type { ActionMaker } from './action.js';
+import type { Command } from '../command-line.ts';
+import { printNewSecret } from '../commands/secret.ts';
+import type { ActionMaker } from './action.ts';
 
 const HELP = `
 Give the same files to every node:

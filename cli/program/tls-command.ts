@@ -1,7 +1,7 @@
 /** Defines the `tls` command. */
-import type { Command } from '../command-line.js';
-import { initTls } from '../commands/tls.js';
-import type { ActionMaker } from './action.js';
+import type { Command } from '../command-line.ts';
+import { initTls } from '../commands/tls.ts';
+import type { ActionMaker } from './action.ts';
 
 const HELP = `
 All nodes share the one certificate. The authority's key is not kept, so list every host that may get a node.`;

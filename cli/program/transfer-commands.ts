@@ -1,17 +1,17 @@
 /** Defines the `import` and `export` commands. */
 
-import { argument, type Command, integerParser, Option } from '../command-line.js';
-import { exportRecords } from '../commands/export.js';
-import { importRecords } from '../commands/import.js';
-import { writeWarning } from '../output/warning.js';
-import type { ExitCode, Session } from '../session.js';
-import { EXPORT_FORMATS, type ExportFormat } from '../transfer/export-format.js';
-import { FORMATS, type Format } from '../transfer/input/read-items.js';
-import { columnsOf, type GivenColumns } from '../transfer/input/table.js';
-import { type LeasePolicy, parseLeasePolicy } from '../transfer/leases.js';
-import { isRedisUrl } from '../transfer/redis/url.js';
-import { UsageError } from '../usage-error.js';
-import type { ActionMaker } from './action.js';
+import { argument, type Command, integerParser, Option } from '../command-line.ts';
+import { exportRecords } from '../commands/export.ts';
+import { importRecords } from '../commands/import.ts';
+import { writeWarning } from '../output/warning.ts';
+import type { ExitCode, Session } from '../session.ts';
+import { EXPORT_FORMATS, type ExportFormat } from '../transfer/export-format.ts';
+import { FORMATS, type Format } from '../transfer/input/read-items.ts';
+import { columnsOf, type GivenColumns } from '../transfer/input/table.ts';
+import { type LeasePolicy, parseLeasePolicy } from '../transfer/leases.ts';
+import { isRedisUrl } from '../transfer/redis/url.ts';
+import { UsageError } from '../usage-error.ts';
+import type { ActionMaker } from './action.ts';
 import {
   addMigrationOptions,
   CONCURRENCY_DEFAULT,
@@ -19,7 +19,7 @@ import {
   MIGRATION_FLAGS,
   type MigrationFlags,
   runMigration,
-} from './migration-options.js';
+} from './migration-options.ts';
 
 export function addTransferCommands(program: Command, action: ActionMaker): void {
   const importing = program

@@ -1,5 +1,5 @@
 /** Defines the `user` commands. */
-import { type Command, Option } from '../command-line.js';
+import { type Command, Option } from '../command-line.ts';
 import {
   type AddFlags,
   addUser,
@@ -7,10 +7,10 @@ import {
   listUsers,
   type PasswdFlags,
   removeUser,
-} from '../commands/user.js';
-import { ROLES } from '../commands/user-roles.js';
-import type { WordTree } from '../prompt/completer.js';
-import type { ActionMaker } from './action.js';
+} from '../commands/user.ts';
+import { ROLES } from '../commands/user-roles.ts';
+import type { WordTree } from '../prompt/completer.ts';
+import type { ActionMaker } from './action.ts';
 
 const NEW_PASSWORD = [
   '--new-password-file <file>',

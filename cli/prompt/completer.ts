@@ -1,5 +1,5 @@
 /** Tab completion of commands, subcommands, options and file names. Keys are not completed. */
-import { tokenize } from './tokenizer.js';
+import { tokenize } from './tokenizer.ts';
 
 /** The keywords allowed as an argument, each with the keywords that may follow it. Case-insensitive. */
 export type WordTree = ReadonlyMap<string, WordTree>;

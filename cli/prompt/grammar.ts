@@ -1,11 +1,11 @@
 /** Derives the completion grammar from kvcli's command definitions, for the prompt and for shells. */
-import { LOG_LEVELS } from '../../src/ports/log.js';
-import type { Command } from '../command-line.js';
-import { subcommandNames } from '../program/change-commands.js';
-import { VERBATIM_COMMAND } from '../program/normalize-args.js';
-import { USER_SUBCOMMANDS } from '../program/user-commands.js';
-import type { Grammar, WordTree } from './completer.js';
-import { completePath } from './path-completion.js';
+import { LOG_LEVELS } from '../../src/ports/log.ts';
+import type { Command } from '../command-line.ts';
+import { subcommandNames } from '../program/change-commands.ts';
+import { VERBATIM_COMMAND } from '../program/normalize-args.ts';
+import { USER_SUBCOMMANDS } from '../program/user-commands.ts';
+import type { Grammar, WordTree } from './completer.ts';
+import { completePath } from './path-completion.ts';
 
 /** The commands that the prompt handles itself. */
 export const PROMPT_COMMANDS = ['exit', 'quit', 'clear'];

@@ -4,10 +4,10 @@
  * Neither is one that may hold a password.
  */
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
-import { messageOf } from '../../src/base/errors.js';
-import { mayHoldSecret } from '../secret-words.js';
-import { systemCode } from '../system-error.js';
-import { tokenize } from './tokenizer.js';
+import { messageOf } from '../../src/base/errors.ts';
+import { mayHoldSecret } from '../secret-words.ts';
+import { systemCode } from '../system-error.ts';
+import { tokenize } from './tokenizer.ts';
 
 export const HISTORY_LINES_MAX = 1000;
 const PRIVATE = 0o600;

@@ -1,6 +1,6 @@
 /** Runs typed or piped lines as commands. It continues after errors, and stops at `exit` or `quit`. */
-import { DONE, type ExitCode, FAILED } from '../session.js';
-import { tokenize } from './tokenizer.js';
+import { DONE, type ExitCode, FAILED } from '../session.ts';
+import { tokenize } from './tokenizer.ts';
 
 export interface LineRunnerOptions {
   /** Runs one command, and prints its errors. */

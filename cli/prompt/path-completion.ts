@@ -1,6 +1,6 @@
 /** Completion of file names. */
 import { readdirSync } from 'node:fs';
-import { escapeControls } from '../../src/base/terminal-text.js';
+import { escapeControls } from '../../src/base/terminal-text.ts';
 
 /** The paths that start with `fragment`. Both are backslash-escaped, as typed. Directories end with a slash. */
 export function completePath(fragment: string): string[] {

@@ -1,10 +1,10 @@
 /** Runs piped commands. Input is read as bytes, so keys and values may contain any byte except a newline. */
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import type { ExitCode } from '../session.js';
-import { losslessText } from '../text/byte-encoding.js';
-import { asUtf8 } from '../transfer/input/text.js';
-import { readLines } from '../transfer/line-reader.js';
-import { LineRunner, type LineRunnerOptions } from './line-runner.js';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import type { ExitCode } from '../session.ts';
+import { losslessText } from '../text/byte-encoding.ts';
+import { asUtf8 } from '../transfer/input/text.ts';
+import { readLines } from '../transfer/line-reader.ts';
+import { LineRunner, type LineRunnerOptions } from './line-runner.ts';
 
 /** Allows for a value in which every byte is escaped. */
 const LINE_BYTES_MAX = 2 * VALUE_BYTES_MAX + 64 * 1024;

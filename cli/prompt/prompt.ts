@@ -3,10 +3,10 @@
  * command or clears the line.
  */
 import { createInterface, type Interface } from 'node:readline';
-import { escapeControls } from '../../src/base/terminal-text.js';
-import { complete, type Grammar } from './completer.js';
-import { type History, isSecretLine } from './history.js';
-import { LineRunner, type LineRunnerOptions } from './line-runner.js';
+import { escapeControls } from '../../src/base/terminal-text.ts';
+import { complete, type Grammar } from './completer.ts';
+import { type History, isSecretLine } from './history.ts';
+import { LineRunner, type LineRunnerOptions } from './line-runner.ts';
 
 export interface PromptOptions extends Omit<LineRunnerOptions, 'clear'> {
   readonly input: NodeJS.ReadableStream;

@@ -1,10 +1,10 @@
 /** Inside MULTI, kvcli's own commands never run. Each is queued as the Redis command with the same effect, or refused. */
-import { needsOwnConnection, redis } from '../commands/redis.js';
-import type { Chosen } from '../program/action.js';
-import { VERBATIM_COMMAND } from '../program/normalize-args.js';
-import type { ExitCode, Session } from '../session.js';
-import { parseDurationMs } from '../text/duration.js';
-import { UsageError } from '../usage-error.js';
+import { needsOwnConnection, redis } from '../commands/redis.ts';
+import type { Chosen } from '../program/action.ts';
+import { VERBATIM_COMMAND } from '../program/normalize-args.ts';
+import type { ExitCode, Session } from '../session.ts';
+import { parseDurationMs } from '../text/duration.ts';
+import { UsageError } from '../usage-error.ts';
 
 const SAME_IN_REDIS = new Set(
   'get set del exists mget mset type ttl incr decr append setnx persist getdel'.split(' '),

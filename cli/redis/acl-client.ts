@@ -1,12 +1,12 @@
 /** The ACL commands that `kvcli user` needs, on one connection. */
-import { definite } from '../../src/base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import type { Session } from '../session.js';
-import { losslessText } from '../text/byte-encoding.js';
-import type { RedisConnection } from './connection.js';
-import { errorOfReply } from './error-reply.js';
-import { openSessionRedis } from './open.js';
+import { definite } from '../../src/base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import type { Session } from '../session.ts';
+import { losslessText } from '../text/byte-encoding.ts';
+import type { RedisConnection } from './connection.ts';
+import { errorOfReply } from './error-reply.ts';
+import { openSessionRedis } from './open.ts';
 
 export interface ListedUser {
   readonly name: string;

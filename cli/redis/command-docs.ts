@@ -2,12 +2,12 @@
  * Completion and syntax hints from the server's table of Redis commands. The table imports much of the server, so it is
  * loaded lazily to keep the other kvcli commands fast to start.
  */
-import type { KnownCommand } from '../../src/gateway/redis/catalog/command.js';
-import type { WordTree } from '../prompt/completer.js';
-import { syntaxOf } from './syntax.js';
+import type { KnownCommand } from '../../src/gateway/redis/catalog/command.ts';
+import type { WordTree } from '../prompt/completer.ts';
+import { syntaxOf } from './syntax.ts';
 
 export async function redisCommands(): Promise<readonly KnownCommand[]> {
-  const { COMMANDS } = await import('../../src/gateway/redis/commands/all.js');
+  const { COMMANDS } = await import('../../src/gateway/redis/commands/all.ts');
   return COMMANDS.commands;
 }
 

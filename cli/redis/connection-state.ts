@@ -1,8 +1,8 @@
 /** What the commands on a Redis connection have changed about it. A command counts only once the node has accepted it. */
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import type { Endpoint } from '../endpoint.js';
-import type { Settings } from '../session.js';
-import { losslessBytes } from '../text/byte-encoding.js';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import type { Endpoint } from '../endpoint.ts';
+import type { Settings } from '../session.ts';
+import { losslessBytes } from '../text/byte-encoding.ts';
 
 type Words = readonly string[];
 export type Quorums = Pick<Settings, 'r' | 'w'>;

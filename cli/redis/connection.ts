@@ -2,14 +2,14 @@
  * A minimal Redis protocol client for one node, with one request in flight at a time. Push messages go to a callback as
  * they arrive and never count as replies.
  */
-import { REASONS, reasonOf } from '../../src/base/error-reasons.js';
-import { definite, indefinite, type KvError, messageOf } from '../../src/base/errors.js';
-import { formatCount } from '../../src/base/quantity.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
-import { type Reply, ReplyReader } from '../../src/wire/resp/reply-reader.js';
-import { losslessBytes } from '../text/byte-encoding.js';
-import { errorOfReply } from './error-reply.js';
+import { REASONS, reasonOf } from '../../src/base/error-reasons.ts';
+import { definite, indefinite, type KvError, messageOf } from '../../src/base/errors.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.ts';
+import { type Reply, ReplyReader } from '../../src/wire/resp/reply-reader.ts';
+import { losslessBytes } from '../text/byte-encoding.ts';
+import { errorOfReply } from './error-reply.ts';
 
 const NEWLINE = Buffer.from('\r\n');
 /** A longer timer would fire at once. */

@@ -1,6 +1,6 @@
 /** Converts a Redis error reply back into the error that the native protocol would have reported. */
-import { type ErrorCode, KvError } from '../../src/base/errors.js';
-import { knownCode } from '../../src/client/transport/retry.js';
+import { type ErrorCode, KvError } from '../../src/base/errors.ts';
+import { knownCode } from '../../src/client/transport/retry.ts';
 
 /** The suffix of an error with an indeterminate outcome. */
 export const INDEFINITE = /; it may have happened$/;

@@ -3,11 +3,11 @@
  * command is sent only once the connection has the state that earlier commands have set. A transaction cannot be restored,
  * so after a loss it fails as a whole.
  */
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../src/base/limits.js';
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import type { RedisSender, SendOptions, Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
-import type { RedisConnection } from './connection.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../src/base/limits.ts';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import type { RedisSender, SendOptions, Session } from '../session.ts';
+import { UsageError } from '../usage-error.ts';
+import type { RedisConnection } from './connection.ts';
 import {
   type ConnectionState,
   loginIn,
@@ -15,10 +15,10 @@ import {
   type Quorums,
   setsQuorums,
   withLogin,
-} from './connection-state.js';
-import { errorOfReply } from './error-reply.js';
-import { requestCommand } from './long-request.js';
-import { openSessionRedis } from './open.js';
+} from './connection-state.ts';
+import { errorOfReply } from './error-reply.ts';
+import { requestCommand } from './long-request.ts';
+import { openSessionRedis } from './open.ts';
 
 type Words = readonly string[];
 

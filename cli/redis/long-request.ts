@@ -2,19 +2,19 @@
  * Waits for a command that takes as long as its data needs. A second connection shows that the node still responds, and for FLUSHALL and
  * FLUSHDB counts the keys that are left.
  */
-import { formatDuration } from '../../src/base/duration.js';
-import { indefinite, KvError, requireKvError } from '../../src/base/errors.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { formatCount } from '../../src/base/quantity.js';
-import { waitArgumentOf } from '../../src/collections/wait-argument.js';
-import type { Timer } from '../../src/ports/clock.js';
-import type { Address } from '../../src/ports/network.js';
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import { startSteps } from '../output/progress.js';
-import type { Session, Settings } from '../session.js';
-import { losslessBytes } from '../text/byte-encoding.js';
-import type { RedisConnection } from './connection.js';
-import { openSessionRedis } from './open.js';
+import { formatDuration } from '../../src/base/duration.ts';
+import { indefinite, KvError, requireKvError } from '../../src/base/errors.ts';
+import { REQUEST_TIMEOUT_MS_DEFAULT, REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import { waitArgumentOf } from '../../src/collections/wait-argument.ts';
+import type { Timer } from '../../src/ports/clock.ts';
+import type { Address } from '../../src/ports/network.ts';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import { startSteps } from '../output/progress.ts';
+import type { Session, Settings } from '../session.ts';
+import { losslessBytes } from '../text/byte-encoding.ts';
+import type { RedisConnection } from './connection.ts';
+import { openSessionRedis } from './open.ts';
 
 const POLL_MS = 1000;
 /** A node that answers no poll for this long is given up. */

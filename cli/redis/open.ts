@@ -1,8 +1,8 @@
 /** Opens a kvcli session's Redis connection, with its TLS settings and its login. */
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import type { Session } from '../session.js';
-import { losslessText } from '../text/byte-encoding.js';
-import { openRedis, type RedisConnection } from './connection.js';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import type { Session } from '../session.ts';
+import { losslessText } from '../text/byte-encoding.ts';
+import { openRedis, type RedisConnection } from './connection.ts';
 
 /** The default timeout for a host's first reply. Equal to the client library's connect timeout. */
 const CONNECT_TIMEOUT_MS = 3000;

@@ -2,8 +2,8 @@
  * Formats replies as redis-cli does: with types and item numbers on a terminal, and raw when redirected. Terminal
  * output has unsafe characters escaped.
  */
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import { isSafeOnTerminal, jsonBytes, showBytes } from '../text/byte-encoding.js';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import { isSafeOnTerminal, jsonBytes, showBytes } from '../text/byte-encoding.ts';
 
 type Collection = Extract<Reply, { items: unknown } | { pairs: unknown }>;
 

@@ -1,9 +1,9 @@
 /** Shows the messages of SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE or MONITOR until the user interrupts it. */
-import { definite, KvError } from '../../src/base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import type { Reply } from '../../src/wire/resp/reply-reader.js';
-import type { Session } from '../session.js';
-import { openSessionRedis } from './open.js';
+import { definite, KvError } from '../../src/base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import type { Reply } from '../../src/wire/resp/reply-reader.ts';
+import type { Session } from '../session.ts';
+import { openSessionRedis } from './open.ts';
 
 interface Following {
   readonly resp3: boolean;

@@ -1,7 +1,7 @@
 /** Builds a command's syntax line from its entry in the command table, in the style of the Redis documentation. */
 
-import type { KnownCommand } from '../../src/gateway/redis/catalog/command.js';
-import type { ArgumentDoc } from '../../src/ops/syntax.js';
+import type { KnownCommand } from '../../src/gateway/redis/catalog/command.ts';
+import type { ArgumentDoc } from '../../src/ops/syntax.ts';
 
 /**
  * For example `SET key value [EX seconds | PX milliseconds]`. Keywords are upper case, `[…]` is optional, `<… | …>` is

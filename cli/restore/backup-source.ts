@@ -6,9 +6,9 @@ import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Session } from '../session.js';
-import { fileError } from '../system-error.js';
-import { UsageError } from '../usage-error.js';
+import type { Session } from '../session.ts';
+import { fileError } from '../system-error.ts';
+import { UsageError } from '../usage-error.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 

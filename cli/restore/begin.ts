@@ -1,13 +1,13 @@
 /** Decides whether a restore may start or resume, advances the cluster's clocks, and takes over the restore marker. */
 
-import { equalBytes } from '../../src/base/bytes.js';
-import { showStoredKey } from '../../src/base/databases.js';
-import { KvError } from '../../src/base/errors.js';
-import type { Marker } from '../../src/wire/requests/backup.js';
-import type { BackupHeader } from '../backup/layout.js';
-import { shortKey } from '../text/byte-encoding.js';
-import { UsageError } from '../usage-error.js';
-import type { StepSender } from './step-sender.js';
+import { equalBytes } from '../../src/base/bytes.ts';
+import { showStoredKey } from '../../src/base/databases.ts';
+import { KvError } from '../../src/base/errors.ts';
+import type { Marker } from '../../src/wire/requests/backup.ts';
+import type { BackupHeader } from '../backup/layout.ts';
+import { shortKey } from '../text/byte-encoding.ts';
+import { UsageError } from '../usage-error.ts';
+import type { StepSender } from './step-sender.ts';
 
 export interface RestorePlan {
   readonly header: Pick<BackupHeader, 'id' | 'takenAtMs' | 'redisBehavior'>;

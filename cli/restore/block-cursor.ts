@@ -1,8 +1,8 @@
 /** Reads the blocks of a backup by number. Going back reads the file from its start, which only a failed upload needs. */
-import { definite } from '../../src/base/errors.js';
-import { encodeValue } from '../../src/collections/collection.js';
-import type { BackupRecord } from '../../src/wire/backup-records.js';
-import { UsageError } from '../usage-error.js';
+import { definite } from '../../src/base/errors.ts';
+import { encodeValue } from '../../src/collections/collection.ts';
+import type { BackupRecord } from '../../src/wire/backup-records.ts';
+import { UsageError } from '../usage-error.ts';
 
 type Block = { readonly records: readonly BackupRecord[] };
 

@@ -7,19 +7,19 @@
  */
 
 import { setMaxListeners } from 'node:events';
-import { copyBytes, equalBytes } from '../../src/base/bytes.js';
-import { isUnderPrefix } from '../../src/base/databases.js';
-import { definite, KvError } from '../../src/base/errors.js';
-import { REDIS_BEHAVIOR_SETTING } from '../../src/base/redis-version.js';
-import { FUNCTIONS_KEY, isSystemKey, SETTINGS_KEY, USERS_KEY } from '../../src/base/system-keys.js';
-import { encodeValue } from '../../src/collections/collection.js';
-import { type BackupRecord, packRecords } from '../../src/wire/backup-records.js';
-import { RESTORE_SETTLE_MS, restoreTimeMax } from '../../src/wire/restore-timing.js';
-import { pause } from '../session.js';
-import { InFlight } from '../transfer/in-flight.js';
-import { type Begun, beginRestore, type RestorePlan } from './begin.js';
-import { BlockCursor, type Blocks } from './block-cursor.js';
-import { malformedReply, type SenderOptions, StepSender } from './step-sender.js';
+import { copyBytes, equalBytes } from '../../src/base/bytes.ts';
+import { isUnderPrefix } from '../../src/base/databases.ts';
+import { definite, KvError } from '../../src/base/errors.ts';
+import { REDIS_BEHAVIOR_SETTING } from '../../src/base/redis-version.ts';
+import { FUNCTIONS_KEY, isSystemKey, SETTINGS_KEY, USERS_KEY } from '../../src/base/system-keys.ts';
+import { encodeValue } from '../../src/collections/collection.ts';
+import { type BackupRecord, packRecords } from '../../src/wire/backup-records.ts';
+import { RESTORE_SETTLE_MS, restoreTimeMax } from '../../src/wire/restore-timing.ts';
+import { pause } from '../session.ts';
+import { InFlight } from '../transfer/in-flight.ts';
+import { type Begun, beginRestore, type RestorePlan } from './begin.ts';
+import { BlockCursor, type Blocks } from './block-cursor.ts';
+import { malformedReply, type SenderOptions, StepSender } from './step-sender.ts';
 
 /** The system records besides the users. The settings come last, because they may start eviction or notifications. */
 export const SYSTEM_PARTS = ['functions', 'settings'] as const;

@@ -1,18 +1,18 @@
 /** Sends the steps of a restore, and repeats each until it succeeds or a deadline passes. Every step is safe to repeat. */
 
-import { definite, type ErrorCode, KvError } from '../../src/base/errors.js';
-import type { Parts } from '../../src/client/parts.js';
-import { encodeValue } from '../../src/collections/collection.js';
-import { decodePart } from '../../src/collections/parts.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { BackupRecord } from '../../src/wire/backup-records.js';
-import { RESTORE_RPC } from '../../src/wire/requests/backup.js';
-import { type RequestOf, type StepReply, stepOf } from '../../src/wire/requests/client-rpc.js';
-import type { RestorePosition } from '../../src/wire/requests/parts.js';
-import { parse } from '../../src/wire/schema.js';
-import type { CliClient } from '../client.js';
-import { pause } from '../session.js';
-import { backoffMs, isTransient } from '../transfer/retry.js';
+import { definite, type ErrorCode, KvError } from '../../src/base/errors.ts';
+import type { Parts } from '../../src/client/parts.ts';
+import { encodeValue } from '../../src/collections/collection.ts';
+import { decodePart } from '../../src/collections/parts.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { BackupRecord } from '../../src/wire/backup-records.ts';
+import { RESTORE_RPC } from '../../src/wire/requests/backup.ts';
+import { type RequestOf, type StepReply, stepOf } from '../../src/wire/requests/client-rpc.ts';
+import type { RestorePosition } from '../../src/wire/requests/parts.ts';
+import { parse } from '../../src/wire/schema.ts';
+import type { CliClient } from '../client.ts';
+import { pause } from '../session.ts';
+import { backoffMs, isTransient } from '../transfer/retry.ts';
 
 export interface SenderOptions {
   readonly client: Pick<CliClient, 'restoreStep' | 'writeParts'>;

@@ -1,7 +1,7 @@
 /** The texts of a load report that kvcli and the console share. Whatever a client has chosen is escaped. */
-import type { Attribution, TopReport } from '../../src/base/load-report.js';
-import { formatCount } from '../../src/base/quantity.js';
-import { escapeBytes } from './byte-encoding.js';
+import type { Attribution, TopReport } from '../../src/base/load-report.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import { escapeBytes } from './byte-encoding.ts';
 
 const SHA_SHOWN = 12;
 const encoder = new TextEncoder();

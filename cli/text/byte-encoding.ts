@@ -3,12 +3,12 @@
  * encoding them losslessly in JSON.
  */
 
-import { escapeControls, UNSAFE } from '../../src/base/terminal-text.js';
-import { fromBase64, textOf, utf8Of } from '../../src/base/text-bytes.js';
-import { UsageError } from '../usage-error.js';
+import { escapeControls, UNSAFE } from '../../src/base/terminal-text.ts';
+import { fromBase64, textOf, utf8Of } from '../../src/base/text-bytes.ts';
+import { UsageError } from '../usage-error.ts';
 
-export { showJson } from '../../src/base/terminal-text.js';
-export { fromBase64, jsonBytes, textOf, utf8Of } from '../../src/base/text-bytes.js';
+export { showJson } from '../../src/base/terminal-text.ts';
+export { fromBase64, jsonBytes, textOf, utf8Of } from '../../src/base/text-bytes.ts';
 
 export type ByteEncoding = 'text' | 'hex' | 'base64';
 

@@ -1,6 +1,6 @@
 /** Parses duration options such as `90`, `10s`, `5m` and `1.5h`. */
-import { durationMs } from '../../src/base/duration.js';
-import { UsageError } from '../usage-error.js';
+import { durationMs } from '../../src/base/duration.ts';
+import { UsageError } from '../usage-error.ts';
 
 /**
  * Returns milliseconds, at least 1. `bareUnit` applies to a number without a unit; `what` names the option in the

@@ -1,5 +1,5 @@
 /** The Sentinel settings of common Redis clients, as the deployment files and `cli/docs/failover.md` show them. */
-import { splitAddress } from '../../src/ports/network.js';
+import { splitAddress } from '../../src/ports/network.ts';
 
 /** Enough to find the cluster while a node is down, and short enough to read. */
 const SENTINELS_MAX = 3;

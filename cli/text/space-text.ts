@@ -1,6 +1,6 @@
 /** The parts of a space report as text, and its change since an earlier one, for `kvcli du` and the console. */
-import { formatBytes, formatCount, formatShare, plural } from '../../src/base/quantity.js';
-import type { SpaceReport, SpaceRow, SpaceUsage } from '../../src/wire/requests/space.js';
+import { formatBytes, formatCount, formatShare, plural } from '../../src/base/quantity.ts';
+import type { SpaceReport, SpaceRow, SpaceUsage } from '../../src/wire/requests/space.ts';
 
 export interface Growth {
   readonly keys: number;

@@ -1,8 +1,8 @@
 /** Formats a value of any type. */
-import type { Collection } from '../../src/collections/collection.js';
-import { printableJson, valueJson } from '../../src/collections/json.js';
-import type { TypedValue } from '../client.js';
-import { type ByteEncoding, showBytes, showJson } from './byte-encoding.js';
+import type { Collection } from '../../src/collections/collection.ts';
+import { printableJson, valueJson } from '../../src/collections/json.ts';
+import type { TypedValue } from '../client.ts';
+import { type ByteEncoding, showBytes, showJson } from './byte-encoding.ts';
 
 export const TOO_LARGE_TEXT = '(too large to show here; use "kvcli get")';
 

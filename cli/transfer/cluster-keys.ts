@@ -1,10 +1,10 @@
 /** What the imports and the export share: access to keys of any type in any database, and its retries. */
-import { storedKey } from '../../src/base/databases.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import type { ScanOptions } from '../../src/client/index.js';
-import type { ScanEntry } from '../client.js';
-import { pause, readOptions, type Session } from '../session.js';
-import { backoffMs, isTransient } from './retry.js';
+import { storedKey } from '../../src/base/databases.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import type { ScanOptions } from '../../src/client/index.ts';
+import type { ScanEntry } from '../client.ts';
+import { pause, readOptions, type Session } from '../session.ts';
+import { backoffMs, isTransient } from './retry.ts';
 
 export interface Retries {
   /** The maximum number of attempts. */

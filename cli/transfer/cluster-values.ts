@@ -1,17 +1,17 @@
 /** Reads and writes whole values of any size. A large collection travels in parts. */
 
-import { definite, KvError } from '../../src/base/errors.js';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { formatCount } from '../../src/base/quantity.js';
-import type { SetOptions } from '../../src/client/index.js';
-import type { CollectionParts } from '../../src/client/parts.js';
-import type { IdTrace } from '../../src/client/transport/request.js';
-import type { Value } from '../../src/collections/collection.js';
-import { PART_HEADER_BYTES } from '../../src/collections/parts.js';
-import type { Version } from '../../src/version/version.js';
-import type { AnyEntry, CliClient, RequestOptions, TypedValue } from '../client.js';
-import type { OnBytes } from '../output/large-values.js';
-import { type Session, writeOptions } from '../session.js';
+import { definite, KvError } from '../../src/base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { formatCount } from '../../src/base/quantity.ts';
+import type { SetOptions } from '../../src/client/index.ts';
+import type { CollectionParts } from '../../src/client/parts.ts';
+import type { IdTrace } from '../../src/client/transport/request.ts';
+import type { Value } from '../../src/collections/collection.ts';
+import { PART_HEADER_BYTES } from '../../src/collections/parts.ts';
+import type { Version } from '../../src/version/version.ts';
+import type { AnyEntry, CliClient, RequestOptions, TypedValue } from '../client.ts';
+import type { OnBytes } from '../output/large-values.ts';
+import { type Session, writeOptions } from '../session.ts';
 import {
   type AnyCollection,
   type AnyValue,
@@ -19,7 +19,7 @@ import {
   inMemory,
   isTimed,
   SpooledCollection,
-} from './large/spooled-collection.js';
+} from './large/spooled-collection.ts';
 
 /** One version of a key. Its value must be passed to `closeValue`. */
 export interface WholeEntry extends Pick<AnyEntry, 'version' | 'expiresAtMs'> {

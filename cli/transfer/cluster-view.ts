@@ -1,11 +1,11 @@
 /** What the user's access rules hide from a scan of the cluster, which omits such keys silently. */
-import { storedKey } from '../../src/base/databases.js';
-import { KvError } from '../../src/base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import type { CountOptions } from '../../src/client/index.js';
-import { readOptions, type Session } from '../session.js';
-import { UsageError } from '../usage-error.js';
-import { withAttempts } from './cluster-keys.js';
+import { storedKey } from '../../src/base/databases.ts';
+import { KvError } from '../../src/base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import type { CountOptions } from '../../src/client/index.ts';
+import { readOptions, type Session } from '../session.ts';
+import { UsageError } from '../usage-error.ts';
+import { withAttempts } from './cluster-keys.ts';
 
 /** For the last line of a run whose view was filtered. */
 export const FILTERED = 'only the keys that the user may read';

@@ -3,14 +3,14 @@
  * not used again until that write can no longer take effect. Each write is also bounded in its version time, or conditional on what
  * the key held, which limits what it can replace if it outlives a failed run.
  */
-import { latin1 } from '../../src/base/bytes.js';
-import { assert, indefinite, KvError } from '../../src/base/errors.js';
-import type { IdTrace } from '../../src/client/transport/request.js';
-import type { Version } from '../../src/version/version.js';
-import type { CliClient, RequestOptions } from '../client.js';
-import type { OnBytes } from '../output/large-values.js';
-import { type Session, writeOptions } from '../session.js';
-import { hasCode, storeValue, type ValueWrite } from './cluster-values.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { assert, indefinite, KvError } from '../../src/base/errors.ts';
+import type { IdTrace } from '../../src/client/transport/request.ts';
+import type { Version } from '../../src/version/version.ts';
+import type { CliClient, RequestOptions } from '../client.ts';
+import type { OnBytes } from '../output/large-values.ts';
+import { type Session, writeOptions } from '../session.ts';
+import { hasCode, storeValue, type ValueWrite } from './cluster-values.ts';
 
 type Condition = ValueWrite['if'];
 type Expiry = Pick<ValueWrite, 'ttlMs' | 'expiresAtMs'>;

@@ -2,10 +2,10 @@
  * Formats records as CSV or TSV rows (RFC 4180). Text that a spreadsheet would evaluate as a formula is prefixed with an
  * apostrophe, which an import with the same columns removes. Bytes that are not UTF-8 go in the base64 columns.
  */
-import { assert } from '../../src/base/errors.js';
-import { textOf } from '../../src/base/text-bytes.js';
-import { isCollection } from '../../src/collections/collection.js';
-import type { RecordLine } from './record-line.js';
+import { assert } from '../../src/base/errors.ts';
+import { textOf } from '../../src/base/text-bytes.ts';
+import { isCollection } from '../../src/collections/collection.ts';
+import type { RecordLine } from './record-line.ts';
 
 export const EXPORT_HEADER = ['key', 'value', 'expiresAt', 'keyBase64', 'valueBase64'] as const;
 

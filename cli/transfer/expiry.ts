@@ -2,8 +2,8 @@
  * Parses the expiry times of an import file. It does not use `Date.parse`, which reads 31 February as 3 March and
  * guesses at formats that it does not know.
  */
-import { EXPIRY_MS_MAX, FIELD_DEADLINE_MS_MAX, TIMESTAMP_MS_MIN } from '../../src/base/limits.js';
-import { MalformedLine } from './malformed-line.js';
+import { EXPIRY_MS_MAX, FIELD_DEADLINE_MS_MAX, TIMESTAMP_MS_MIN } from '../../src/base/limits.ts';
+import { MalformedLine } from './malformed-line.ts';
 
 /** Spreadsheets count days since 1900. */
 const DAY_NUMBER_MAX = 100_000;

@@ -1,7 +1,7 @@
 /** The file formats of `kvcli export`, and the choice of one from the file name. */
-import { UsageError } from '../usage-error.js';
-import { EXPORT_HEADER, formatRecordRow, formatRow } from './csv-row.js';
-import { formatRecord, type RecordLine } from './record-line.js';
+import { UsageError } from '../usage-error.ts';
+import { EXPORT_HEADER, formatRecordRow, formatRow } from './csv-row.ts';
+import { formatRecord, type RecordLine } from './record-line.ts';
 
 export const EXPORT_FORMATS = ['jsonl', 'csv', 'tsv'] as const;
 export type ExportFormat = (typeof EXPORT_FORMATS)[number];

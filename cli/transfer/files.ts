@@ -7,9 +7,9 @@ import { createReadStream, type ReadStream, type Stats } from 'node:fs';
 import { type FileHandle, open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isatty } from 'node:tty';
-import { syncDirectory } from '../../src/os/durable-directory.js';
-import { filterOutput } from '../output/terminal-filter.js';
-import { fileError, systemCode } from '../system-error.js';
+import { syncDirectory } from '../../src/os/durable-directory.ts';
+import { filterOutput } from '../output/terminal-filter.ts';
+import { fileError, systemCode } from '../system-error.ts';
 
 /** These files hold users' data, and a backup also their password hashes. */
 const PRIVATE = 0o600;

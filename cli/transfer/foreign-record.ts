@@ -3,8 +3,8 @@
  * those fields would store the wrong data. Such a record is refused, not decoded: scripts often decode a dump but keep
  * its fields, and plain text such as `test` or `/app` is valid base64 too.
  */
-import { fromBase64 } from '../text/byte-encoding.js';
-import { lettersOf, quoted } from './record-fields.js';
+import { fromBase64 } from '../text/byte-encoding.ts';
+import { lettersOf, quoted } from './record-fields.ts';
 
 /** A field or column that is not a record field. */
 export type OtherField = readonly [name: string, content: unknown];

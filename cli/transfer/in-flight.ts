@@ -2,7 +2,7 @@
  * Limits the number and total size of concurrent tasks, and runs tasks with the same key one at a time in arrival
  * order. As a result, the last line for a key wins, and memory use is independent of the file size.
  */
-import { latin1 } from '../../src/base/bytes.js';
+import { latin1 } from '../../src/base/bytes.ts';
 
 export interface InFlightLimits {
   readonly tasksMax: number;

@@ -1,8 +1,8 @@
 /** What an import does with the keys that have a lease in etcd. A dump lacks their TTL, so the user decides. */
-import { durationMs, formatDuration } from '../../src/base/duration.js';
-import { plural } from '../../src/base/quantity.js';
-import { UsageError } from '../usage-error.js';
-import type { Lease } from './input/item.js';
+import { durationMs, formatDuration } from '../../src/base/duration.ts';
+import { plural } from '../../src/base/quantity.ts';
+import { UsageError } from '../usage-error.ts';
+import type { Lease } from './input/item.ts';
 
 /** A TTL counts from the time at which each key is imported, so that none expires while it waits for its turn. */
 export type LeasePolicy = 'skip' | 'permanent' | { readonly ttlMs: number };

@@ -23,10 +23,10 @@
  * Files from other programs have fields named `type` and `db` too, which mean something else. So `type` counts only beside
  * a collection's array or object or beside a `db`, and `db` only beside such a `type`.
  */
-import { DATABASE_COUNT } from '../../src/base/databases.js';
-import { messageOf } from '../../src/base/errors.js';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { formatCount } from '../../src/base/quantity.js';
+import { DATABASE_COUNT } from '../../src/base/databases.ts';
+import { messageOf } from '../../src/base/errors.ts';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { formatCount } from '../../src/base/quantity.ts';
 import {
   type Collection,
   type CollectionType,
@@ -35,15 +35,15 @@ import {
   VALUE_TYPES,
   type Value,
   type ValueType,
-} from '../../src/collections/collection.js';
-import { collectionFromJson, valueJson } from '../../src/collections/json.js';
-import { fragmentFromJson } from '../../src/collections/stream/from-json.js';
-import { fromBase64, jsonBytes, showJson, textOf, utf8Of } from '../text/byte-encoding.js';
-import { parseExpiry, parseFieldExpiries } from './expiry.js';
-import { type OtherField, objectionToRecord } from './foreign-record.js';
-import { type AnyValue, rowCount, SpooledCollection } from './large/spooled-collection.js';
-import { MalformedLine } from './malformed-line.js';
-import { fieldOf, lettersOf, objectionTo, quoted, RECORD_FIELDS } from './record-fields.js';
+} from '../../src/collections/collection.ts';
+import { collectionFromJson, valueJson } from '../../src/collections/json.ts';
+import { fragmentFromJson } from '../../src/collections/stream/from-json.ts';
+import { fromBase64, jsonBytes, showJson, textOf, utf8Of } from '../text/byte-encoding.ts';
+import { parseExpiry, parseFieldExpiries } from './expiry.ts';
+import { type OtherField, objectionToRecord } from './foreign-record.ts';
+import { type AnyValue, rowCount, SpooledCollection } from './large/spooled-collection.ts';
+import { MalformedLine } from './malformed-line.ts';
+import { fieldOf, lettersOf, objectionTo, quoted, RECORD_FIELDS } from './record-fields.ts';
 
 export interface RecordLine {
   readonly key: Uint8Array;

@@ -1,5 +1,5 @@
 /** The wall clock of a server, as estimated from the times in its replies. The estimate lags by a reply's time in transit. */
-import type { Clock } from '../../src/ports/clock.js';
+import type { Clock } from '../../src/ports/clock.ts';
 
 /** The allowance for that lag, and for the differences between the nodes of a cluster. */
 export const CLOCK_ERROR_MS = 1000;

@@ -1,5 +1,5 @@
 /** The retry policy of import and export, which outlasts the client's own retries within one timeout. */
-import { KvError } from '../../src/base/errors.js';
+import { KvError } from '../../src/base/errors.ts';
 
 /** After this many consecutive failures the cluster is assumed to be down. Continuing could take hours. */
 export const CONSECUTIVE_FAILURES_MAX = 1000;

@@ -1,5 +1,5 @@
 /** The events of a cluster's history, as `kvcli events`, `/v1/events` and the console show them. */
-import type { MissingMember } from './load-report.js';
+import type { MissingMember } from './load-report.ts';
 
 /** A log line whose field `event` has one of these values also enters the node's history. */
 export const EVENT_KINDS = [

@@ -1,5 +1,5 @@
 /** What is wrong with a cluster, as `kvcli status`, `kvcli health`, `/v1/overview` and the web console show it. */
-import { formatDuration } from './duration.js';
+import { formatDuration } from './duration.ts';
 
 /** `critical`: requests fail, or will without action. `notice`: it ends by itself, or may be intended. The worst comes first. */
 export const CONDITION_SEVERITIES = ['critical', 'warning', 'notice'] as const;

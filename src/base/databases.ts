@@ -4,9 +4,9 @@
  *
  * Every byte string was a legal key before databases existed, so the prefix is 0xfe and seven random bytes.
  */
-import { hasPrefix } from './bytes.js';
-import { definite, type KvError } from './errors.js';
-import { KEY_BYTES_MAX, keyLengthProblem } from './limits.js';
+import { hasPrefix } from './bytes.ts';
+import { definite, type KvError } from './errors.ts';
+import { KEY_BYTES_MAX, keyLengthProblem } from './limits.ts';
 
 export const DATABASE_COUNT = 16;
 

@@ -1,5 +1,5 @@
 /** Parses and formats durations such as `90`, `500ms`, `10s`, `5m`, `1.5h`, `1d` and `1h30m`. */
-import { plural } from './quantity.js';
+import { plural } from './quantity.ts';
 
 const UNIT_MS = new Map([
   ['ms', 1],

@@ -2,7 +2,7 @@
  * The errors reported to clients, peers and operators. Each has a stable `code` and a `definite` flag, which separates
  * "did not happen" from "may have taken effect" (the distinction that Maelstrom makes).
  */
-import { REASONS, type Reason, reasonOf } from './error-reasons.js';
+import { REASONS, type Reason, reasonOf } from './error-reasons.ts';
 
 /**
  * Stable error codes. A code is never renamed or reused.

@@ -5,7 +5,7 @@
  * into *segments*, whose elements match one byte each. The first and the last segment have fixed positions, and each of the
  * others takes its leftmost match, so no choice is ever revised. A match takes O(text length × ⌈longest segment / 32⌉).
  */
-import { SCANNED_BYTES_PER_STEP, spend, spendAfterwards } from './work-meter.js';
+import { SCANNED_BYTES_PER_STEP, spend, spendAfterwards } from './work-meter.ts';
 
 const STAR = 0x2a;
 const QUESTION = 0x3f;

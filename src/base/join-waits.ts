@@ -1,6 +1,6 @@
 /** The nodes that a node outside a cluster is waiting for, in order to form or join one. */
-import { reasonIn } from './network-errors.js';
-import type { Reported } from './template.js';
+import { reasonIn } from './network-errors.ts';
+import type { Reported } from './template.ts';
 
 export interface JoinWait {
   readonly address: string;

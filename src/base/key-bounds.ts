@@ -1,6 +1,6 @@
 /** The start key of a listing, expressed through its bounds. */
-import { compareBytes, latin1, latin1Bytes } from './bytes.js';
-import { boundaryPast } from './key-range.js';
+import { compareBytes, latin1, latin1Bytes } from './bytes.ts';
+import { boundaryPast } from './key-range.ts';
 
 interface Bounds {
   readonly from?: Uint8Array | undefined;

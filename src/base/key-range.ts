@@ -2,8 +2,8 @@
  * Key order, and ranges in it. A *position* is a database's number and then a user key, one character per byte, so that positions
  * compare as strings. Unlike a stored prefix, a range within one database can match neither another database nor a system key.
  */
-import { latin1, latin1Bytes, writeLatin1 } from './bytes.js';
-import { DATABASE_PREFIX_BYTES, databaseOf, storedKey } from './databases.js';
+import { latin1, latin1Bytes, writeLatin1 } from './bytes.ts';
+import { DATABASE_PREFIX_BYTES, databaseOf, storedKey } from './databases.ts';
 
 /** Includes `from`, and excludes `to`. It is empty unless `from < to`. */
 export interface KeyRange {

@@ -4,7 +4,7 @@
  * The window narrows under load: a request rejected with BUSY is retried when another one ends, and fails only if no
  * other is running.
  */
-import { KvError } from './errors.js';
+import { KvError } from './errors.ts';
 
 /** The usual number of concurrent requests for one command. */
 export const PARALLEL = 64;

@@ -1,5 +1,5 @@
 /** Limits shared by nodes and clients. Sizes are in bytes. */
-import { definite, type KvError } from './errors.js';
+import { definite, type KvError } from './errors.ts';
 
 /** Longest key; the wire's u16 would allow more, but long keys are almost always a mistake. */
 export const KEY_BYTES_MAX = 8192;

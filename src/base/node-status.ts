@@ -10,8 +10,8 @@ import {
   newCounters,
   REQUEST_COUNTERS,
   WORK_COUNTERS,
-} from './counters.js';
-import { conform, nullable, optional, type Reported } from './template.js';
+} from './counters.ts';
+import { conform, nullable, optional, type Reported } from './template.ts';
 
 const NUMBER_OR_NULL = nullable<number>(0);
 const RECURRENCE = { count: 0, sinceMs: 0 };

@@ -2,7 +2,7 @@
  * The bodies of `/v1/overview` and `/v1/overview/links`, shared by the node and the web console. This file imports
  * nothing, so that the console can use it.
  */
-import type { Condition } from './condition.js';
+import type { Condition } from './condition.ts';
 
 /** The cluster's health, members and traffic, as one node sees them. */
 export interface Overview {

@@ -2,7 +2,7 @@
  * The format of a file with a password, a cluster secret or a backup key: text with one entry per line. The first two
  * kinds have two entries during a rotation. No problem that is reported here quotes the file.
  */
-import { textOf } from './text-bytes.js';
+import { textOf } from './text-bytes.ts';
 
 export type SecretKind = 'password' | 'cluster secret' | 'backup key';
 

@@ -5,7 +5,7 @@
  * Every byte string was a legal key before this keyspace existed, so its prefix is 0xff and 15 random bytes, which no
  * stored key can be expected to start with.
  */
-import { hasPrefix, latin1Bytes } from './bytes.js';
+import { hasPrefix, latin1Bytes } from './bytes.ts';
 
 const PREFIX = Uint8Array.from(Buffer.from('ffe5d0f6649d6bd9d51bacbb14f853c6', 'hex'));
 

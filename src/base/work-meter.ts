@@ -5,7 +5,7 @@
  * A meter is current only during one synchronous call, so the nodes of a process never share one. Without a meter, as in the
  * client library, spending does nothing. `scheduling/work-budget.ts` creates the meters.
  */
-import type { KvError } from './errors.js';
+import type { KvError } from './errors.ts';
 
 /** For native copies. */
 export const COPIED_BYTES_PER_STEP = 16;

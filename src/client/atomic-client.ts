@@ -3,20 +3,20 @@
  * use a majority of the key's replicas, regardless of R and W.
  */
 
-import type { BytesLike } from '../base/bytes.js';
-import type { Clock } from '../ports/clock.js';
-import type { Random } from '../ports/random.js';
-import type { Version } from '../version/version.js';
-import type { Dispatcher } from './dispatcher.js';
-import type { ExpiryWarning } from './expiry-warning.js';
-import { Election } from './leases/election.js';
-import { Lease } from './leases/lease.js';
-import type { LeasePorts } from './leases/ports.js';
-import { Renewals } from './leases/renewals.js';
-import { acquireRenewingLock, type RenewingLock } from './leases/renewing-lock.js';
-import type { AtMostOneExpiry, OneExpiry } from './options/expiry-types.js';
-import type { LeaseOptions, RenewingLockOptions } from './options/lease-options.js';
-import { checkNames } from './options/option-names.js';
+import type { BytesLike } from '../base/bytes.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Random } from '../ports/random.ts';
+import type { Version } from '../version/version.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import type { ExpiryWarning } from './expiry-warning.ts';
+import { Election } from './leases/election.ts';
+import { Lease } from './leases/lease.ts';
+import type { LeasePorts } from './leases/ports.ts';
+import { Renewals } from './leases/renewals.ts';
+import { acquireRenewingLock, type RenewingLock } from './leases/renewing-lock.ts';
+import type { AtMostOneExpiry, OneExpiry } from './options/expiry-types.ts';
+import type { LeaseOptions, RenewingLockOptions } from './options/lease-options.ts';
+import { checkNames } from './options/option-names.ts';
 import {
   type ExpireOptions,
   flagOf,
@@ -26,11 +26,11 @@ import {
   type ReplaceOptions,
   signalOf,
   timeoutOr,
-} from './options/options.js';
-import { acquireLock, type Lock, type LockPorts } from './recipes/lock.js';
-import type { NewExpiry, Updated } from './recipes/pending-update.js';
-import { newExpiryOf, onText, requireChange } from './recipes/update-arguments.js';
-import { Updates } from './recipes/updates.js';
+} from './options/options.ts';
+import { acquireLock, type Lock, type LockPorts } from './recipes/lock.ts';
+import type { NewExpiry, Updated } from './recipes/pending-update.ts';
+import { newExpiryOf, onText, requireChange } from './recipes/update-arguments.ts';
+import { Updates } from './recipes/updates.ts';
 import {
   type AtomicTarget,
   appendRequest,
@@ -46,14 +46,14 @@ import {
   replaceRequest,
   setLeasedRequest,
   sumLike,
-} from './requests/atomic-requests.js';
-import { getRequest, keyBytes } from './requests/operations.js';
-import { type Entry, readEntry, textOf } from './requests/replies.js';
-import { Pauses } from './timing/pauses.js';
-import { showKey } from './transport/errors.js';
-import type { Request } from './transport/request.js';
-import type { Settings } from './transport/settings.js';
-import { WatchClient } from './watch-client.js';
+} from './requests/atomic-requests.ts';
+import { getRequest, keyBytes } from './requests/operations.ts';
+import { type Entry, readEntry, textOf } from './requests/replies.ts';
+import { Pauses } from './timing/pauses.ts';
+import { showKey } from './transport/errors.ts';
+import type { Request } from './transport/request.ts';
+import type { Settings } from './transport/settings.ts';
+import { WatchClient } from './watch-client.ts';
 
 /** A value and its version, for {@link AtomicClient.compareAndSet}. Both are null if the key is absent. */
 export interface Versioned {

@@ -1,11 +1,11 @@
-import type { RedisBehavior } from '../base/redis-version.js';
-import { BACKUP_FLAGS } from '../wire/previous-release.js';
-import { BACKUP_RPC } from '../wire/requests/backup.js';
-import { type RequestOf, type StepReply, stepOf } from '../wire/requests/client-rpc.js';
-import type { Dispatcher } from './dispatcher.js';
-import { callRequest } from './requests/operations.js';
-import type { ClientNode } from './transport/client-node.js';
-import type { Request } from './transport/request.js';
+import type { RedisBehavior } from '../base/redis-version.ts';
+import { BACKUP_FLAGS } from '../wire/previous-release.ts';
+import { BACKUP_RPC } from '../wire/requests/backup.ts';
+import { type RequestOf, type StepReply, stepOf } from '../wire/requests/client-rpc.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import { callRequest } from './requests/operations.ts';
+import type { ClientNode } from './transport/client-node.ts';
+import type { Request } from './transport/request.ts';
 
 const BEGIN_MS_MAX = 30_000;
 /** A node may work on a page for 60 s. */

@@ -2,11 +2,11 @@
  * Runs many single-key requests under one promise. They are pipelined in a bounded window, which applies backpressure
  * to the source, so the source may be larger than memory. Nothing is atomic across keys.
  */
-import { userKey } from '../base/databases.js';
-import { definite, KvError } from '../base/errors.js';
-import type { Dispatcher } from './dispatcher.js';
-import { showKey } from './transport/errors.js';
-import type { Request, RequestSink } from './transport/request.js';
+import { userKey } from '../base/databases.ts';
+import { definite, KvError } from '../base/errors.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import { showKey } from './transport/errors.ts';
+import type { Request, RequestSink } from './transport/request.ts';
 
 /** After this many failures the rest of the source is not read. */
 export const FAILURES_MAX = 1000;

@@ -1,43 +1,43 @@
 /** The client's operations on whole collections, and how it sends the commands of `collections/`. */
 
-import type { BytesLike } from '../base/bytes.js';
-import type { Value, ValueType } from '../collections/collection.js';
-import { waitArgumentOf } from '../collections/wait-argument.js';
-import type { Clock } from '../ports/clock.js';
-import type { Random } from '../ports/random.js';
-import type { Version } from '../version/version.js';
-import type { Reply } from '../wire/resp/reply-reader.js';
-import { AtomicClient } from './atomic-client.js';
-import type { Converter } from './collections/results.js';
-import type { Dispatcher } from './dispatcher.js';
-import type { ExpiryWarning } from './expiry-warning.js';
-import { completeReply, type LongRead } from './long-replies.js';
-import type { AtMostOneExpiry } from './options/expiry-types.js';
-import type { OperationOptions, ReadOptions, SetCollectionOptions, SetOptions } from './options/options.js';
-import { expiryFields, setCollectionRequest } from './requests/atomic-requests.js';
+import type { BytesLike } from '../base/bytes.ts';
+import type { Value, ValueType } from '../collections/collection.ts';
+import { waitArgumentOf } from '../collections/wait-argument.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Random } from '../ports/random.ts';
+import type { Version } from '../version/version.ts';
+import type { Reply } from '../wire/resp/reply-reader.ts';
+import { AtomicClient } from './atomic-client.ts';
+import type { Converter } from './collections/results.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import type { ExpiryWarning } from './expiry-warning.ts';
+import { completeReply, type LongRead } from './long-replies.ts';
+import type { AtMostOneExpiry } from './options/expiry-types.ts';
+import type { OperationOptions, ReadOptions, SetCollectionOptions, SetOptions } from './options/options.ts';
+import { expiryFields, setCollectionRequest } from './requests/atomic-requests.ts';
 import {
   type Command,
   commandRequest,
   EMPTY_REPLY,
   type FirstPiece,
   isExistsError,
-} from './requests/command-request.js';
-import { collectionOf, type GivenCollection } from './requests/given-collection.js';
-import { getRequest, setRequest } from './requests/operations.js';
-import { readAnyEntry, readHeader, readType } from './requests/replies.js';
+} from './requests/command-request.ts';
+import { collectionOf, type GivenCollection } from './requests/given-collection.ts';
+import { getRequest, setRequest } from './requests/operations.ts';
+import { readAnyEntry, readHeader, readType } from './requests/replies.ts';
 import {
   type RevocableOptions,
   revocableRequest,
   revocationRequest,
   revokes,
   revokingStamp,
-} from './requests/revocable.js';
-import { limitsRequest, type StoreLimits } from './requests/store-limits.js';
-import { commitRequest } from './requests/transaction-requests.js';
-import type { AnyEntry } from './requests/typed-value.js';
-import type { IdTrace, ReplyReader } from './transport/request.js';
-import type { Settings } from './transport/settings.js';
-import { Waits } from './waits.js';
+} from './requests/revocable.ts';
+import { limitsRequest, type StoreLimits } from './requests/store-limits.ts';
+import { commitRequest } from './requests/transaction-requests.ts';
+import type { AnyEntry } from './requests/typed-value.ts';
+import type { IdTrace, ReplyReader } from './transport/request.ts';
+import type { Settings } from './transport/settings.ts';
+import { Waits } from './waits.ts';
 
 const NONE = {};
 /** How often a read starts over after losing the rest of a long reply. */

@@ -11,17 +11,17 @@
  * A successful request allocates only its promise, its `Request` and its bytes. It needs no timer of its own.
  */
 
-import { readU64 } from '../base/bytes.js';
-import { assert, definite, type KvError } from '../base/errors.js';
-import type { Clock } from '../ports/clock.js';
-import type { Random } from '../ports/random.js';
-import { type Body, frameBody } from '../wire/body.js';
-import type { Frame } from '../wire/frame.js';
-import { BLOCK, CHANGE, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.js';
-import { enterDatabase } from './requests/database.js';
-import { AbortWatch } from './timing/abort-watch.js';
-import { Alarm } from './timing/alarm.js';
-import type { ClientConnection, ClientNode, NodeListener } from './transport/client-node.js';
+import { readU64 } from '../base/bytes.ts';
+import { assert, definite, type KvError } from '../base/errors.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Random } from '../ports/random.ts';
+import { type Body, frameBody } from '../wire/body.ts';
+import type { Frame } from '../wire/frame.ts';
+import { BLOCK, CHANGE, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
+import { enterDatabase } from './requests/database.ts';
+import { AbortWatch } from './timing/abort-watch.ts';
+import { Alarm } from './timing/alarm.ts';
+import type { ClientConnection, ClientNode, NodeListener } from './transport/client-node.ts';
 import {
   abortedError,
   closedError,
@@ -34,25 +34,25 @@ import {
   timeoutError,
   unreachableError,
   withEarlierDoubt,
-} from './transport/errors.js';
-import { failoverAt } from './transport/failover.js';
-import type { Welcome } from './transport/node-connection.js';
-import type { NodePool } from './transport/node-pool.js';
-import type { Request } from './transport/request.js';
-import { assignBound, lastAttemptMs, NO_BOUND, RequestIds } from './transport/request-ids.js';
-import { REQUESTS_MAX, RequestTable, SHARED_REQUESTS_MAX } from './transport/request-table.js';
-import { writeRequest } from './transport/request-writer.js';
+} from './transport/errors.ts';
+import { failoverAt } from './transport/failover.ts';
+import type { Welcome } from './transport/node-connection.ts';
+import type { NodePool } from './transport/node-pool.ts';
+import type { Request } from './transport/request.ts';
+import { assignBound, lastAttemptMs, NO_BOUND, RequestIds } from './transport/request-ids.ts';
+import { REQUESTS_MAX, RequestTable, SHARED_REQUESTS_MAX } from './transport/request-table.ts';
+import { writeRequest } from './transport/request-writer.ts';
 import {
   isRefusal,
   mayRetry,
   RELOGIN_DELAY_MS_MAX,
   retryDelayMs,
   suggestsStaleRing,
-} from './transport/retry.js';
-import type { Settings } from './transport/settings.js';
-import { SlowNode } from './transport/slow-node.js';
-import { Timeouts } from './transport/timeouts.js';
-import { WaitQueue } from './transport/wait-queue.js';
+} from './transport/retry.ts';
+import type { Settings } from './transport/settings.ts';
+import { SlowNode } from './transport/slow-node.ts';
+import { Timeouts } from './transport/timeouts.ts';
+import { WaitQueue } from './transport/wait-queue.ts';
 
 /** The most requests that wait for a transaction outside the window. A node reads up to 4096 from one connection. */
 const ASIDE_MAX = 2048;

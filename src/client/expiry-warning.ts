@@ -2,7 +2,7 @@
  * Warns of an `expiresAtMs` that was probably given in seconds. It is a valid time in the past, so the write succeeds and
  * the key is gone. It is not an error, because programs may pass such a time to expire a key on purpose.
  */
-import { TIMESTAMP_MS_MIN } from '../base/limits.js';
+import { TIMESTAMP_MS_MIN } from '../base/limits.ts';
 
 export class ExpiryWarning {
   /** Cleared by the first warning, so that a loop does not flood the log. */

@@ -9,41 +9,41 @@
  * await kv.close();
  * ```
  */
-import { emitProcessWarning } from '../os/process-warning.js';
-import { SystemClock } from '../os/system-clock.js';
-import { systemRandom } from '../os/system-random.js';
-import { TcpNetwork } from '../os/tcp-network.js';
-import { loadKeyHasher } from '../ring/hash.js';
-import { type KvClient, openClient } from './kv-client.js';
-import type { ConnectOptions } from './options/options.js';
-import { resolveTarget } from './options/target.js';
-import { tlsOf } from './options/tls-option.js';
+import { emitProcessWarning } from '../os/process-warning.ts';
+import { SystemClock } from '../os/system-clock.ts';
+import { systemRandom } from '../os/system-random.ts';
+import { TcpNetwork } from '../os/tcp-network.ts';
+import { loadKeyHasher } from '../ring/hash.ts';
+import { type KvClient, openClient } from './kv-client.ts';
+import type { ConnectOptions } from './options/options.ts';
+import { resolveTarget } from './options/target.ts';
+import { tlsOf } from './options/tls-option.ts';
 
-export type { BytesLike } from '../base/bytes.js';
-export { type ErrorCode, KvError } from '../base/errors.js';
-export type { Collection, CollectionType, ValueType } from '../collections/collection.js';
-export type { CollectionContents, CollectionJson } from '../collections/json.js';
-export type { StreamContents } from '../collections/stream/to-json.js';
-export type { ChangePlan, MemberPlan } from '../membership/changes/change-plan.js';
-export type { ClusterConfig, Member } from '../membership/config/cluster-config.js';
-export { formatVersion, type Version } from '../version/version.js';
-export type { Versioned } from './atomic-client.js';
-export { type KeyFailure, KvBatchError } from './batch.js';
-export type { Elements, ExpiryOptions } from './collections/arguments.js';
-export type { CommandArguments } from './collections/command-methods.js';
-export type { ElementScanOptions } from './collections/element-scan.js';
+export type { BytesLike } from '../base/bytes.ts';
+export { type ErrorCode, KvError } from '../base/errors.ts';
+export type { Collection, CollectionType, ValueType } from '../collections/collection.ts';
+export type { CollectionContents, CollectionJson } from '../collections/json.ts';
+export type { StreamContents } from '../collections/stream/to-json.ts';
+export type { ChangePlan, MemberPlan } from '../membership/changes/change-plan.ts';
+export type { ClusterConfig, Member } from '../membership/config/cluster-config.ts';
+export { formatVersion, type Version } from '../version/version.ts';
+export type { Versioned } from './atomic-client.ts';
+export { type KeyFailure, KvBatchError } from './batch.ts';
+export type { Elements, ExpiryOptions } from './collections/arguments.ts';
+export type { CommandArguments } from './collections/command-methods.ts';
+export type { ElementScanOptions } from './collections/element-scan.ts';
 export type {
   FieldExpiryOptions,
   HashExpireOptions,
   HashSetExpiringOptions,
-} from './collections/field-commands.js';
-export type { HashFields } from './collections/hash-methods.js';
+} from './collections/field-commands.ts';
+export type { HashFields } from './collections/hash-methods.ts';
 export type {
   ListDeleteOptions,
   ListEnd,
   ListEndOptions,
   ListPopOptions,
-} from './collections/list-methods.js';
+} from './collections/list-methods.ts';
 export type {
   MemberScores,
   OrderOptions,
@@ -51,8 +51,8 @@ export type {
   ScoreRangeOptions,
   SortedSetAddOptions,
   SortedSetPopOptions,
-} from './collections/sorted-set-commands.js';
-export type { ScoredMember } from './collections/sorted-set-methods.js';
+} from './collections/sorted-set-commands.ts';
+export type { ScoredMember } from './collections/sorted-set-methods.ts';
 export type {
   StreamAddOptions,
   StreamClaimOptions,
@@ -62,32 +62,32 @@ export type {
   StreamRangeOptions,
   StreamReadOptions,
   StreamTrimOptions,
-} from './collections/stream-commands.js';
+} from './collections/stream-commands.ts';
 export type {
   ClaimedEntries,
   PendingEntry,
   StreamBufferEntry,
   StreamEntry,
-} from './collections/stream-results.js';
-export type { WaitOptions } from './collections/waiting.js';
-export type { FiniteIterator } from './finite-iterator.js';
-export type { KvClient } from './kv-client.js';
-export type { Election, Leader } from './leases/election.js';
-export type { Lease } from './leases/lease.js';
-export type { RenewingLock } from './leases/renewing-lock.js';
-export type { ListEntry, Listing } from './list.js';
-export type { SubscribeTarget } from './messaging/pubsub-requests.js';
-export type { Script, ScriptReply } from './messaging/script.js';
-export type { ChannelMessage, Subscription } from './messaging/subscription.js';
-export type { LeaseOptions, RenewingLockOptions } from './options/lease-options.js';
-export type { CountOptions, ListOptions } from './options/list-options.js';
+} from './collections/stream-results.ts';
+export type { WaitOptions } from './collections/waiting.ts';
+export type { FiniteIterator } from './finite-iterator.ts';
+export type { KvClient } from './kv-client.ts';
+export type { Election, Leader } from './leases/election.ts';
+export type { Lease } from './leases/lease.ts';
+export type { RenewingLock } from './leases/renewing-lock.ts';
+export type { ListEntry, Listing } from './list.ts';
+export type { SubscribeTarget } from './messaging/pubsub-requests.ts';
+export type { Script, ScriptReply } from './messaging/script.ts';
+export type { ChannelMessage, Subscription } from './messaging/subscription.ts';
+export type { LeaseOptions, RenewingLockOptions } from './options/lease-options.ts';
+export type { CountOptions, ListOptions } from './options/list-options.ts';
 export type {
   EvalOptions,
   GapReason,
   ScriptOptions,
   SubscribeOptions,
   Topics,
-} from './options/messaging-options.js';
+} from './options/messaging-options.ts';
 export type {
   ConnectOptions,
   ExpireOptions,
@@ -106,21 +106,21 @@ export type {
   TransactionSetOptions,
   WatchOptions,
   WriteOptions,
-} from './options/options.js';
-export type { Lock } from './recipes/lock.js';
-export type { Updated } from './recipes/pending-update.js';
-export type { Transaction, TransactionEntry } from './recipes/transaction.js';
-export type { ClusterChange, ImaginedJoin } from './requests/cluster-changes.js';
-export type { CommandBufferReply, CommandReply } from './requests/command-reply.js';
-export type { CommandArgument } from './requests/command-request.js';
-export type { GivenCollection } from './requests/given-collection.js';
-export type { KeyValues } from './requests/iterables.js';
-export type { Entry } from './requests/replies.js';
-export type { AnyEntry } from './requests/typed-value.js';
-export type { OwnersView, RepairView, RingView, StatusView } from './requests/views.js';
-export type { ScanEntry } from './scan.js';
-export type { WatchEvent } from './watch/watch-event.js';
-export type { Watch } from './watch/watch-stream.js';
+} from './options/options.ts';
+export type { Lock } from './recipes/lock.ts';
+export type { Updated } from './recipes/pending-update.ts';
+export type { Transaction, TransactionEntry } from './recipes/transaction.ts';
+export type { ClusterChange, ImaginedJoin } from './requests/cluster-changes.ts';
+export type { CommandBufferReply, CommandReply } from './requests/command-reply.ts';
+export type { CommandArgument } from './requests/command-request.ts';
+export type { GivenCollection } from './requests/given-collection.ts';
+export type { KeyValues } from './requests/iterables.ts';
+export type { Entry } from './requests/replies.ts';
+export type { AnyEntry } from './requests/typed-value.ts';
+export type { OwnersView, RepairView, RingView, StatusView } from './requests/views.ts';
+export type { ScanEntry } from './scan.ts';
+export type { WatchEvent } from './watch/watch-event.ts';
+export type { Watch } from './watch/watch-stream.ts';
 
 /**
  * Connects to a cluster. The client fetches the ring from the first reachable address, and then connects to the

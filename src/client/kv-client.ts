@@ -1,34 +1,34 @@
 /** The client's public API. Its methods only build requests; `dispatcher.ts` routes, retries and completes them. */
-import './async-dispose.js';
-import type { BytesLike, GivenList } from '../base/bytes.js';
-import type { EventsReport } from '../base/cluster-event.js';
-import { definite, KvError } from '../base/errors.js';
-import type { TopReport } from '../base/load-report.js';
-import type { CollectionType } from '../collections/collection.js';
-import type { ChangePlan } from '../membership/changes/change-plan.js';
-import { effectiveReadQuorum, effectiveReplicas, majority } from '../membership/config/cluster-config.js';
-import type { Clock } from '../ports/clock.js';
-import type { Network } from '../ports/network.js';
-import type { Random } from '../ports/random.js';
-import type { KeyHasher } from '../ring/hash.js';
-import { SLOT_COUNT } from '../ring/slot.js';
-import type { Version } from '../version/version.js';
-import type { Body } from '../wire/body.js';
-import { Flusher } from '../wire/outbox.js';
-import { EVENTS_RPC, LOG_LEVEL_RPC, OWNERS_RPC, STATUS_RPC, TOP_RPC } from '../wire/requests/admin.js';
-import type { RequestOf } from '../wire/requests/client-rpc.js';
-import { SCAN_RPC } from '../wire/requests/list.js';
-import { SPACE_RPC, SPACE_TIMEOUT_MS, type SpaceReport, type SpaceRequest } from '../wire/requests/space.js';
-import { beginBackup, type RunningBackup } from './backup.js';
-import { Batch } from './batch.js';
-import { Dispatcher } from './dispatcher.js';
-import { ExpiryWarning } from './expiry-warning.js';
-import { type FiniteIterator, withToArray } from './finite-iterator.js';
-import { countKeys, type ListEntry, type Listing, listKeys } from './list.js';
-import { MessagingClient } from './messaging-client.js';
-import type { AtMostOneExpiry } from './options/expiry-types.js';
-import type { CountOptions, ListOptions } from './options/list-options.js';
-import { checkNames } from './options/option-names.js';
+import './async-dispose.ts';
+import type { BytesLike, GivenList } from '../base/bytes.ts';
+import type { EventsReport } from '../base/cluster-event.ts';
+import { definite, KvError } from '../base/errors.ts';
+import type { TopReport } from '../base/load-report.ts';
+import type { CollectionType } from '../collections/collection.ts';
+import type { ChangePlan } from '../membership/changes/change-plan.ts';
+import { effectiveReadQuorum, effectiveReplicas, majority } from '../membership/config/cluster-config.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Network } from '../ports/network.ts';
+import type { Random } from '../ports/random.ts';
+import type { KeyHasher } from '../ring/hash.ts';
+import { SLOT_COUNT } from '../ring/slot.ts';
+import type { Version } from '../version/version.ts';
+import type { Body } from '../wire/body.ts';
+import { Flusher } from '../wire/outbox.ts';
+import { EVENTS_RPC, LOG_LEVEL_RPC, OWNERS_RPC, STATUS_RPC, TOP_RPC } from '../wire/requests/admin.ts';
+import type { RequestOf } from '../wire/requests/client-rpc.ts';
+import { SCAN_RPC } from '../wire/requests/list.ts';
+import { SPACE_RPC, SPACE_TIMEOUT_MS, type SpaceReport, type SpaceRequest } from '../wire/requests/space.ts';
+import { beginBackup, type RunningBackup } from './backup.ts';
+import { Batch } from './batch.ts';
+import { Dispatcher } from './dispatcher.ts';
+import { ExpiryWarning } from './expiry-warning.ts';
+import { type FiniteIterator, withToArray } from './finite-iterator.ts';
+import { countKeys, type ListEntry, type Listing, listKeys } from './list.ts';
+import { MessagingClient } from './messaging-client.ts';
+import type { AtMostOneExpiry } from './options/expiry-types.ts';
+import type { CountOptions, ListOptions } from './options/list-options.ts';
+import { checkNames } from './options/option-names.ts';
 import {
   type ConnectOptions,
   checkAddress,
@@ -45,22 +45,22 @@ import {
   signalOf,
   type TransactionOptions,
   type WriteOptions,
-} from './options/options.js';
+} from './options/options.ts';
 import {
   type CollectionParts,
   type Parts,
   PartTransfers,
   type ReadPartsOptions,
   type WritePartsOptions,
-} from './parts.js';
-import type { Transaction } from './recipes/transaction.js';
-import { Transactions } from './recipes/transaction-loop.js';
+} from './parts.ts';
+import type { Transaction } from './recipes/transaction.ts';
+import { Transactions } from './recipes/transaction-loop.ts';
 import {
   type ClusterChange,
   clusterChangeRequest,
   type ImaginedJoin,
   planRequest,
-} from './requests/cluster-changes.js';
+} from './requests/cluster-changes.ts';
 import {
   isAsyncIterable,
   type KeyValue,
@@ -68,7 +68,7 @@ import {
   keyValueOf,
   keyValuesOf,
   requireList,
-} from './requests/iterables.js';
+} from './requests/iterables.ts';
 import {
   bodyRequest,
   type Call,
@@ -78,23 +78,23 @@ import {
   keyBytes,
   repairRequest,
   setRequest,
-} from './requests/operations.js';
-import { type Entry, readBytes, readEntry, readExpiry, readPresence, readText } from './requests/replies.js';
-import { type RestoreStepOptions, restoreRequest } from './requests/restore-request.js';
-import type { ChosenValue, ValueChoice } from './requests/typed-value.js';
+} from './requests/operations.ts';
+import { type Entry, readBytes, readEntry, readExpiry, readPresence, readText } from './requests/replies.ts';
+import { type RestoreStepOptions, restoreRequest } from './requests/restore-request.ts';
+import type { ChosenValue, ValueChoice } from './requests/typed-value.ts';
 import {
   type OwnersView,
   type RepairView,
   type RingView,
   ringView,
   type StatusView,
-} from './requests/views.js';
-import { RingWatch } from './ring-watch.js';
-import { pageOf, type ScanEntry, type ScanPage, scanBody, scanPages } from './scan.js';
-import { AbortWatch } from './timing/abort-watch.js';
-import { NodePool } from './transport/node-pool.js';
-import type { ReplyReader, Request } from './transport/request.js';
-import { resolveSettings, type Settings } from './transport/settings.js';
+} from './requests/views.ts';
+import { RingWatch } from './ring-watch.ts';
+import { pageOf, type ScanEntry, type ScanPage, scanBody, scanPages } from './scan.ts';
+import { AbortWatch } from './timing/abort-watch.ts';
+import { NodePool } from './transport/node-pool.ts';
+import type { ReplyReader, Request } from './transport/request.ts';
+import { resolveSettings, type Settings } from './transport/settings.ts';
 
 /** The client's I/O dependencies. The simulator supplies virtual ones. */
 export interface ClientPorts {

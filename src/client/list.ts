@@ -1,16 +1,16 @@
 /** Ordered listings and counts. Each page is a request of its own, whose cursor any node accepts. */
-import { type BytesLike, copyBytes } from '../base/bytes.js';
-import { boundsPast } from '../base/key-bounds.js';
-import { VALUE_TYPES } from '../collections/collection.js';
-import type { Version } from '../version/version.js';
-import type { ReplyOf, RequestOf } from '../wire/requests/client-rpc.js';
-import { LIST_LIMIT_MAX, LIST_RPC, type ListItem } from '../wire/requests/list.js';
-import { toArray } from './finite-iterator.js';
-import type { CountOptions, ListOptions } from './options/list-options.js';
-import { checkNames } from './options/option-names.js';
-import { flagOf, integerOr, pageSizeOr } from './options/options.js';
-import { type Call, keyBytes } from './requests/operations.js';
-import { listedValue, ScanEntry, type ScanPage, scanPages } from './scan.js';
+import { type BytesLike, copyBytes } from '../base/bytes.ts';
+import { boundsPast } from '../base/key-bounds.ts';
+import { VALUE_TYPES } from '../collections/collection.ts';
+import type { Version } from '../version/version.ts';
+import type { ReplyOf, RequestOf } from '../wire/requests/client-rpc.ts';
+import { LIST_LIMIT_MAX, LIST_RPC, type ListItem } from '../wire/requests/list.ts';
+import { toArray } from './finite-iterator.ts';
+import type { CountOptions, ListOptions } from './options/list-options.ts';
+import { checkNames } from './options/option-names.ts';
+import { flagOf, integerOr, pageSizeOr } from './options/options.ts';
+import { type Call, keyBytes } from './requests/operations.ts';
+import { listedValue, ScanEntry, type ScanPage, scanPages } from './scan.ts';
 
 /** An entry returned by `list`. */
 export class ListEntry extends ScanEntry {

@@ -1,13 +1,13 @@
 /** Reads the reply of a command that comes in pieces. The node that began it keeps its state, so all its requests go there. */
-import { indefinite, KvError } from '../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
-import { stepOf } from '../wire/requests/client-rpc.js';
-import { PARTS_RPC } from '../wire/requests/parts.js';
-import { REPLY_LIMITS, type Reply, ReplyReader } from '../wire/resp/reply-reader.js';
-import type { Dispatcher } from './dispatcher.js';
-import { type Command, commandRequest, type FirstPiece } from './requests/command-request.js';
-import { bodyRequest } from './requests/operations.js';
-import { mayStartOver } from './transport/retry.js';
+import { indefinite, KvError } from '../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
+import { stepOf } from '../wire/requests/client-rpc.ts';
+import { PARTS_RPC } from '../wire/requests/parts.ts';
+import { REPLY_LIMITS, type Reply, ReplyReader } from '../wire/resp/reply-reader.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import { type Command, commandRequest, type FirstPiece } from './requests/command-request.ts';
+import { bodyRequest } from './requests/operations.ts';
+import { mayStartOver } from './transport/retry.ts';
 
 const PIECE = stepOf(PARTS_RPC, 'piece');
 /** The application has asked for all of it, and frames bound each piece. */

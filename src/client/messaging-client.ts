@@ -1,18 +1,18 @@
 /** The client's methods for pub/sub and Lua scripts. */
-import type { BytesLike } from '../base/bytes.js';
-import type { Clock } from '../ports/clock.js';
-import type { Random } from '../ports/random.js';
-import { CollectionClient } from './collection-client.js';
-import type { Dispatcher } from './dispatcher.js';
-import type { ExpiryWarning } from './expiry-warning.js';
-import { publishRequest, type SubscribeTarget, subscriptionSpec } from './messaging/pubsub-requests.js';
-import { Script, type ScriptPorts, type ScriptReply } from './messaging/script.js';
-import { type Subscription, SubscriptionStream } from './messaging/subscription.js';
-import type { EvalOptions, ScriptOptions, SubscribeOptions } from './options/messaging-options.js';
-import type { OperationOptions } from './options/options.js';
-import type { CommandBufferReply } from './requests/command-reply.js';
-import type { Settings } from './transport/settings.js';
-import { Watches } from './watch/watches.js';
+import type { BytesLike } from '../base/bytes.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Random } from '../ports/random.ts';
+import { CollectionClient } from './collection-client.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import type { ExpiryWarning } from './expiry-warning.ts';
+import { publishRequest, type SubscribeTarget, subscriptionSpec } from './messaging/pubsub-requests.ts';
+import { Script, type ScriptPorts, type ScriptReply } from './messaging/script.ts';
+import { type Subscription, SubscriptionStream } from './messaging/subscription.ts';
+import type { EvalOptions, ScriptOptions, SubscribeOptions } from './options/messaging-options.ts';
+import type { OperationOptions } from './options/options.ts';
+import type { CommandBufferReply } from './requests/command-reply.ts';
+import type { Settings } from './transport/settings.ts';
+import { Watches } from './watch/watches.ts';
 
 export class MessagingClient extends CollectionClient {
   /** They have a connection of their own, because watches would wait behind a flood of messages. */

@@ -2,25 +2,25 @@
  * Downloads and uploads collections of any size, part by part (`collections/parts.ts`). The state of a transfer is on the
  * node that began it, so all its requests go there, and it fails if that node does.
  */
-import type { BytesLike } from '../base/bytes.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
-import type { CollectionType } from '../collections/collection.js';
-import type { Clock, Timer } from '../ports/clock.js';
-import type { Version } from '../version/version.js';
-import { type RequestOf, type StepReply, stepOf } from '../wire/requests/client-rpc.js';
-import { PARTS_RPC, type RestorePosition, TRANSFER_LEASE_MS } from '../wire/requests/parts.js';
-import type { Dispatcher } from './dispatcher.js';
-import { checkNames } from './options/option-names.js';
+import type { BytesLike } from '../base/bytes.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
+import type { CollectionType } from '../collections/collection.ts';
+import type { Clock, Timer } from '../ports/clock.ts';
+import type { Version } from '../version/version.ts';
+import { type RequestOf, type StepReply, stepOf } from '../wire/requests/client-rpc.ts';
+import { PARTS_RPC, type RestorePosition, TRANSFER_LEASE_MS } from '../wire/requests/parts.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import { checkNames } from './options/option-names.ts';
 import {
   type OperationOptions,
   quorumOr,
   type ReadOptions,
   type SetCollectionOptions,
-} from './options/options.js';
-import { collectionOptionFields } from './requests/atomic-requests.js';
-import { bodyRequest, keyBytes } from './requests/operations.js';
-import type { ClientNode } from './transport/client-node.js';
-import type { Request } from './transport/request.js';
+} from './options/options.ts';
+import { collectionOptionFields } from './requests/atomic-requests.ts';
+import { bodyRequest, keyBytes } from './requests/operations.ts';
+import type { ClientNode } from './transport/client-node.ts';
+import type { Request } from './transport/request.ts';
 
 /** One version of a collection, which later writes do not change. */
 export interface CollectionParts {

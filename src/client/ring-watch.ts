@@ -3,15 +3,15 @@
  * stale. There is no timer, so an idle client sends nothing. A stale ring costs an extra hop but never a wrong result,
  * because any node can coordinate any key.
  */
-import { majority } from '../membership/config/cluster-config.js';
-import type { Clock } from '../ports/clock.js';
-import type { Random } from '../ports/random.js';
-import { RING_RPC } from '../wire/requests/admin.js';
-import type { Dispatcher, RingObserver } from './dispatcher.js';
-import type { OperationOptions } from './options/options.js';
-import { bodyRequest } from './requests/operations.js';
-import { type RingReply, ringOf } from './requests/views.js';
-import type { NodePool } from './transport/node-pool.js';
+import { majority } from '../membership/config/cluster-config.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Random } from '../ports/random.ts';
+import { RING_RPC } from '../wire/requests/admin.ts';
+import type { Dispatcher, RingObserver } from './dispatcher.ts';
+import type { OperationOptions } from './options/options.ts';
+import { bodyRequest } from './requests/operations.ts';
+import { type RingReply, ringOf } from './requests/views.ts';
+import type { NodePool } from './transport/node-pool.ts';
 
 const REFRESH_MS = 10_000;
 /** The minimum time between refreshes, since signs of a stale ring arrive in bursts. */

@@ -1,13 +1,13 @@
 /** Scans: fetches pages from the cluster and yields their entries one at a time. */
 
-import { databaseOf, userKey } from '../base/databases.js';
-import { definite, type KvError } from '../base/errors.js';
-import { decodeValue, type Value, type ValueType } from '../collections/collection.js';
-import type { ReplyOf, RequestOf } from '../wire/requests/client-rpc.js';
-import type { SCAN_RPC } from '../wire/requests/list.js';
-import { flagOf, type ScanOptions } from './options/options.js';
-import { TypedValue } from './requests/typed-value.js';
-import { showKey } from './transport/errors.js';
+import { databaseOf, userKey } from '../base/databases.ts';
+import { definite, type KvError } from '../base/errors.ts';
+import { decodeValue, type Value, type ValueType } from '../collections/collection.ts';
+import type { ReplyOf, RequestOf } from '../wire/requests/client-rpc.ts';
+import type { SCAN_RPC } from '../wire/requests/list.ts';
+import { flagOf, type ScanOptions } from './options/options.ts';
+import { TypedValue } from './requests/typed-value.ts';
+import { showKey } from './transport/errors.ts';
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 

@@ -4,23 +4,23 @@
  * A reply may carry an element that exists nowhere else, so the client never abandons one. To end a wait, it asks the node to
  * reply now, and an element that the node has already popped wins over the abort.
  */
-import { equalBytes, toBytes } from '../base/bytes.js';
-import { definite, KvError, requireKvError } from '../base/errors.js';
-import { type WaitArgument, withWait } from '../collections/wait-argument.js';
-import type { Clock } from '../ports/clock.js';
-import type { Random } from '../ports/random.js';
-import type { Reply } from '../wire/resp/reply-reader.js';
-import { on } from './collections/arguments.js';
-import { asText, firstOf } from './collections/results.js';
-import type { Dispatcher } from './dispatcher.js';
-import { signalOf } from './options/options.js';
-import { blockRequest, type Command, checkCommand, commandRequest } from './requests/command-request.js';
-import { AbortWatch } from './timing/abort-watch.js';
-import { Pauses } from './timing/pauses.js';
-import { withEarlierDoubt } from './transport/errors.js';
-import type { Request } from './transport/request.js';
-import { WAITS_MAX } from './transport/request-table.js';
-import { retryDelayMs } from './transport/retry.js';
+import { equalBytes, toBytes } from '../base/bytes.ts';
+import { definite, KvError, requireKvError } from '../base/errors.ts';
+import { type WaitArgument, withWait } from '../collections/wait-argument.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Random } from '../ports/random.ts';
+import type { Reply } from '../wire/resp/reply-reader.ts';
+import { on } from './collections/arguments.ts';
+import { asText, firstOf } from './collections/results.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import { signalOf } from './options/options.ts';
+import { blockRequest, type Command, checkCommand, commandRequest } from './requests/command-request.ts';
+import { AbortWatch } from './timing/abort-watch.ts';
+import { Pauses } from './timing/pauses.ts';
+import { withEarlierDoubt } from './transport/errors.ts';
+import type { Request } from './transport/request.ts';
+import { WAITS_MAX } from './transport/request-table.ts';
+import { retryDelayMs } from './transport/retry.ts';
 
 const NEW_ENTRIES = toBytes('$');
 

@@ -1,11 +1,11 @@
 /** The client's `watch` method. */
-import { type BytesLike, copyBytes } from '../base/bytes.js';
-import { storedKey, storedLengthProblem } from '../base/databases.js';
-import { definite } from '../base/errors.js';
-import type { Clock } from '../ports/clock.js';
-import type { Random } from '../ports/random.js';
-import { CollectionMethods } from './collections/collection-methods.js';
-import { checkNames } from './options/option-names.js';
+import { type BytesLike, copyBytes } from '../base/bytes.ts';
+import { storedKey, storedLengthProblem } from '../base/databases.ts';
+import { definite } from '../base/errors.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Random } from '../ports/random.ts';
+import { CollectionMethods } from './collections/collection-methods.ts';
+import { checkNames } from './options/option-names.ts';
 import {
   flagOf,
   type OperationOptions,
@@ -13,11 +13,11 @@ import {
   type ReadOptions,
   signalOf,
   type WatchOptions,
-} from './options/options.js';
-import { keyBytes } from './requests/operations.js';
-import { showKey } from './transport/errors.js';
-import { type Watch, type WatchSpec, WatchStream } from './watch/watch-stream.js';
-import { Watches } from './watch/watches.js';
+} from './options/options.ts';
+import { keyBytes } from './requests/operations.ts';
+import { showKey } from './transport/errors.ts';
+import { type Watch, type WatchSpec, WatchStream } from './watch/watch-stream.ts';
+import { Watches } from './watch/watches.ts';
 
 export abstract class WatchClient extends CollectionMethods<ReadOptions, OperationOptions> {
   protected readonly watches: Watches;

@@ -1,5 +1,5 @@
 /** The active time of a stream's consumer stays in the cluster, because clients and backup readers of earlier releases would refuse it. */
-import { NUMBER_BYTES } from './number-key.js';
+import { NUMBER_BYTES } from './number-key.ts';
 
 export const CONSUMERS_SECTION = 3;
 /** The value of a consumer, without an active time. */

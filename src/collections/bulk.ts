@@ -1,10 +1,10 @@
 /** Builds and reads long runs of entries. They stay encoded, because as objects they would take several times their size. */
-import { holdScratch, releaseScratch, STRING_BYTES } from '../base/scratch-memory.js';
-import { spend, spendOnCopy, spendOnScan } from '../base/work-meter.js';
-import type { Section } from './entries.js';
-import { sectionOfRun } from './flat.js';
-import { type Entry, requireEntrySize, type SectionEditor, type Width } from './section-editor.js';
-import { bytesOf, lengthAt, stringAt, type Target, varintBytes, writeStrings } from './strings.js';
+import { holdScratch, releaseScratch, STRING_BYTES } from '../base/scratch-memory.ts';
+import { spend, spendOnCopy, spendOnScan } from '../base/work-meter.ts';
+import type { Section } from './entries.ts';
+import { sectionOfRun } from './flat.ts';
+import { type Entry, requireEntrySize, type SectionEditor, type Width } from './section-editor.ts';
+import { bytesOf, lengthAt, stringAt, type Target, varintBytes, writeStrings } from './strings.ts';
 
 const FIRST_BLOCK_BYTES = 1024;
 /** Only an entry that is alone in its block can begin later. */

@@ -7,11 +7,11 @@
  * A collection is decoded only on demand, and a series of edits is encoded once, at the end.
  */
 
-import { assert, definite, requireKvError } from '../base/errors.js';
-import { VALUE_BYTES_MAX } from '../base/limits.js';
-import { spend } from '../base/work-meter.js';
-import { CONSUMERS_SECTION, withoutActiveTimes } from './active-times.js';
-import { EMPTY_SECTION, Entries, type Section } from './entries.js';
+import { assert, definite, requireKvError } from '../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../base/limits.ts';
+import { spend } from '../base/work-meter.ts';
+import { CONSUMERS_SECTION, withoutActiveTimes } from './active-times.ts';
+import { EMPTY_SECTION, Entries, type Section } from './entries.ts';
 import {
   FieldOrder,
   ORDERED_HASH_CODE,
@@ -19,7 +19,7 @@ import {
   prefixBytes,
   prefixOf,
   writePrefix,
-} from './field-order.js';
+} from './field-order.ts';
 import {
   directoryBytes,
   flatLength,
@@ -28,17 +28,17 @@ import {
   runsOfSection,
   sectionOfRun,
   writeSections,
-} from './flat.js';
-import { Deadlines, PURGE_ALL } from './hash/deadlines.js';
-import { decodeFieldState, FIELD_STATE_BYTES, type FieldState, HASH_SECTION } from './hash/layout.js';
-import type { SectionEditor } from './section-editor.js';
-import { decodeStringState, STRING_SECTION, STRING_STATE_BYTES } from './string/layout.js';
-import { plain, type Target } from './strings.js';
-import type { Leaf } from './tree/leaf.js';
-import type { NamedPage, PageName, PageSource } from './tree/page-source.js';
-import { isTreeEncoding, lengthOfTree, tailOf } from './tree/root.js';
-import { Tree } from './tree/tree.js';
-import type { TreeEntries } from './tree/tree-entries.js';
+} from './flat.ts';
+import { Deadlines, PURGE_ALL } from './hash/deadlines.ts';
+import { decodeFieldState, FIELD_STATE_BYTES, type FieldState, HASH_SECTION } from './hash/layout.ts';
+import type { SectionEditor } from './section-editor.ts';
+import { decodeStringState, STRING_SECTION, STRING_STATE_BYTES } from './string/layout.ts';
+import { plain, type Target } from './strings.ts';
+import type { Leaf } from './tree/leaf.ts';
+import type { NamedPage, PageName, PageSource } from './tree/page-source.ts';
+import { isTreeEncoding, lengthOfTree, tailOf } from './tree/root.ts';
+import { Tree } from './tree/tree.ts';
+import type { TreeEntries } from './tree/tree-entries.ts';
 import {
   type CollectionType,
   codeIn,
@@ -52,7 +52,7 @@ import {
   type ValueType,
   WIDTHS,
   widthsOf,
-} from './types.js';
+} from './types.ts';
 
 export { type CollectionType, VALUE_TYPES, type ValueType, WIDTHS };
 

@@ -2,10 +2,10 @@
  * A collection as a mutable object. An editor starts from a {@link Collection}, which it never changes,
  * or empty. All strings are Latin-1, one character per byte.
  */
-import { piecesOf } from './bulk.js';
-import { Collection, type CollectionType, WIDTHS } from './collection.js';
-import { EMPTY_SECTION } from './entries.js';
-import type { SectionEditor } from './section-editor.js';
+import { piecesOf } from './bulk.ts';
+import { Collection, type CollectionType, WIDTHS } from './collection.ts';
+import { EMPTY_SECTION } from './entries.ts';
+import type { SectionEditor } from './section-editor.ts';
 
 /** Sorts after every string of bytes. */
 export const AFTER_ALL = '\u0100';

@@ -1,11 +1,11 @@
 /** The editor of each type of collection. */
-import { EntryRun, piecesOf, Sorter } from './bulk.js';
-import { Collection, type CollectionType } from './collection.js';
-import { Editor, NamedEditor } from './editor.js';
-import { HashEditor } from './hash-editor.js';
-import { SCORE_BYTES, scoreIn, scoreKey } from './score-key.js';
-import type { SectionEditor } from './section-editor.js';
-import { StreamEditor } from './stream/editor.js';
+import { EntryRun, piecesOf, Sorter } from './bulk.ts';
+import { Collection, type CollectionType } from './collection.ts';
+import { Editor, NamedEditor } from './editor.ts';
+import { HashEditor } from './hash-editor.ts';
+import { SCORE_BYTES, scoreIn, scoreKey } from './score-key.ts';
+import type { SectionEditor } from './section-editor.ts';
+import { StreamEditor } from './stream/editor.ts';
 
 export { HashEditor };
 

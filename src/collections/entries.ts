@@ -5,10 +5,10 @@
  * needs no undo, and a batch of commands shares all the pages that it does not touch.
  */
 
-import { COPIED_BYTES_PER_STEP, spend, spendOnScan } from '../base/work-meter.js';
-import { type FieldOrder, ORDERED_FIELDS_MAX } from './field-order.js';
-import { DraftPage, isOversized, PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page } from './page.js';
-import { requireEntrySize, type SectionEditor, type Width } from './section-editor.js';
+import { COPIED_BYTES_PER_STEP, spend, spendOnScan } from '../base/work-meter.ts';
+import { type FieldOrder, ORDERED_FIELDS_MAX } from './field-order.ts';
+import { DraftPage, isOversized, PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page } from './page.ts';
+import { requireEntrySize, type SectionEditor, type Width } from './section-editor.ts';
 
 /** Immutable. No page is empty. */
 export interface Section {

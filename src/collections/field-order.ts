@@ -6,8 +6,8 @@
  *
  * A hash without the prefix counts as added in the order of its names.
  */
-import { spendOnScan } from '../base/work-meter.js';
-import { malformed } from './strings.js';
+import { spendOnScan } from '../base/work-meter.ts';
+import { malformed } from './strings.ts';
 
 export const ORDERED_HASH_CODE = 8;
 /** A larger hash is sorted. Redis promises an order only for a small one too. */

@@ -3,11 +3,11 @@
  *
  *     u8 type · section …        section: u32 page count · (u8 entries · u32 bytes) … · page …
  */
-import { setU32At, u32At } from '../base/bytes.js';
-import type { Section } from './entries.js';
-import { PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page, StoredPage } from './page.js';
-import type { Width } from './section-editor.js';
-import { entryEnd, malformed, type Target } from './strings.js';
+import { setU32At, u32At } from '../base/bytes.ts';
+import type { Section } from './entries.ts';
+import { PAGE_BYTES_MAX, PAGE_ENTRIES_MAX, type Page, StoredPage } from './page.ts';
+import type { Width } from './section-editor.ts';
+import { entryEnd, malformed, type Target } from './strings.ts';
 
 const TYPE_BYTES = 1;
 const PAGE_COUNT_BYTES = 4;

@@ -2,11 +2,11 @@
  * The editor of a hash: entries of a field and its value, sorted by field. No method shows a hidden field, but *ranks* count them,
  * so a range of ranks may have fewer fields than its length, or none.
  */
-import type { Collection } from './collection.js';
-import { NamedEditor } from './editor.js';
-import { Deadlines, type PurgeAllowance } from './hash/deadlines.js';
-import { type FieldState, withNothingHidden } from './hash/layout.js';
-import { HASH_CODE, TIMED_HASH_CODE } from './types.js';
+import type { Collection } from './collection.ts';
+import { NamedEditor } from './editor.ts';
+import { Deadlines, type PurgeAllowance } from './hash/deadlines.ts';
+import { type FieldState, withNothingHidden } from './hash/layout.ts';
+import { HASH_CODE, TIMED_HASH_CODE } from './types.ts';
 
 /** The deadline is 0 without a TTL. */
 export type FieldRow = [field: string, value: string, deadlineMs: number];

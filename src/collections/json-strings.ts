@@ -1,7 +1,7 @@
 /** Converts the strings of a collection, which have one character per byte, to and from those of its JSON form. */
-import { latin1 } from '../base/bytes.js';
-import { definite, type KvError } from '../base/errors.js';
-import { fromBase64, textOf, utf8Of } from '../base/text-bytes.js';
+import { latin1 } from '../base/bytes.ts';
+import { definite, type KvError } from '../base/errors.ts';
+import { fromBase64, textOf, utf8Of } from '../base/text-bytes.ts';
 
 export type Conversion = (bytes: string) => string;
 

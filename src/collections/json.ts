@@ -10,20 +10,20 @@
  * A timed hash also has `"fieldExpiresAt": { "field": 1900000000000 }`, whose names are encoded like those of the value.
  */
 
-import { FIELD_DEADLINE_MS_MAX, TIMESTAMP_MS_MIN } from '../base/limits.js';
-import { jsonBytes } from '../base/text-bytes.js';
-import { spend } from '../base/work-meter.js';
-import { type Collection, type CollectionType, isCollection, type Value } from './collection.js';
-import type { Editor } from './editor.js';
-import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
-import { HASH_SECTION, isDeadline } from './hash/layout.js';
-import { asBase64, asText, type Conversion, invalid, isUtf8, parseString } from './json-strings.js';
-import { decodeNumber } from './number-key.js';
-import { orderedObject } from './ordered-object.js';
-import { parseCollection } from './parse.js';
-import { SCORE_BYTES } from './score-key.js';
-import { streamBytesMin, streamFromJson } from './stream/from-json.js';
-import { checkStreamText, type StreamContents, streamJsonPieces } from './stream/to-json.js';
+import { FIELD_DEADLINE_MS_MAX, TIMESTAMP_MS_MIN } from '../base/limits.ts';
+import { jsonBytes } from '../base/text-bytes.ts';
+import { spend } from '../base/work-meter.ts';
+import { type Collection, type CollectionType, isCollection, type Value } from './collection.ts';
+import type { Editor } from './editor.ts';
+import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.ts';
+import { HASH_SECTION, isDeadline } from './hash/layout.ts';
+import { asBase64, asText, type Conversion, invalid, isUtf8, parseString } from './json-strings.ts';
+import { decodeNumber } from './number-key.ts';
+import { orderedObject } from './ordered-object.ts';
+import { parseCollection } from './parse.ts';
+import { SCORE_BYTES } from './score-key.ts';
+import { streamBytesMin, streamFromJson } from './stream/from-json.ts';
+import { checkStreamText, type StreamContents, streamJsonPieces } from './stream/to-json.ts';
 
 export type CollectionContents =
   readonly string[] | Readonly<Record<string, string | number>> | StreamContents;

@@ -1,5 +1,5 @@
 /** Finds the keys among the arguments of a command that can have several. Nodes and the client library must agree on them. */
-import { latin1 } from '../base/bytes.js';
+import { latin1 } from '../base/bytes.ts';
 
 /** Positions count the command's name as argument 0. */
 export interface KeyPositions {

@@ -4,10 +4,10 @@
  *
  * A decoded string has one character per byte (Latin-1). Such strings compare in byte order, and work as map keys.
  */
-import { latin1 } from '../base/bytes.js';
-import { COPIED_BYTES_PER_STEP, spend } from '../base/work-meter.js';
-import type { Width } from './section-editor.js';
-import { bytesOf, lengthAt, malformed, type Target, varintBytes, writeStrings } from './strings.js';
+import { latin1 } from '../base/bytes.ts';
+import { COPIED_BYTES_PER_STEP, spend } from '../base/work-meter.ts';
+import type { Width } from './section-editor.ts';
+import { bytesOf, lengthAt, malformed, type Target, varintBytes, writeStrings } from './strings.ts';
 
 export const PAGE_ENTRIES_MAX = 128;
 /** A larger page is split, unless it has only one entry. */

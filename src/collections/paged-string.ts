@@ -2,20 +2,20 @@
  * A large string that is changed in place, as a tree of chunks. Storage and replication treat it as a paged collection. It never leaves
  * the cluster in that form: clients, backups and scripts see its bytes.
  */
-import { latin1 } from '../base/bytes.js';
-import { holdScratch } from '../base/scratch-memory.js';
-import { spendOnCopy } from '../base/work-meter.js';
-import { Collection, isCollection, type Value } from './collection.js';
+import { latin1 } from '../base/bytes.ts';
+import { holdScratch } from '../base/scratch-memory.ts';
+import { spendOnCopy } from '../base/work-meter.ts';
+import { Collection, isCollection, type Value } from './collection.ts';
 import {
   chunkIndex,
   chunkKey,
   decodeStringState,
   encodeStringState,
   STRING_SECTION,
-} from './string/layout.js';
-import { bytesOf, varintBytes, writeLength, writeStrings } from './strings.js';
-import type { PageSource } from './tree/page-source.js';
-import type { TreeEntries } from './tree/tree-entries.js';
+} from './string/layout.ts';
+import { bytesOf, varintBytes, writeLength, writeStrings } from './strings.ts';
+import type { PageSource } from './tree/page-source.ts';
+import type { TreeEntries } from './tree/tree-entries.ts';
 
 /** In pages: 8 KiB by default. Smaller chunks make a GET slower, and larger ones a write. */
 const CHUNK_PAGES = 4;

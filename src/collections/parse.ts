@@ -1,14 +1,14 @@
 /** Validates the encoding of a collection that comes from outside the cluster, as in an import or a restore. */
 
-import { Collection } from './collection.js';
-import { Entries, isFragmented } from './entries.js';
-import { requireOrder } from './field-order.js';
-import { encodeFieldState, parseDeadline, requireTimedName, withNothingHidden } from './hash/layout.js';
-import { isOversized } from './page.js';
-import { isScoreKey } from './score-key.js';
-import { StreamCheck } from './stream/check.js';
-import { malformed } from './strings.js';
-import { codeIn, TIMED_HASH_CODE, widthsOf } from './types.js';
+import { Collection } from './collection.ts';
+import { Entries, isFragmented } from './entries.ts';
+import { requireOrder } from './field-order.ts';
+import { encodeFieldState, parseDeadline, requireTimedName, withNothingHidden } from './hash/layout.ts';
+import { isOversized } from './page.ts';
+import { isScoreKey } from './score-key.ts';
+import { StreamCheck } from './stream/check.ts';
+import { malformed } from './strings.ts';
+import { codeIn, TIMED_HASH_CODE, widthsOf } from './types.ts';
 
 /** The result refers to `bytes`. @throws KvError `BAD_REQUEST` or `TOO_LARGE` */
 export function parseCollection(bytes: Uint8Array): Collection {

@@ -1,13 +1,13 @@
 /** A collection of any size is transferred in parts. Each is `u8 type · u8 section · strings`: consecutive entries of one section. */
 
-import { spend, spendOnScan } from '../base/work-meter.js';
-import { CONSUMERS_SECTION, withoutActiveTimes } from './active-times.js';
-import type { Collection } from './collection.js';
-import { HASH_SECTION, timedValue } from './hash/layout.js';
-import { HashEditor } from './hash-editor.js';
-import type { SectionEditor, Width } from './section-editor.js';
-import { bytesOf, malformed, plain, readStrings, writeStrings } from './strings.js';
-import { type CollectionType, codeOf, collectionTypeOf, TIMED_HASH_CODE, WIDTHS } from './types.js';
+import { spend, spendOnScan } from '../base/work-meter.ts';
+import { CONSUMERS_SECTION, withoutActiveTimes } from './active-times.ts';
+import type { Collection } from './collection.ts';
+import { HASH_SECTION, timedValue } from './hash/layout.ts';
+import { HashEditor } from './hash-editor.ts';
+import type { SectionEditor, Width } from './section-editor.ts';
+import { bytesOf, malformed, plain, readStrings, writeStrings } from './strings.ts';
+import { type CollectionType, codeOf, collectionTypeOf, TIMED_HASH_CODE, WIDTHS } from './types.ts';
 
 export const PART_HEADER_BYTES = 2;
 const STEPS_PER_STRING = 4;

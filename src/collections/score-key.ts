@@ -1,5 +1,5 @@
 /** A sorted set's score as eight bytes whose order is that of the numbers. */
-import { latin1 } from '../base/bytes.js';
+import { latin1 } from '../base/bytes.ts';
 
 export const SCORE_BYTES = 8;
 

@@ -1,8 +1,8 @@
 /** What the editors need from one section of a collection, whether it is flat or a tree. */
-import { definite } from '../base/errors.js';
-import { ENTRY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
-import type { FieldOrder } from './field-order.js';
-import { bytesOf } from './strings.js';
+import { definite } from '../base/errors.ts';
+import { ENTRY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.ts';
+import type { FieldOrder } from './field-order.ts';
+import { bytesOf } from './strings.ts';
 
 /** The number of strings in an entry. */
 export type Width = 1 | 2;

@@ -1,13 +1,13 @@
 /** Consecutive elements of a collection as a small collection of their own, which has the usual JSON form. */
-import { Collection, type CollectionType, WIDTHS } from './collection.js';
-import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.js';
-import { EMPTY_SECTION } from './entries.js';
-import { splitTimedValue } from './hash/layout.js';
-import type { FieldRow } from './hash-editor.js';
-import { decodePart, readPart } from './parts.js';
-import { SCORE_BYTES, scoreIn } from './score-key.js';
-import { FragmentBuilder, ROW_SECTIONS } from './stream/fragment.js';
-import { SECTION } from './stream/layout.js';
+import { Collection, type CollectionType, WIDTHS } from './collection.ts';
+import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from './editors.ts';
+import { EMPTY_SECTION } from './entries.ts';
+import { splitTimedValue } from './hash/layout.ts';
+import type { FieldRow } from './hash-editor.ts';
+import { decodePart, readPart } from './parts.ts';
+import { SCORE_BYTES, scoreIn } from './score-key.ts';
+import { FragmentBuilder, ROW_SECTIONS } from './stream/fragment.ts';
+import { SECTION } from './stream/layout.ts';
 
 const SLICE_BYTES_MAX = 64 * 1024;
 const SEARCH_BYTES_MAX = 4 * 1024 * 1024;

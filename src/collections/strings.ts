@@ -1,6 +1,6 @@
 /** Runs of strings, each `varint length · bytes`. Flat collections, the pages of trees and parts all consist of them. */
-import { latin1 } from '../base/bytes.js';
-import { definite, type KvError } from '../base/errors.js';
+import { latin1 } from '../base/bytes.ts';
+import { definite, type KvError } from '../base/errors.ts';
 
 /** A Buffer. The client's declarations include this file, and must compile without Node's types. */
 export type Target = Uint8Array & { write(text: string, at: number, encoding: 'latin1'): number };

@@ -1,7 +1,7 @@
 /** Builds a tree from parts that come from outside the cluster, and validates them. Its memory is logarithmic in their size. */
 
-import { spend, spendOnScan } from '../base/work-meter.js';
-import { flatLengthMax } from './flat.js';
+import { spend, spendOnScan } from '../base/work-meter.ts';
+import { flatLengthMax } from './flat.ts';
 import {
   deadlineKey,
   encodeFieldState,
@@ -9,18 +9,18 @@ import {
   requireTimedName,
   splitTimedValue,
   withNothingHidden,
-} from './hash/layout.js';
-import { MultisetHash } from './multiset-hash.js';
-import { encodeNumber } from './number-key.js';
-import { decodePart, encodePart, PART_HEADER_BYTES } from './parts.js';
-import { isScoreKey } from './score-key.js';
-import { requireEntrySize, type SectionShape } from './section-editor.js';
-import { StreamCheck } from './stream/check.js';
-import { malformed } from './strings.js';
-import { Appender } from './tree/appender.js';
-import type { NamedPage, PageSource } from './tree/page-source.js';
-import { encodeRoot } from './tree/root.js';
-import { type CollectionType, codeOf, shapesOf } from './types.js';
+} from './hash/layout.ts';
+import { MultisetHash } from './multiset-hash.ts';
+import { encodeNumber } from './number-key.ts';
+import { decodePart, encodePart, PART_HEADER_BYTES } from './parts.ts';
+import { isScoreKey } from './score-key.ts';
+import { requireEntrySize, type SectionShape } from './section-editor.ts';
+import { StreamCheck } from './stream/check.ts';
+import { malformed } from './strings.ts';
+import { Appender } from './tree/appender.ts';
+import type { NamedPage, PageSource } from './tree/page-source.ts';
+import { encodeRoot } from './tree/root.ts';
+import { type CollectionType, codeOf, shapesOf } from './types.ts';
 
 interface OpenSection extends SectionShape {
   readonly appender: Appender;

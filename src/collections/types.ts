@@ -1,8 +1,8 @@
 /** The types of values, and the sections of each type of collection. */
-import { ORDERED_HASH_CODE, prefixBytes, prefixOf } from './field-order.js';
-import { HASH_SECTION } from './hash/layout.js';
-import type { SectionShape, Width } from './section-editor.js';
-import { malformed } from './strings.js';
+import { ORDERED_HASH_CODE, prefixBytes, prefixOf } from './field-order.ts';
+import { HASH_SECTION } from './hash/layout.ts';
+import type { SectionShape, Width } from './section-editor.ts';
+import { malformed } from './strings.ts';
 
 /** As Redis's TYPE names them. The index is the type's code in the encoding. */
 export const VALUE_TYPES = ['string', 'hash', 'set', 'zset', 'list', 'stream'] as const;

@@ -1,5 +1,5 @@
 /** Finds and replaces the timeout among the arguments of a command that can wait. */
-import { latin1, toBytes } from '../base/bytes.js';
+import { latin1, toBytes } from '../base/bytes.ts';
 
 export interface WaitArgument {
   /** Among the arguments after the name. */

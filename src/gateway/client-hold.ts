@@ -3,10 +3,10 @@
  * rejected, so a program that connects as soon as the port is open sees a slow start and no error. A peer that opens
  * a link passes at once, because the node is waiting for exactly that.
  */
-import { copyBytes } from '../base/bytes.js';
-import type { Connection, ConnectionHandler } from '../ports/network.js';
-import { FrameDecoder } from '../wire/frame-decoder.js';
-import { opensLink } from '../wire/peer-login-messages.js';
+import { copyBytes } from '../base/bytes.ts';
+import type { Connection, ConnectionHandler } from '../ports/network.ts';
+import { FrameDecoder } from '../wire/frame-decoder.ts';
+import { opensLink } from '../wire/peer-login-messages.ts';
 
 /** A longer first frame does not open a link. */
 const HELLO_BYTES_MAX = 64 * 1024;

@@ -2,7 +2,7 @@
  * Limits the time that client requests take in each event-loop turn. A request needs several turns, on this node and on
  * the replicas. Under overload, clients therefore queue in arrival order, so that peer traffic is never delayed.
  */
-import type { Clock } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.ts';
 
 /** The time slice for clients in one turn. A lightly loaded turn never reaches it. */
 const TIME_SLICE_MS = 20;

@@ -5,8 +5,8 @@
  * Above the limit, only peers are admitted; they identify themselves in their first message. More than an eighth above
  * the limit, every connection is rejected.
  */
-import type { Log } from '../ports/log.js';
-import { MEMBERS_SHARE } from '../storage/space/descriptors.js';
+import type { Log } from '../ports/log.ts';
+import { MEMBERS_SHARE } from '../storage/space/descriptors.ts';
 
 /** Which callers may use a new connection: any, cluster members only, or none. */
 export type Admission = 'all' | 'members' | 'none';

@@ -1,8 +1,8 @@
 /** Keeps a connection's memory account in step with its unsent output. */
-import type { Connection } from '../ports/network.js';
-import type { AccountOptions, Consumer, MemoryAccount } from '../scheduling/memory/account.js';
-import type { MemoryBudget } from '../scheduling/memory/budget.js';
-import type { Outbox } from '../wire/outbox.js';
+import type { Connection } from '../ports/network.ts';
+import type { AccountOptions, Consumer, MemoryAccount } from '../scheduling/memory/account.ts';
+import type { MemoryBudget } from '../scheduling/memory/budget.ts';
+import type { Outbox } from '../wire/outbox.ts';
 
 /** A larger event is not copied for each receiver. */
 export const COPIED_EVENT_BYTES_MAX = 16 * 1024;

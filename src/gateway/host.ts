@@ -1,10 +1,10 @@
 /** The node services that every gateway depends on. */
-import type { ClusterClock } from '../ports/clock.js';
-import type { Log } from '../ports/log.js';
-import type { Usage } from '../ports/usage.js';
-import type { KeyHasher } from '../ring/hash.js';
-import type { Service } from '../service/service.js';
-import type { ConnectionLimit } from './connection-limit.js';
+import type { ClusterClock } from '../ports/clock.ts';
+import type { Log } from '../ports/log.ts';
+import type { Usage } from '../ports/usage.ts';
+import type { KeyHasher } from '../ring/hash.ts';
+import type { Service } from '../service/service.ts';
+import type { ConnectionLimit } from './connection-limit.ts';
 
 export interface GatewayHost {
   readonly service: Service;

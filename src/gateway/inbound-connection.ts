@@ -10,26 +10,26 @@
  * It owns the connection's {@link FaultBoundary}, which does not cover a peer link.
  */
 
-import { copyBytes } from '../base/bytes.js';
-import { definite, FatalError } from '../base/errors.js';
-import { FROM_REDIS } from '../base/origin.js';
-import type { Connection, ConnectionHandler } from '../ports/network.js';
-import type { CallerAccess } from '../service/access/caller-access.js';
-import { FaultBoundary } from '../service/fault-boundary.js';
-import { type Frame, TYPE_OFFSET } from '../wire/frame.js';
-import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
-import { isClientOnly, PEER_CHALLENGE, PEER_PROOF } from '../wire/message-type.js';
-import type { Flusher } from '../wire/outbox.js';
-import { opensLink } from '../wire/peer-login-messages.js';
-import type { ClientScheduler } from './client-scheduler.js';
-import type { Admission } from './connection-limit.js';
-import { LoginGate } from './login-gate.js';
-import { NativeSession, type OtherFrames } from './native/session.js';
-import { ReadProgress, STUCK_CHECKS_MAX } from './read-progress.js';
-import { NO_MASTER } from './redis/commands/sentinel.js';
-import { RedisSession } from './redis/connection/session.js';
-import type { RedisHost } from './redis/host.js';
-import type { StallGuard } from './stall-guard.js';
+import { copyBytes } from '../base/bytes.ts';
+import { definite, FatalError } from '../base/errors.ts';
+import { FROM_REDIS } from '../base/origin.ts';
+import type { Connection, ConnectionHandler } from '../ports/network.ts';
+import type { CallerAccess } from '../service/access/caller-access.ts';
+import { FaultBoundary } from '../service/fault-boundary.ts';
+import { type Frame, TYPE_OFFSET } from '../wire/frame.ts';
+import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.ts';
+import { isClientOnly, PEER_CHALLENGE, PEER_PROOF } from '../wire/message-type.ts';
+import type { Flusher } from '../wire/outbox.ts';
+import { opensLink } from '../wire/peer-login-messages.ts';
+import type { ClientScheduler } from './client-scheduler.ts';
+import type { Admission } from './connection-limit.ts';
+import { LoginGate } from './login-gate.ts';
+import { NativeSession, type OtherFrames } from './native/session.ts';
+import { ReadProgress, STUCK_CHECKS_MAX } from './read-progress.ts';
+import { NO_MASTER } from './redis/commands/sentinel.ts';
+import { RedisSession } from './redis/connection/session.ts';
+import type { RedisHost } from './redis/host.ts';
+import type { StallGuard } from './stall-guard.ts';
 
 const FRAME_FIRST_BYTE_MAX = 1;
 const SPACE = 0x20;

@@ -4,10 +4,10 @@
  * A client may pipeline large requests behind its login. So input beyond the limit waits while a password is being
  * checked, and the connection is refused only if it is still not logged in then.
  */
-import { copyBytes } from '../base/bytes.js';
-import type { Clock, Timer } from '../ports/clock.js';
-import type { Connection } from '../ports/network.js';
-import type { CallerAccess } from '../service/access/caller-access.js';
+import { copyBytes } from '../base/bytes.ts';
+import type { Clock, Timer } from '../ports/clock.ts';
+import type { Connection } from '../ports/network.ts';
+import type { CallerAccess } from '../service/access/caller-access.ts';
 
 export const LOGIN_BYTES_MAX = 8 * 1024;
 export const LOGIN_MS_MAX = 10_000;

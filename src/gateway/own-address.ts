@@ -1,5 +1,5 @@
 /** A node that advertises `0.0.0.0` or `[::]` gives each client the host that the client has connected to. */
-import { type Address, withReachedHost } from '../ports/network.js';
+import { type Address, withReachedHost } from '../ports/network.ts';
 
 interface NamedAddresses {
   readonly name: string;

@@ -1,6 +1,6 @@
 /** Detects clients that have stopped reading their responses. It is polled every ten seconds. */
-import type { Connection } from '../ports/network.js';
-import type { Outbox } from '../wire/outbox.js';
+import type { Connection } from '../ports/network.ts';
+import type { Outbox } from '../wire/outbox.ts';
 
 /** A client is disconnected after this many consecutive checks without progress. */
 export const STUCK_CHECKS_MAX = 6;

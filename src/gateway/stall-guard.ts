@@ -3,7 +3,7 @@
  * Peers drop their links during a long stall, so requests would otherwise fail for lack of a quorum that is available a
  * moment later. It also holds them while the node is learning the cluster time, because a TTL is fixed when its request is read.
  */
-import type { Clock } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.ts';
 
 /** A peer link. */
 export interface WatchedLink {

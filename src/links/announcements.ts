@@ -4,7 +4,7 @@
  *
  * It has no timer. Its owner calls `inform` for each link when the state changes, and at every tick.
  */
-import type { PeerRpc, RpcPeer } from '../wire/peer-rpc.js';
+import type { PeerRpc, RpcPeer } from '../wire/peer-rpc.ts';
 
 export interface AnnouncedLink extends RpcPeer {
   readonly isUp: boolean;

@@ -1,8 +1,8 @@
 /** Sends one request to every other member, for a report that names those that did not answer. */
-import { messageOf } from '../base/errors.js';
-import type { MissingMember } from '../base/load-report.js';
-import type { PeerRpc } from '../wire/peer-rpc.js';
-import type { PeerLink } from './peer-link.js';
+import { messageOf } from '../base/errors.ts';
+import type { MissingMember } from '../base/load-report.ts';
+import type { PeerRpc } from '../wire/peer-rpc.ts';
+import type { PeerLink } from './peer-link.ts';
 
 /** A member that does not respond within this time is reported as missing. */
 const CALL_MS = 1500;

@@ -2,15 +2,15 @@
  * Spreads the cluster configuration: when two nodes find that their epochs differ, the older side receives the newer
  * configuration.
  */
-import type { Admission } from '../membership/changes/admission.js';
-import type { ClusterState } from '../membership/cluster-state.js';
-import { CONFIG_PULL, CONFIG_PUSH } from '../membership/rpcs.js';
-import { messageOrCrash } from '../ports/fatal-assertion.js';
-import type { Log } from '../ports/log.js';
-import { RING } from '../wire/message-type.js';
-import { readRequest } from '../wire/peer-rpc.js';
-import type { PeerLink } from './peer-link.js';
-import { type OneShotPorts, requestOnce } from './request-once.js';
+import type { Admission } from '../membership/changes/admission.ts';
+import type { ClusterState } from '../membership/cluster-state.ts';
+import { CONFIG_PULL, CONFIG_PUSH } from '../membership/rpcs.ts';
+import { messageOrCrash } from '../ports/fatal-assertion.ts';
+import type { Log } from '../ports/log.ts';
+import { RING } from '../wire/message-type.ts';
+import { readRequest } from '../wire/peer-rpc.ts';
+import type { PeerLink } from './peer-link.ts';
+import { type OneShotPorts, requestOnce } from './request-once.ts';
 
 export interface ConfigExchangeOptions {
   readonly state: ClusterState;

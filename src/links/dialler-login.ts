@@ -2,20 +2,20 @@
  * The dialler's side of a peer login, which precedes a link's HELLO or a one-shot request. `inbound/peer-logins.ts` is
  * the other side, and `wire/PEERS.md` describes the exchange.
  */
-import { definite, type KvError } from '../base/errors.js';
-import { type Body, frameBody, writeBody } from '../wire/body.js';
-import { readError } from '../wire/error-message.js';
-import type { Frame } from '../wire/frame.js';
-import type { FrameConnection } from '../wire/frame-connection.js';
-import { ERROR, PEER_CHALLENGE, PEER_PROOF, RESULT } from '../wire/message-type.js';
+import { definite, type KvError } from '../base/errors.ts';
+import { type Body, frameBody, writeBody } from '../wire/body.ts';
+import { readError } from '../wire/error-message.ts';
+import type { Frame } from '../wire/frame.ts';
+import type { FrameConnection } from '../wire/frame-connection.ts';
+import { ERROR, PEER_CHALLENGE, PEER_PROOF, RESULT } from '../wire/message-type.ts';
 import {
   type Challenge,
   type Party,
   parseParty,
   parseProofs,
   type Transcript,
-} from '../wire/peer-login-messages.js';
-import type { PeerAuth } from './peer-auth.js';
+} from '../wire/peer-login-messages.ts';
+import type { PeerAuth } from './peer-auth.ts';
 
 /** Not 0, because an ERROR with that id is fatal, and a node without a secret replies with one. */
 const REQUEST_ID = 1;

@@ -1,6 +1,6 @@
 /** The protocol features that a node advertises in the handshake. A peer RPC that declares one goes only to peers that have it. */
-import { declaredRpcs } from '../wire/peer-rpc.js';
-import { CLIENT_FEATURES, PEER_FEATURES } from '../wire/previous-release.js';
+import { declaredRpcs } from '../wire/peer-rpc.ts';
+import { CLIENT_FEATURES, PEER_FEATURES } from '../wire/previous-release.ts';
 
 /** Advertised to peers. */
 export function linkFeatures(): string[] {

@@ -3,16 +3,16 @@
  * WELCOME.
  */
 
-import type { ClusterState } from '../membership/cluster-state.js';
-import { addressProblem, type Member, memberNamed } from '../membership/config/cluster-config.js';
-import { type LevelSupport, parseSupport, peerProblem } from '../membership/config/feature-level.js';
-import { forkName } from '../membership/config/fork.js';
-import type { WitnessedPositions } from '../replication/recovery/witnessed-positions.js';
-import type { Body } from '../wire/body.js';
-import type { PeerHello } from '../wire/handshake-messages.js';
-import { httpField } from '../wire/http-field.js';
-import { PROTOCOL_VERSION } from '../wire/message-type.js';
-import { linkFeatures } from './features.js';
+import type { ClusterState } from '../membership/cluster-state.ts';
+import { addressProblem, type Member, memberNamed } from '../membership/config/cluster-config.ts';
+import { type LevelSupport, parseSupport, peerProblem } from '../membership/config/feature-level.ts';
+import { forkName } from '../membership/config/fork.ts';
+import type { WitnessedPositions } from '../replication/recovery/witnessed-positions.ts';
+import type { Body } from '../wire/body.ts';
+import type { PeerHello } from '../wire/handshake-messages.ts';
+import { httpField } from '../wire/http-field.ts';
+import { PROTOCOL_VERSION } from '../wire/message-type.ts';
+import { linkFeatures } from './features.ts';
 
 export interface HandshakeOptions {
   readonly state: ClusterState;

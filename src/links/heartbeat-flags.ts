@@ -1,9 +1,9 @@
 /** The state of a node's storage and clock, and its reach, as the flags of its PING and PONG. A receiver ignores unknown flags. */
 
-import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../membership/reach.js';
-import type { ClockVerdict } from '../membership/time/cluster-time.js';
-import { encodeNotice } from '../storage/space/eviction-notice.js';
-import type { Resource } from '../storage/space/space.js';
+import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../membership/reach.ts';
+import type { ClockVerdict } from '../membership/time/cluster-time.ts';
+import { encodeNotice } from '../storage/space/eviction-notice.ts';
+import type { Resource } from '../storage/space/space.ts';
 import {
   FLAG_CLOCK_RIGHT,
   FLAG_CLOCK_WRONG,
@@ -13,10 +13,10 @@ import {
   FLAG_NO_MEMORY,
   FLAG_NOT_SERVING,
   FLAG_UNANSWERED,
-} from '../wire/message-type.js';
-import type { Outbox } from '../wire/outbox.js';
-import { writePing } from '../wire/replica-messages.js';
-import type { LinkNode } from './link-context.js';
+} from '../wire/message-type.ts';
+import type { Outbox } from '../wire/outbox.ts';
+import { writePing } from '../wire/replica-messages.ts';
+import type { LinkNode } from './link-context.ts';
 
 const REACH_FLAGS = { [NO_REACH]: 0, [MAJORITY_REACH]: FLAG_MAJORITY_REACH, [FULL_REACH]: FLAG_FULL_REACH };
 const CLOCK_FLAGS = { right: FLAG_CLOCK_RIGHT, wrong: FLAG_CLOCK_WRONG, unknown: 0 };

@@ -1,21 +1,21 @@
 /** The node state and callbacks that all peer links share. */
 
-import type { Member } from '../membership/config/cluster-config.js';
-import type { Reach } from '../membership/reach.js';
-import type { CheckedClock } from '../membership/time/checked-clock.js';
-import type { Log } from '../ports/log.js';
-import type { Network } from '../ports/network.js';
-import type { Random } from '../ports/random.js';
-import type { Coordinator } from '../replication/coordinator.js';
-import type { Hints } from '../replication/hints/hints.js';
-import type { HeldVersions } from '../replication/replica/held-versions.js';
-import type { Replica } from '../replication/replica/replica.js';
-import type { KeyHasher } from '../ring/hash.js';
-import type { HybridClock } from '../version/hybrid-clock.js';
-import type { Body } from '../wire/body.js';
-import type { Flusher } from '../wire/outbox.js';
-import type { RpcHandler } from '../wire/peer-rpc.js';
-import type { PeerAuth } from './peer-auth.js';
+import type { Member } from '../membership/config/cluster-config.ts';
+import type { Reach } from '../membership/reach.ts';
+import type { CheckedClock } from '../membership/time/checked-clock.ts';
+import type { Log } from '../ports/log.ts';
+import type { Network } from '../ports/network.ts';
+import type { Random } from '../ports/random.ts';
+import type { Coordinator } from '../replication/coordinator.ts';
+import type { Hints } from '../replication/hints/hints.ts';
+import type { HeldVersions } from '../replication/replica/held-versions.ts';
+import type { Replica } from '../replication/replica/replica.ts';
+import type { KeyHasher } from '../ring/hash.ts';
+import type { HybridClock } from '../version/hybrid-clock.ts';
+import type { Body } from '../wire/body.ts';
+import type { Flusher } from '../wire/outbox.ts';
+import type { RpcHandler } from '../wire/peer-rpc.ts';
+import type { PeerAuth } from './peer-auth.ts';
 
 export interface LinkNode {
   /** This node's name. */

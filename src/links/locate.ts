@@ -1,11 +1,11 @@
 /** Asks the node at an address who it is, and where the members that it is connected to run. Uses RING. */
-import { addressProblem, type ClusterConfig, parseConfig } from '../membership/config/cluster-config.js';
-import type { Address } from '../ports/network.js';
-import type { Body } from '../wire/body.js';
-import { RING } from '../wire/message-type.js';
-import { LOCATE_RPC } from '../wire/requests/admin.js';
-import { parse } from '../wire/schema.js';
-import { type OneShotPorts, requestOnce } from './request-once.js';
+import { addressProblem, type ClusterConfig, parseConfig } from '../membership/config/cluster-config.ts';
+import type { Address } from '../ports/network.ts';
+import type { Body } from '../wire/body.ts';
+import { RING } from '../wire/message-type.ts';
+import { LOCATE_RPC } from '../wire/requests/admin.ts';
+import { parse } from '../wire/schema.ts';
+import { type OneShotPorts, requestOnce } from './request-once.ts';
 
 /** One node's reply. */
 export interface Sighting {

@@ -1,15 +1,15 @@
 /** What both sides of a peer login share: this node's policy and identity, and proofs of the cluster secrets. */
-import { type AuthMode, authMode } from '../base/security-status.js';
-import type { Identity } from '../membership/identity.js';
-import type { Credentials } from '../ports/credentials.js';
-import type { Crypto } from '../ports/crypto.js';
+import { type AuthMode, authMode } from '../base/security-status.ts';
+import type { Identity } from '../membership/identity.ts';
+import type { Credentials } from '../ports/credentials.ts';
+import type { Crypto } from '../ports/crypto.ts';
 import {
   NONCE_BYTES,
   type Party,
   type Prover,
   type Transcript,
   transcriptBytes,
-} from '../wire/peer-login-messages.js';
+} from '../wire/peer-login-messages.ts';
 
 export interface PeerAuthOptions {
   readonly crypto: Crypto;

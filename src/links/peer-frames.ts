@@ -3,21 +3,21 @@
  * and peer RPCs to their handlers. Malformed frames are rejected or dropped here.
  */
 
-import { definite, type KvError } from '../base/errors.js';
-import { KEY_BYTES_MAX } from '../base/limits.js';
-import { checkPage } from '../collections/tree/refs.js';
-import { asKvErrorOrCrash } from '../ports/fatal-assertion.js';
-import type { ReplicaPeer } from '../replication/peer.js';
-import { Reply } from '../replication/reply.js';
-import { KeyRef } from '../ring/key-ref.js';
-import { slotOf } from '../ring/slot.js';
-import { checkRecord, isRecordShape } from '../version/record.js';
-import { RecordRef } from '../version/record-ref.js';
-import { decodeBody, writeBody } from '../wire/body.js';
-import { beginCompared, markSame, readReplicaCompare, VersionList } from '../wire/comparison-messages.js';
-import { readError, readRefusal, writeError } from '../wire/error-message.js';
-import type { Frame } from '../wire/frame.js';
-import { AnswerWriter, INCONCLUSIVE, KeyList, readReplicaLookup } from '../wire/lookup-messages.js';
+import { definite, type KvError } from '../base/errors.ts';
+import { KEY_BYTES_MAX } from '../base/limits.ts';
+import { checkPage } from '../collections/tree/refs.ts';
+import { asKvErrorOrCrash } from '../ports/fatal-assertion.ts';
+import type { ReplicaPeer } from '../replication/peer.ts';
+import { Reply } from '../replication/reply.ts';
+import { KeyRef } from '../ring/key-ref.ts';
+import { slotOf } from '../ring/slot.ts';
+import { checkRecord, isRecordShape } from '../version/record.ts';
+import { RecordRef } from '../version/record-ref.ts';
+import { decodeBody, writeBody } from '../wire/body.ts';
+import { beginCompared, markSame, readReplicaCompare, VersionList } from '../wire/comparison-messages.ts';
+import { readError, readRefusal, writeError } from '../wire/error-message.ts';
+import type { Frame } from '../wire/frame.ts';
+import { AnswerWriter, INCONCLUSIVE, KeyList, readReplicaLookup } from '../wire/lookup-messages.ts';
 import {
   APPLIED,
   COMPARED,
@@ -42,9 +42,9 @@ import {
   STALE,
   typeName,
   UNSURE,
-} from '../wire/message-type.js';
-import { readReplicaPages } from '../wire/page-messages.js';
-import { type RpcHandler, readRequest } from '../wire/peer-rpc.js';
+} from '../wire/message-type.ts';
+import { readReplicaPages } from '../wire/page-messages.ts';
+import { type RpcHandler, readRequest } from '../wire/peer-rpc.ts';
 import {
   missedReplicas,
   PING_BYTES,
@@ -60,11 +60,11 @@ import {
   readHashLoField,
   readHaveNodeField,
   readHaveTimeField,
-} from '../wire/replica-messages.js';
-import { writeHeartbeat } from './heartbeat-flags.js';
-import type { LinkContext, LinkNode } from './link-context.js';
-import type { PendingRpcs } from './pending-rpcs.js';
-import { type LinkClient, readReply } from './reply-frames.js';
+} from '../wire/replica-messages.ts';
+import { writeHeartbeat } from './heartbeat-flags.ts';
+import type { LinkContext, LinkNode } from './link-context.ts';
+import type { PendingRpcs } from './pending-rpcs.ts';
+import { type LinkClient, readReply } from './reply-frames.ts';
 
 /** A peer's reads are rejected while more than this many response bytes are queued for it. */
 const UNREAD_BYTES_MAX = 64 * 1024 * 1024;

@@ -6,12 +6,12 @@
  * frames keep arriving and its storage works.
  */
 
-import { definite, type KvError } from '../base/errors.js';
-import { FLOAT_ZERO } from '../base/float-zero.js';
-import { STORAGE_FAILED } from '../base/node-status.js';
-import { addressProblem, type Member } from '../membership/config/cluster-config.js';
-import { type LevelSupport, parseSupport } from '../membership/config/feature-level.js';
-import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.js';
+import { definite, type KvError } from '../base/errors.ts';
+import { FLOAT_ZERO } from '../base/float-zero.ts';
+import { STORAGE_FAILED } from '../base/node-status.ts';
+import { addressProblem, type Member } from '../membership/config/cluster-config.ts';
+import { type LevelSupport, parseSupport } from '../membership/config/feature-level.ts';
+import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.ts';
 import {
   HEARTBEATS_PER_PONG,
   type Liveness,
@@ -19,34 +19,34 @@ import {
   reconnectDelayMs,
   SILENCE_LOST_MS,
   SILENCE_SUSPECT_MS,
-} from '../membership/heartbeat.js';
-import { NO_REACH, type Reach } from '../membership/reach.js';
-import type { ClockReading } from '../membership/time/cluster-time.js';
-import { PeerClock } from '../membership/time/peer-clock.js';
-import type { Timer } from '../ports/clock.js';
-import { type Connection, LOOKUP_MS_MAX } from '../ports/network.js';
-import type { ReplicaPeer } from '../replication/peer.js';
-import { ReplyTimes } from '../replication/reply-times.js';
-import { decodeNotice, NO_EVICTION } from '../storage/space/eviction-notice.js';
-import type { Resource } from '../storage/space/space.js';
-import { type Body, decodeBody, writeBody } from '../wire/body.js';
-import { readError } from '../wire/error-message.js';
-import type { Frame } from '../wire/frame.js';
-import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.js';
-import { FRAMES_AHEAD } from '../wire/frame-decoder.js';
-import { LINK_FIELDS, PEER_HELLO } from '../wire/handshake-messages.js';
-import { ERROR, FLAG_NOT_SERVING, HELLO, PONG, WELCOME } from '../wire/message-type.js';
-import type { Outbox } from '../wire/outbox.js';
-import type { PeerRpc } from '../wire/peer-rpc.js';
-import { readHashesAhead, readPingEvictionField, readPingWallField } from '../wire/replica-messages.js';
-import { parse } from '../wire/schema.js';
-import { DiallerLogin } from './dialler-login.js';
-import { clockVerdictIn, reachIn, shortageIn, writeHeartbeat } from './heartbeat-flags.js';
-import type { LinkContext } from './link-context.js';
-import { dispatchPeerFrame } from './peer-frames.js';
-import { notConnected, PendingRpcs } from './pending-rpcs.js';
-import { LinkClient } from './reply-frames.js';
-import { RoundTripEstimate } from './round-trip-estimate.js';
+} from '../membership/heartbeat.ts';
+import { NO_REACH, type Reach } from '../membership/reach.ts';
+import type { ClockReading } from '../membership/time/cluster-time.ts';
+import { PeerClock } from '../membership/time/peer-clock.ts';
+import type { Timer } from '../ports/clock.ts';
+import { type Connection, LOOKUP_MS_MAX } from '../ports/network.ts';
+import type { ReplicaPeer } from '../replication/peer.ts';
+import { ReplyTimes } from '../replication/reply-times.ts';
+import { decodeNotice, NO_EVICTION } from '../storage/space/eviction-notice.ts';
+import type { Resource } from '../storage/space/space.ts';
+import { type Body, decodeBody, writeBody } from '../wire/body.ts';
+import { readError } from '../wire/error-message.ts';
+import type { Frame } from '../wire/frame.ts';
+import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.ts';
+import { FRAMES_AHEAD } from '../wire/frame-decoder.ts';
+import { LINK_FIELDS, PEER_HELLO } from '../wire/handshake-messages.ts';
+import { ERROR, FLAG_NOT_SERVING, HELLO, PONG, WELCOME } from '../wire/message-type.ts';
+import type { Outbox } from '../wire/outbox.ts';
+import type { PeerRpc } from '../wire/peer-rpc.ts';
+import { readHashesAhead, readPingEvictionField, readPingWallField } from '../wire/replica-messages.ts';
+import { parse } from '../wire/schema.ts';
+import { DiallerLogin } from './dialler-login.ts';
+import { clockVerdictIn, reachIn, shortageIn, writeHeartbeat } from './heartbeat-flags.ts';
+import type { LinkContext } from './link-context.ts';
+import { dispatchPeerFrame } from './peer-frames.ts';
+import { notConnected, PendingRpcs } from './pending-rpcs.ts';
+import { LinkClient } from './reply-frames.ts';
+import { RoundTripEstimate } from './round-trip-estimate.ts';
 
 const HANDSHAKE_TIMEOUT_MS = 5000;
 

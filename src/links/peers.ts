@@ -1,12 +1,12 @@
 /** The set of peer links, maintained to match the cluster configuration. */
-import type { MemberRpc } from '../membership/agreement.js';
-import type { ClusterConfig } from '../membership/config/cluster-config.js';
-import type { LevelSupport } from '../membership/config/feature-level.js';
-import type { ClockReading } from '../membership/time/cluster-time.js';
-import type { PeerRpc } from '../wire/peer-rpc.js';
-import type { LinkContext } from './link-context.js';
-import { PeerLink } from './peer-link.js';
-import { notConnected } from './pending-rpcs.js';
+import type { MemberRpc } from '../membership/agreement.ts';
+import type { ClusterConfig } from '../membership/config/cluster-config.ts';
+import type { LevelSupport } from '../membership/config/feature-level.ts';
+import type { ClockReading } from '../membership/time/cluster-time.ts';
+import type { PeerRpc } from '../wire/peer-rpc.ts';
+import type { LinkContext } from './link-context.ts';
+import { PeerLink } from './peer-link.ts';
+import { notConnected } from './pending-rpcs.ts';
 
 export class Peers implements MemberRpc {
   readonly #links = new Map<string, PeerLink>();

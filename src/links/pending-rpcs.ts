@@ -1,10 +1,10 @@
 /** Tracks the peer RPCs of one link: promise-based requests off the request path, which end with RESULT or ERROR. */
-import { definite, indefinite, type KvError, requireKvError } from '../base/errors.js';
-import type { Clock } from '../ports/clock.js';
-import { REQUEST_ID_LIMIT } from '../replication/coordinator/request-table.js';
-import { type Body, writeBody } from '../wire/body.js';
-import type { Outbox } from '../wire/outbox.js';
-import { type PeerRpc, readResult } from '../wire/peer-rpc.js';
+import { definite, indefinite, type KvError, requireKvError } from '../base/errors.ts';
+import type { Clock } from '../ports/clock.ts';
+import { REQUEST_ID_LIMIT } from '../replication/coordinator/request-table.ts';
+import { type Body, writeBody } from '../wire/body.ts';
+import type { Outbox } from '../wire/outbox.ts';
+import { type PeerRpc, readResult } from '../wire/peer-rpc.ts';
 
 interface PendingRpc {
   readonly deadlineMs: number;

@@ -1,13 +1,13 @@
 /** Encodes and decodes a replica's replies as frames on a peer link. */
 
-import { unreachable } from '../base/errors.js';
-import { ReplicaClient } from '../replication/replica/replica-client.js';
-import type { Reply } from '../replication/reply.js';
-import type { HybridClock } from '../version/hybrid-clock.js';
-import { isRecordShape } from '../version/record.js';
-import { VERSION_BYTES, VERSION_TIME_MAX } from '../version/version.js';
-import { writeError } from '../wire/error-message.js';
-import type { Frame } from '../wire/frame.js';
+import { unreachable } from '../base/errors.ts';
+import { ReplicaClient } from '../replication/replica/replica-client.ts';
+import type { Reply } from '../replication/reply.ts';
+import type { HybridClock } from '../version/hybrid-clock.ts';
+import { isRecordShape } from '../version/record.ts';
+import { VERSION_BYTES, VERSION_TIME_MAX } from '../version/version.ts';
+import { writeError } from '../wire/error-message.ts';
+import type { Frame } from '../wire/frame.ts';
 import {
   APPLIED,
   FLAG_BARRED,
@@ -19,8 +19,8 @@ import {
   READ_VERSION,
   STALE,
   UNSURE,
-} from '../wire/message-type.js';
-import type { Outbox } from '../wire/outbox.js';
+} from '../wire/message-type.ts';
+import type { Outbox } from '../wire/outbox.ts';
 import {
   REPLY_PREFIX_BYTES,
   readFenceField,
@@ -35,7 +35,7 @@ import {
   writeReadVersion,
   writeStale,
   writeUnsure,
-} from '../wire/replica-messages.js';
+} from '../wire/replica-messages.ts';
 
 /** Writes the local replica's replies to a peer. */
 export class LinkClient extends ReplicaClient {

@@ -2,18 +2,18 @@
  * Sends one request over a temporary connection, for when there is no peer link: joining, startup checks and status
  * queries.
  */
-import { definite, indefinite, type KvError } from '../base/errors.js';
-import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.js';
-import type { Clock } from '../ports/clock.js';
-import { type Address, LOOKUP_MS_MAX, type Network } from '../ports/network.js';
-import { type Body, decodeBody, writeBody } from '../wire/body.js';
-import { readError } from '../wire/error-message.js';
-import type { Frame } from '../wire/frame.js';
-import { FrameConnection } from '../wire/frame-connection.js';
-import { ERROR, RESULT, STATUS } from '../wire/message-type.js';
-import type { Flusher } from '../wire/outbox.js';
-import { DiallerLogin } from './dialler-login.js';
-import type { PeerAuth } from './peer-auth.js';
+import { definite, indefinite, type KvError } from '../base/errors.ts';
+import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.ts';
+import type { Clock } from '../ports/clock.ts';
+import { type Address, LOOKUP_MS_MAX, type Network } from '../ports/network.ts';
+import { type Body, decodeBody, writeBody } from '../wire/body.ts';
+import { readError } from '../wire/error-message.ts';
+import type { Frame } from '../wire/frame.ts';
+import { FrameConnection } from '../wire/frame-connection.ts';
+import { ERROR, RESULT, STATUS } from '../wire/message-type.ts';
+import type { Flusher } from '../wire/outbox.ts';
+import { DiallerLogin } from './dialler-login.ts';
+import type { PeerAuth } from './peer-auth.ts';
 
 const REQUEST_ID = 1;
 const STATUS_TIMEOUT_MS = 1000;

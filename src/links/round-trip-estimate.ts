@@ -2,9 +2,9 @@
  * Estimates the network's round trip on one peer link as the minimum of the recent heartbeats. Queues and pauses only lengthen a sample,
  * so the minimum ignores them. The samples outlast the connection, because a peer that has just restarted is slow.
  */
-import { FLOAT_ZERO } from '../base/float-zero.js';
-import { ROUND_TRIP_MS_MAX } from '../base/limits.js';
-import { DISTANT_MS_MIN } from '../replication/round-trips.js';
+import { FLOAT_ZERO } from '../base/float-zero.ts';
+import { ROUND_TRIP_MS_MAX } from '../base/limits.ts';
+import { DISTANT_MS_MIN } from '../replication/round-trips.ts';
 
 /** About half a minute, after which a longer route has replaced the old one. */
 const SAMPLES_MAX = 15;

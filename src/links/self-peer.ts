@@ -1,13 +1,13 @@
 /** Represents the local node in a list of replicas. */
 
-import { FLOAT_ZERO } from '../base/float-zero.js';
-import type { Clock } from '../ports/clock.js';
-import type { ReplicaPeer } from '../replication/peer.js';
-import type { Replica } from '../replication/replica/replica.js';
-import { ReplyTimes } from '../replication/reply-times.js';
-import type { EvictionNotice } from '../storage/space/eviction-notice.js';
-import type { Resource } from '../storage/space/space.js';
-import type { Outbox } from '../wire/outbox.js';
+import { FLOAT_ZERO } from '../base/float-zero.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { ReplicaPeer } from '../replication/peer.ts';
+import type { Replica } from '../replication/replica/replica.ts';
+import { ReplyTimes } from '../replication/reply-times.ts';
+import type { EvictionNotice } from '../storage/space/eviction-notice.ts';
+import type { Resource } from '../storage/space/space.ts';
+import type { Outbox } from '../wire/outbox.ts';
 
 export class SelfPeer implements ReplicaPeer {
   readonly isSelf = true;

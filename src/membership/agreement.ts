@@ -35,20 +35,20 @@
  * See `src/docs/membership.md`.
  */
 
-import { assert, definite, indefinite, type KvError } from '../base/errors.js';
-import type { Clock } from '../ports/clock.js';
-import { crashOnAssertion, messageOrCrash } from '../ports/fatal-assertion.js';
-import type { Log } from '../ports/log.js';
-import { pause } from '../ports/pause.js';
-import type { Random } from '../ports/random.js';
-import { callLocally, handle, type PeerRpc, type RequestOf, type RpcMembers } from '../wire/peer-rpc.js';
-import { type Accepted, type Ballot, compareBallots, NO_BALLOT } from './ballot.js';
-import type { ClusterState } from './cluster-state.js';
-import { type ClusterConfig, type Member, majority, memberNamed } from './config/cluster-config.js';
-import { acceptorsByAge, acceptorsOf, withAcceptors } from './config/config-acceptors.js';
-import { storedLevelOf } from './config/feature-level.js';
-import { isUnformedFork } from './config/fork.js';
-import { type AcceptorReply, CONFIG_ACCEPT, CONFIG_PREPARE, CONFIG_PULL, CONFIG_PUSH } from './rpcs.js';
+import { assert, definite, indefinite, type KvError } from '../base/errors.ts';
+import type { Clock } from '../ports/clock.ts';
+import { crashOnAssertion, messageOrCrash } from '../ports/fatal-assertion.ts';
+import type { Log } from '../ports/log.ts';
+import { pause } from '../ports/pause.ts';
+import type { Random } from '../ports/random.ts';
+import { callLocally, handle, type PeerRpc, type RequestOf, type RpcMembers } from '../wire/peer-rpc.ts';
+import { type Accepted, type Ballot, compareBallots, NO_BALLOT } from './ballot.ts';
+import type { ClusterState } from './cluster-state.ts';
+import { type ClusterConfig, type Member, majority, memberNamed } from './config/cluster-config.ts';
+import { acceptorsByAge, acceptorsOf, withAcceptors } from './config/config-acceptors.ts';
+import { storedLevelOf } from './config/feature-level.ts';
+import { isUnformedFork } from './config/fork.ts';
+import { type AcceptorReply, CONFIG_ACCEPT, CONFIG_PREPARE, CONFIG_PULL, CONFIG_PUSH } from './rpcs.ts';
 
 /** Peer RPC to the other members, by name. */
 export interface MemberRpc extends RpcMembers {

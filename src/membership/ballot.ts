@@ -1,7 +1,7 @@
 /** Paxos ballots and acceptor state for the configuration agreement (`agreement.ts`), and their parsers. */
 
-import * as s from '../wire/schema.js';
-import { type ClusterConfig, configSchema } from './config/cluster-config.js';
+import * as s from '../wire/schema.ts';
+import { type ClusterConfig, configSchema } from './config/cluster-config.ts';
 
 /** Ordered by round, then by the proposer's name. */
 export interface Ballot {

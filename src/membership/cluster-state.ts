@@ -3,21 +3,21 @@
  * the node's Paxos acceptor state for the next epoch (`agreement.ts`).
  */
 
-import { assert, definite } from '../base/errors.js';
-import type { Log } from '../ports/log.js';
-import { mapField } from '../wire/body.js';
-import * as s from '../wire/schema.js';
-import { type Ballot, compareBallots, type Vote, voteSchema } from './ballot.js';
+import { assert, definite } from '../base/errors.ts';
+import type { Log } from '../ports/log.ts';
+import { mapField } from '../wire/body.ts';
+import * as s from '../wire/schema.ts';
+import { type Ballot, compareBallots, type Vote, voteSchema } from './ballot.ts';
 import {
   areValidAcceptors,
   type ClusterConfig,
   type Member,
   memberNamed,
   parseConfig,
-} from './config/cluster-config.js';
-import { acceptorsOf } from './config/config-acceptors.js';
-import { BASE_LEVEL, FEATURE_LEVEL_MAX, featureLevelOf, supportProblem } from './config/feature-level.js';
-import { isUnformedFork } from './config/fork.js';
+} from './config/cluster-config.ts';
+import { acceptorsOf } from './config/config-acceptors.ts';
+import { BASE_LEVEL, FEATURE_LEVEL_MAX, featureLevelOf, supportProblem } from './config/feature-level.ts';
+import { isUnformedFork } from './config/fork.ts';
 import {
   type Identity,
   readGuard,
@@ -25,7 +25,7 @@ import {
   type StateStorage,
   storeIdentity,
   writeState,
-} from './identity.js';
+} from './identity.ts';
 
 export class ClusterState {
   readonly identity: Identity;

@@ -6,10 +6,10 @@
  * So a guarded identity keeps the real name in `node`, and puts an explanation in `name`. That text is not a valid node
  * name, so those versions print it and refuse to start.
  */
-import { definite, type KvError } from '../base/errors.js';
-import { type Body, decodeBody, encodeBody, stringField } from '../wire/body.js';
-import * as s from '../wire/schema.js';
-import { BASE_LEVEL, FEATURE_LEVEL_MAX, levelSchema } from './config/feature-level.js';
+import { definite, type KvError } from '../base/errors.ts';
+import { type Body, decodeBody, encodeBody, stringField } from '../wire/body.ts';
+import * as s from '../wire/schema.ts';
+import { BASE_LEVEL, FEATURE_LEVEL_MAX, levelSchema } from './config/feature-level.ts';
 
 /** Stores the identity and the cluster state, as two small values in the node's own storage. */
 export interface StateStorage {

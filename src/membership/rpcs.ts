@@ -1,9 +1,9 @@
 /** The peer RPCs that change and spread the cluster configuration. */
-import { peerRpc } from '../wire/peer-rpc.js';
-import * as s from '../wire/schema.js';
-import { acceptedSchema, ballotSchema } from './ballot.js';
-import { configSchema, memberSchema } from './config/cluster-config.js';
-import { levelSchema, supportFields } from './config/feature-level.js';
+import { peerRpc } from '../wire/peer-rpc.ts';
+import * as s from '../wire/schema.ts';
+import { acceptedSchema, ballotSchema } from './ballot.ts';
+import { configSchema, memberSchema } from './config/cluster-config.ts';
+import { levelSchema, supportFields } from './config/feature-level.ts';
 
 const u32OrZero = s.fallback(s.integer(0, 0xffffffff), 0);
 /** A node that is still joining has no configuration. */

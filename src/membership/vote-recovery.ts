@@ -5,13 +5,13 @@
  * undecided at the loss. So every forgotten vote is for an instance that has now ended. Copying the votes of the other
  * acceptors would not suffice, because a proposer may hold a forgotten promise that none of them has seen.
  */
-import type { Clock } from '../ports/clock.js';
-import { messageOrCrash } from '../ports/fatal-assertion.js';
-import type { Log } from '../ports/log.js';
-import type { Agreement, MemberRpc } from './agreement.js';
-import type { ClusterState } from './cluster-state.js';
-import { majority } from './config/cluster-config.js';
-import { acceptorsOf } from './config/config-acceptors.js';
+import type { Clock } from '../ports/clock.ts';
+import { messageOrCrash } from '../ports/fatal-assertion.ts';
+import type { Log } from '../ports/log.ts';
+import type { Agreement, MemberRpc } from './agreement.ts';
+import type { ClusterState } from './cluster-state.ts';
+import { majority } from './config/cluster-config.ts';
+import { acceptorsOf } from './config/config-acceptors.ts';
 
 /** The pause before each attempt. Members that this node has forgotten dial it within that time, and bring their configuration. */
 const PAUSE_MS = 2000;

@@ -1,8 +1,8 @@
 /** Finds the broken links between running members in their statuses, and summarizes them. */
-import { reasonIn } from '../base/network-errors.js';
-import type { ReportedMember } from '../base/node-status.js';
-import { plural } from '../base/quantity.js';
-import { byName, compareNames, type NodeReport, text } from './status-fields.js';
+import { reasonIn } from '../base/network-errors.ts';
+import type { ReportedMember } from '../base/node-status.ts';
+import { plural } from '../base/quantity.ts';
+import { byName, compareNames, type NodeReport, text } from './status-fields.ts';
 
 /**
  * The reason is derived from the message. The first match wins, because the

@@ -2,11 +2,11 @@
  * The `clock` section of the node status: whether the node uses its own wall clock, and whether versions run ahead.
  */
 
-import type { NodeStatus } from '../base/node-status.js';
-import type { CheckedClock } from '../membership/time/checked-clock.js';
-import type { HybridClock } from '../version/hybrid-clock.js';
-import { CLOCK_LEAP_MS } from '../version/version.js';
-import { duration } from './status-fields.js';
+import type { NodeStatus } from '../base/node-status.ts';
+import type { CheckedClock } from '../membership/time/checked-clock.ts';
+import type { HybridClock } from '../version/hybrid-clock.ts';
+import { CLOCK_LEAP_MS } from '../version/version.ts';
+import { duration } from './status-fields.ts';
 
 const DAY_MS = 86_400_000;
 

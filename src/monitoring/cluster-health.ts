@@ -4,13 +4,13 @@
  * is derived from the members' statuses.
  */
 
-import { waitingLine } from '../base/join-waits.js';
-import type { ReportedMember, ReportedStatus } from '../base/node-status.js';
-import { plural } from '../base/quantity.js';
-import { type BrokenLink, brokenLinkLines, brokenLinks } from './broken-links.js';
-import { reportedCondition } from './member-condition.js';
-import { describeMember, type MemberCondition } from './member-words.js';
-import { isNumber, type NodeReport, numberOf, text } from './status-fields.js';
+import { waitingLine } from '../base/join-waits.ts';
+import type { ReportedMember, ReportedStatus } from '../base/node-status.ts';
+import { plural } from '../base/quantity.ts';
+import { type BrokenLink, brokenLinkLines, brokenLinks } from './broken-links.ts';
+import { reportedCondition } from './member-condition.ts';
+import { describeMember, type MemberCondition } from './member-words.ts';
+import { isNumber, type NodeReport, numberOf, text } from './status-fields.ts';
 
 export interface Health {
   readonly isHealthy: boolean;

@@ -2,11 +2,11 @@
  * Adds the members' traffic histories into one for the cluster. Each step of each member is added once, and stays when
  * the member restarts or leaves. Memory does not grow with the number of samples received.
  */
-import type { Load, Traffic, TrafficOperation, TrafficSeries } from '../base/overview.js';
-import { conform } from '../base/template.js';
-import { isNumber } from './status-fields.js';
-import { addTo, emptySample, loadOf, type Sample, STEP_MS, STEPS } from './traffic-sample.js';
-import { addUsage, USAGE_SAMPLE, type UsageSample, type UsageSum, usagePointOf } from './usage-sample.js';
+import type { Load, Traffic, TrafficOperation, TrafficSeries } from '../base/overview.ts';
+import { conform } from '../base/template.ts';
+import { isNumber } from './status-fields.ts';
+import { addTo, emptySample, loadOf, type Sample, STEP_MS, STEPS } from './traffic-sample.ts';
+import { addUsage, USAGE_SAMPLE, type UsageSample, type UsageSum, usagePointOf } from './usage-sample.ts';
 
 /** The series wait at most this many steps for a member's sample. */
 const LAG_STEPS_MAX = 3;

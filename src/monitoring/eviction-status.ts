@@ -1,7 +1,7 @@
 /** Describes the `eviction` field of a node's status. */
-import type { ReportedStatus } from '../base/node-status.js';
-import { plural } from '../base/quantity.js';
-import { bytes, duration, isNumber, numberOf } from './status-fields.js';
+import type { ReportedStatus } from '../base/node-status.ts';
+import { plural } from '../base/quantity.ts';
+import { bytes, duration, isNumber, numberOf } from './status-fields.ts';
 
 /** A node counts as evicting for this long after an eviction. */
 const RECENT_MS = 10_000;

@@ -1,12 +1,12 @@
 /** How many more members may fail before some slot loses its default read or write quorum. */
 
-import type { ReportedStatus } from '../base/node-status.js';
-import { type Absence, isBehindIn } from '../membership/config/absence.js';
-import { type ClusterConfig, quorumOf } from '../membership/config/cluster-config.js';
-import type { SlotOwners } from '../membership/config/slot-owners.js';
-import { SLOT_COUNT } from '../ring/slot.js';
-import { brokenLinks } from './broken-links.js';
-import { compareNames, isNumber, type NodeReport, numberOf } from './status-fields.js';
+import type { ReportedStatus } from '../base/node-status.ts';
+import { type Absence, isBehindIn } from '../membership/config/absence.ts';
+import { type ClusterConfig, quorumOf } from '../membership/config/cluster-config.ts';
+import type { SlotOwners } from '../membership/config/slot-owners.ts';
+import { SLOT_COUNT } from '../ring/slot.ts';
+import { brokenLinks } from './broken-links.ts';
+import { compareNames, isNumber, type NodeReport, numberOf } from './status-fields.ts';
 
 export interface Tolerance {
   readonly tolerates: number;

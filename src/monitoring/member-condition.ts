@@ -1,9 +1,9 @@
 /** Combines a member's own status and another node's view of it into one condition, which `member-words.ts` describes. */
-import { type ReportedMember, STORAGE_FAILED } from '../base/node-status.js';
-import type { Outage } from '../base/overview.js';
-import { brokenLinkReason } from './broken-links.js';
-import type { MemberCondition } from './member-words.js';
-import { isNumber, type NodeReport, text } from './status-fields.js';
+import { type ReportedMember, STORAGE_FAILED } from '../base/node-status.ts';
+import type { Outage } from '../base/overview.ts';
+import { brokenLinkReason } from './broken-links.ts';
+import type { MemberCondition } from './member-words.ts';
+import { isNumber, type NodeReport, text } from './status-fields.ts';
 
 /** @param reports those of the members that were asked for their status. */
 export function conditionOf(view: ReportedMember, reports: readonly NodeReport[]): MemberCondition {

@@ -2,8 +2,8 @@
  * The one word for a member's state, with its duration, for `kvcli` and the web console. JSON has the raw states of the
  * failure detector and of the member instead.
  */
-import { spellDuration } from '../base/duration.js';
-import type { Outage } from '../base/overview.js';
+import { spellDuration } from '../base/duration.ts';
+import type { Outage } from '../base/overview.ts';
 
 /** What is known of a member. An `OverviewMember` is one; `member-condition.ts` derives one from statuses. */
 export interface MemberCondition {

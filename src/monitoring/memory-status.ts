@@ -1,8 +1,8 @@
 /** Describes the `memory` field of a node's status. */
 
-import type { ReportedPart } from '../base/node-status.js';
-import { formatCountOf } from '../base/quantity.js';
-import { bytes, numberOf } from './status-fields.js';
+import type { ReportedPart } from '../base/node-status.ts';
+import { formatCountOf } from '../base/quantity.ts';
+import { bytes, numberOf } from './status-fields.ts';
 
 /** The use and the limit, or the resident size of a node without a limit. */
 export function memoryUse({ rssBytes, usedBytes, limitBytes }: ReportedPart<'memory'> = {}): string {

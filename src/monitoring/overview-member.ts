@@ -1,9 +1,9 @@
 /** Condenses a member's status into the fields of an `OverviewMember`. A field that the status lacks is left out. */
 
-import type { ReportedPart, ReportedStatus } from '../base/node-status.js';
-import type { OverviewMember, SpaceState } from '../base/overview.js';
-import { isEvicting } from './eviction-status.js';
-import { isNumber, numberOf, releaseOf, text } from './status-fields.js';
+import type { ReportedPart, ReportedStatus } from '../base/node-status.ts';
+import type { OverviewMember, SpaceState } from '../base/overview.ts';
+import { isEvicting } from './eviction-status.ts';
+import { isNumber, numberOf, releaseOf, text } from './status-fields.ts';
 
 export function reportedFields(status: ReportedStatus): Partial<OverviewMember> {
   const version = releaseOf(status);

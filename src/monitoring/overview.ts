@@ -1,24 +1,24 @@
 /** Derives the overview from the configuration and the members' statuses, without I/O. */
 
-import type { Condition } from '../base/condition.js';
-import type { ReportedMember } from '../base/node-status.js';
-import type { MemberState, Overview, OverviewLinks, OverviewMember, Verdict } from '../base/overview.js';
+import type { Condition } from '../base/condition.ts';
+import type { ReportedMember } from '../base/node-status.ts';
+import type { MemberState, Overview, OverviewLinks, OverviewMember, Verdict } from '../base/overview.ts';
 import {
   describePendingChange,
   describePendingChanges,
   moveProgress,
-} from '../membership/changes/move-progress.js';
-import type { ClusterConfig } from '../membership/config/cluster-config.js';
-import type { SlotOwners } from '../membership/config/slot-owners.js';
-import { SLOT_COUNT } from '../ring/slot.js';
-import { absenceField } from './absence-state.js';
-import { checkHealth, healthLine } from './cluster-health.js';
-import type { ClusterTraffic } from './cluster-traffic.js';
-import { conditionsOf } from './conditions/conditions.js';
-import { availabilityOf, type Tolerance } from './failure-tolerance.js';
-import { outageOf } from './member-condition.js';
-import { reportedFields } from './overview-member.js';
-import { byName, isNumber, type NodeReport, numberOf } from './status-fields.js';
+} from '../membership/changes/move-progress.ts';
+import type { ClusterConfig } from '../membership/config/cluster-config.ts';
+import type { SlotOwners } from '../membership/config/slot-owners.ts';
+import { SLOT_COUNT } from '../ring/slot.ts';
+import { absenceField } from './absence-state.ts';
+import { checkHealth, healthLine } from './cluster-health.ts';
+import type { ClusterTraffic } from './cluster-traffic.ts';
+import { conditionsOf } from './conditions/conditions.ts';
+import { availabilityOf, type Tolerance } from './failure-tolerance.ts';
+import { outageOf } from './member-condition.ts';
+import { reportedFields } from './overview-member.ts';
+import { byName, isNumber, type NodeReport, numberOf } from './status-fields.ts';
 
 /** The gateway adds `cluster`. */
 export type OverviewCore = Omit<Overview, 'cluster'>;

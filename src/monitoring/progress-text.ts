@@ -1,9 +1,9 @@
 /** Describes the progress of a rebalance, a recovery or a repair in one line, for `kvcli` and the web console. */
-import { formatDuration } from '../base/duration.js';
-import type { ReportedPart } from '../base/node-status.js';
-import type { MoveProgress } from '../base/overview.js';
-import { formatBytes, plural } from '../base/quantity.js';
-import { count, isNumber, text, UNKNOWN } from './status-fields.js';
+import { formatDuration } from '../base/duration.ts';
+import type { ReportedPart } from '../base/node-status.ts';
+import type { MoveProgress } from '../base/overview.ts';
+import { formatBytes, plural } from '../base/quantity.ts';
+import { count, isNumber, text, UNKNOWN } from './status-fields.ts';
 
 export function movesLine(moves: MoveProgress): string {
   const waits = moves.waitsFor === '' ? '' : `; waiting for ${moves.waitsFor}`;

@@ -1,8 +1,8 @@
 /** The `security` field of the node status. */
 
-import type { NodeStatus } from '../base/node-status.js';
-import { authMode } from '../base/security-status.js';
-import { type Credentials, NO_CREDENTIALS } from '../ports/credentials.js';
+import type { NodeStatus } from '../base/node-status.ts';
+import { authMode } from '../base/security-status.ts';
+import { type Credentials, NO_CREDENTIALS } from '../ports/credentials.ts';
 
 export function securityStatus(
   { authOptional = false, isExposed = false }: { authOptional?: boolean; isExposed?: boolean },

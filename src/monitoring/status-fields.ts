@@ -1,7 +1,7 @@
 /** Formats status fields. The node may run another release, so a missing field is shown as `-`. */
-import { formatDuration } from '../base/duration.js';
-import type { ReportedStatus } from '../base/node-status.js';
-import { formatBytes, formatCount } from '../base/quantity.js';
+import { formatDuration } from '../base/duration.ts';
+import type { ReportedStatus } from '../base/node-status.ts';
+import { formatBytes, formatCount } from '../base/quantity.ts';
 
 /** The placeholder for a missing field. */
 export const UNKNOWN = '-';

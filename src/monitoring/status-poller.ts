@@ -5,10 +5,10 @@
  * A request needs a connection of its own, and every status lists every member. At most {@link REQUESTS_PER_SECOND}
  * members are therefore refreshed in a second, oldest first: all of a small cluster, and each of 100 every 10 s.
  */
-import { messageOf } from '../base/errors.js';
-import type { ReportedStatus } from '../base/node-status.js';
-import type { Clock } from '../ports/clock.js';
-import { within } from '../ports/pause.js';
+import { messageOf } from '../base/errors.ts';
+import type { ReportedStatus } from '../base/node-status.ts';
+import type { Clock } from '../ports/clock.ts';
+import { within } from '../ports/pause.ts';
 
 const REQUESTS_PER_SECOND = 10;
 /** After a pause of this length between calls, the statuses are too old to show. */

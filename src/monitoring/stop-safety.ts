@@ -1,9 +1,9 @@
 /** Whether a member may be stopped now: without it, every running member must still reach a quorum of every slot. */
-import { plural } from '../base/quantity.js';
-import type { ClusterConfig } from '../membership/config/cluster-config.js';
-import type { SlotOwners } from '../membership/config/slot-owners.js';
-import { worstTolerance } from './failure-tolerance.js';
-import type { NodeReport } from './status-fields.js';
+import { plural } from '../base/quantity.ts';
+import type { ClusterConfig } from '../membership/config/cluster-config.ts';
+import type { SlotOwners } from '../membership/config/slot-owners.ts';
+import { worstTolerance } from './failure-tolerance.ts';
+import type { NodeReport } from './status-fields.ts';
 
 /**
  * @param reports the members' statuses. A member without one counts as down.

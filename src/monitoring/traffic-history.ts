@@ -4,8 +4,8 @@
  *
  * A sample holds the increase within its step, not a total, so a restart cannot make a rate negative.
  */
-import type { Histogram } from '../base/histogram.js';
-import type { TrafficOperation } from '../base/overview.js';
+import type { Histogram } from '../base/histogram.ts';
+import type { TrafficOperation } from '../base/overview.ts';
 import {
   COUNTERS_PER_OPERATION,
   DURATIONS,
@@ -16,8 +16,8 @@ import {
   type SparseSample,
   STEP_MS,
   STEPS,
-} from './traffic-sample.js';
-import { roundCpu, type UsageSample } from './usage-sample.js';
+} from './traffic-sample.ts';
+import { roundCpu, type UsageSample } from './usage-sample.ts';
 
 /** The totals since the node started. The arrays are indexed by origin. */
 export type RequestTotals = Readonly<

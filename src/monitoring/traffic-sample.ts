@@ -2,8 +2,8 @@
  * The requests of one step of time: counts and a latency histogram for each operation. Samples can be added, which
  * percentiles cannot, so every percentile is computed from a sum of samples.
  */
-import { BUCKETS, percentileMs } from '../base/histogram.js';
-import type { Load, TrafficOperation } from '../base/overview.js';
+import { BUCKETS, percentileMs } from '../base/histogram.ts';
+import type { Load, TrafficOperation } from '../base/overview.ts';
 
 /** Step `n` begins at the Unix time `n * STEP_MS`. */
 export const STEP_MS = 10_000;

@@ -1,7 +1,7 @@
 /** The CPU and memory that members used in one step of time. */
-import type { UsagePoint } from '../base/overview.js';
-import type { Reported } from '../base/template.js';
-import { isNumber } from './status-fields.js';
+import type { UsagePoint } from '../base/overview.ts';
+import type { Reported } from '../base/template.ts';
+import { isNumber } from './status-fields.ts';
 
 /** One member's step. */
 export interface UsageSample {

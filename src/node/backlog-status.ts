@@ -1,14 +1,14 @@
 /** Counts the tombstones and hints that this node keeps for absent members, and finds what will release them (`src/docs/outages.md`). */
-import type { BacklogOutlook, NodeStatus } from '../base/node-status.js';
-import { isUnfinished } from '../membership/changes/rebalancing.js';
-import { isExcused } from '../membership/config/absence.js';
-import { holdersOf, type Member, majority } from '../membership/config/cluster-config.js';
-import { isExpensive, memoryBytesOf } from '../replication/absence/waiting-cost.js';
-import { collectorsOf, isMoving, type Placement, type ReplicaPeer } from '../replication/peer.js';
-import { ALL_SLOTS } from '../ring/slot.js';
-import type { FailureDetection } from './background/failure-detection.js';
-import type { NodeParts } from './node-parts.js';
-import type { NodeOptions } from './options.js';
+import type { BacklogOutlook, NodeStatus } from '../base/node-status.ts';
+import { isUnfinished } from '../membership/changes/rebalancing.ts';
+import { isExcused } from '../membership/config/absence.ts';
+import { holdersOf, type Member, majority } from '../membership/config/cluster-config.ts';
+import { isExpensive, memoryBytesOf } from '../replication/absence/waiting-cost.ts';
+import { collectorsOf, isMoving, type Placement, type ReplicaPeer } from '../replication/peer.ts';
+import { ALL_SLOTS } from '../ring/slot.ts';
+import type { FailureDetection } from './background/failure-detection.ts';
+import type { NodeParts } from './node-parts.ts';
+import type { NodeOptions } from './options.ts';
 
 /** Undefined if nothing waits for an absent member. */
 export function backlogStatus(

@@ -1,18 +1,18 @@
 /** Connects the protocol of `--bootstrap-expect` (`membership/startup/forming.ts`) to a node's network and stop signal. */
-import { definite } from '../base/errors.js';
-import type { LinkContext } from '../links/link-context.js';
-import type { PeerLink } from '../links/peer-link.js';
-import { requestOnce } from '../links/request-once.js';
-import type { Member } from '../membership/config/cluster-config.js';
-import { ownSupport } from '../membership/config/feature-level.js';
-import { Forming, type FormingOptions } from '../membership/startup/forming.js';
-import { founderListProblem } from '../membership/startup/founders.js';
-import { JOIN_TIMEOUT_MS, joinOnce } from '../membership/startup/joining.js';
-import type { StopSignal } from '../scheduling/stop-signal.js';
-import type { Body } from '../wire/body.js';
-import { FORM } from '../wire/message-type.js';
-import type { NodeContext } from './compose.js';
-import { ownFounder } from './startup/bootstrap.js';
+import { definite } from '../base/errors.ts';
+import type { LinkContext } from '../links/link-context.ts';
+import type { PeerLink } from '../links/peer-link.ts';
+import { requestOnce } from '../links/request-once.ts';
+import type { Member } from '../membership/config/cluster-config.ts';
+import { ownSupport } from '../membership/config/feature-level.ts';
+import { Forming, type FormingOptions } from '../membership/startup/forming.ts';
+import { founderListProblem } from '../membership/startup/founders.ts';
+import { JOIN_TIMEOUT_MS, joinOnce } from '../membership/startup/joining.ts';
+import type { StopSignal } from '../scheduling/stop-signal.ts';
+import type { Body } from '../wire/body.ts';
+import { FORM } from '../wire/message-type.ts';
+import type { NodeContext } from './compose.ts';
+import { ownFounder } from './startup/bootstrap.ts';
 
 export interface FormingContext extends Pick<FormingOptions, 'formerPeers' | 'onWaiting'> {
   readonly node: NodeContext;

@@ -1,7 +1,7 @@
 /** Builds the parts with which a replica copies the pages that it lacks. */
-import { TreeCompletion, type TreeCompletionOptions } from '../replication/pages/completion.js';
-import { PagedRecords, type PagedRecordsOptions } from '../replication/pages/paged-records.js';
-import { TreeCopier, type TreeCopierOptions } from '../replication/pages/tree-copier.js';
+import { TreeCompletion, type TreeCompletionOptions } from '../replication/pages/completion.ts';
+import { PagedRecords, type PagedRecordsOptions } from '../replication/pages/paged-records.ts';
+import { TreeCopier, type TreeCopierOptions } from '../replication/pages/tree-copier.ts';
 
 export interface PageCopyParts {
   readonly copier: TreeCopier;

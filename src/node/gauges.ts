@@ -1,6 +1,6 @@
 /** The current sizes of a node's queues and tables, all of which must stay bounded. For tests and diagnostics. */
-import { SLOT_COUNT } from '../ring/slot.js';
-import type { NodeParts } from './node-parts.js';
+import { SLOT_COUNT } from '../ring/slot.ts';
+import type { NodeParts } from './node-parts.ts';
 
 /** @param inboundBytes the bytes queued for sending on inbound connections. */
 export function gaugesOf(parts: NodeParts, inboundBytes: number): Readonly<Record<string, number>> {

@@ -1,9 +1,9 @@
 /** Reads and writes node metadata in the storage engine: the identity, the cluster configuration and clock bounds. */
-import { readU64, viewOf } from '../base/bytes.js';
-import type { StateStorage } from '../membership/identity.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
-import type { CommitWriter } from '../storage/commit/group-committer.js';
-import { CLUSTER_KEY, IDENTITY_KEY } from '../storage/keyspace.js';
+import { readU64, viewOf } from '../base/bytes.ts';
+import type { StateStorage } from '../membership/identity.ts';
+import type { StorageEngine } from '../ports/storage-engine.ts';
+import type { CommitWriter } from '../storage/commit/group-committer.ts';
+import { CLUSTER_KEY, IDENTITY_KEY } from '../storage/keyspace.ts';
 
 export function metaStorage(
   engine: Pick<StorageEngine, 'getSync'>,

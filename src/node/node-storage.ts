@@ -2,38 +2,38 @@
  * Loads a node's persistent state at startup, and builds the storage components on which the rest of the node depends.
  */
 
-import { encodeU64 } from '../base/bytes.js';
-import { planMemory } from '../base/memory-plan.js';
-import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.js';
-import type { CheckedClock } from '../membership/time/checked-clock.js';
-import { randomId } from '../ports/random-id.js';
-import { FlushFences } from '../replication/coordinator/flush-fences.js';
-import type { LogHistory } from '../replication/recovery/log-history.js';
-import { AcceptedBound } from '../replication/replica/accepted-bound.js';
-import { KeyPromises } from '../replication/replica/acceptor/key-promises.js';
-import type { Parts } from '../replication/replica/local-parts.js';
-import type { RoundTrips } from '../replication/round-trips.js';
-import { horizonStep } from '../replication/tombstones/horizon.js';
-import { tagOf } from '../ring/scan-position.js';
-import { DueIndex } from '../storage/due/due-index.js';
-import { SlotWatermarks } from '../storage/due/slot-watermarks.js';
-import { ACCEPTED_KEY, CLOCK_KEY, SLOT_BYTES } from '../storage/keyspace.js';
-import { OrderedKeys } from '../storage/ordered/ordered-keys.js';
-import { PageStore } from '../storage/pages/page-store.js';
-import { LoggedVersions } from '../storage/records/logged-versions.js';
-import { RecordCache } from '../storage/records/record-cache.js';
-import { RecordStore } from '../storage/records/record-store.js';
-import { Storage } from '../storage/storage.js';
-import { openTrees } from '../storage/trees/tree-checkpoint.js';
-import { YoungHashes } from '../storage/trees/young-hashes.js';
-import { HybridClock } from '../version/hybrid-clock.js';
-import { metaStorage, readBound } from './metadata.js';
-import type { NodePorts } from './node-parts.js';
-import type { NodeOptions } from './options.js';
-import { classifyLoss } from './startup/classify-loss.js';
-import { configToFork, storeFork } from './startup/fork-storage.js';
-import { beginRun } from './startup/last-run.js';
-import { storedLoss, storeLosses } from './startup/loss-marker.js';
+import { encodeU64 } from '../base/bytes.ts';
+import { planMemory } from '../base/memory-plan.ts';
+import { type Identity, loadIdentity, type StateStorage } from '../membership/identity.ts';
+import type { CheckedClock } from '../membership/time/checked-clock.ts';
+import { randomId } from '../ports/random-id.ts';
+import { FlushFences } from '../replication/coordinator/flush-fences.ts';
+import type { LogHistory } from '../replication/recovery/log-history.ts';
+import { AcceptedBound } from '../replication/replica/accepted-bound.ts';
+import { KeyPromises } from '../replication/replica/acceptor/key-promises.ts';
+import type { Parts } from '../replication/replica/local-parts.ts';
+import type { RoundTrips } from '../replication/round-trips.ts';
+import { horizonStep } from '../replication/tombstones/horizon.ts';
+import { tagOf } from '../ring/scan-position.ts';
+import { DueIndex } from '../storage/due/due-index.ts';
+import { SlotWatermarks } from '../storage/due/slot-watermarks.ts';
+import { ACCEPTED_KEY, CLOCK_KEY, SLOT_BYTES } from '../storage/keyspace.ts';
+import { OrderedKeys } from '../storage/ordered/ordered-keys.ts';
+import { PageStore } from '../storage/pages/page-store.ts';
+import { LoggedVersions } from '../storage/records/logged-versions.ts';
+import { RecordCache } from '../storage/records/record-cache.ts';
+import { RecordStore } from '../storage/records/record-store.ts';
+import { Storage } from '../storage/storage.ts';
+import { openTrees } from '../storage/trees/tree-checkpoint.ts';
+import { YoungHashes } from '../storage/trees/young-hashes.ts';
+import { HybridClock } from '../version/hybrid-clock.ts';
+import { metaStorage, readBound } from './metadata.ts';
+import type { NodePorts } from './node-parts.ts';
+import type { NodeOptions } from './options.ts';
+import { classifyLoss } from './startup/classify-loss.ts';
+import { configToFork, storeFork } from './startup/fork-storage.ts';
+import { beginRun } from './startup/last-run.ts';
+import { storedLoss, storeLosses } from './startup/loss-marker.ts';
 
 export interface NodeStorage
   extends Parts<

@@ -1,12 +1,12 @@
 /** The options of a node: those of `options/table.ts`, the values that `server/serve.ts` derives, and limits that tests lower. */
 
-import type { ServerOptions } from '../options/table.js';
-import type { BacklogLimits } from '../replication/replica/disk-backlog.js';
-import type { WorkLimits } from '../scheduling/work-budget.js';
-import type { SurveyLimits } from '../service/space/survey.js';
-import type { WatchLimits } from '../service/watch/limits.js';
-import type { OrderedLimits } from '../storage/ordered/stored-values.js';
-import type { TransactionLimitOptions } from '../transactions/limits.js';
+import type { ServerOptions } from '../options/table.ts';
+import type { BacklogLimits } from '../replication/replica/disk-backlog.ts';
+import type { WorkLimits } from '../scheduling/work-budget.ts';
+import type { SurveyLimits } from '../service/space/survey.ts';
+import type { WatchLimits } from '../service/watch/limits.ts';
+import type { OrderedLimits } from '../storage/ordered/stored-values.ts';
+import type { TransactionLimitOptions } from '../transactions/limits.ts';
 
 /** The node gets these in other units, or resolved. */
 type Converted =

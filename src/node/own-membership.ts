@@ -1,30 +1,30 @@
 /** This node's membership in its cluster: bootstrapping or joining, applying each new configuration, and removal. */
 
-import { assert, definite } from '../base/errors.js';
-import { type JoinWait, joinWaitsOf } from '../base/join-waits.js';
-import { ClientHold } from '../gateway/client-hold.js';
-import { requestOnce } from '../links/request-once.js';
-import { type ClusterConfig, type Member, memberNamed } from '../membership/config/cluster-config.js';
-import { ownSupport, ZERO_FILLED_LOGS_LEVEL } from '../membership/config/feature-level.js';
-import { SlotOwners } from '../membership/config/slot-owners.js';
-import type { Forming } from '../membership/startup/forming.js';
-import { firstConfig } from '../membership/startup/founders.js';
-import { JOIN_TIMEOUT_MS, join } from '../membership/startup/joining.js';
-import { randomId } from '../ports/random-id.js';
-import type { ReplicaPeer } from '../replication/peer.js';
-import type { StopSignal } from '../scheduling/stop-signal.js';
-import { numberedNode } from '../version/version.js';
-import type { Body } from '../wire/body.js';
-import type { BackgroundTasks } from './background/background-tasks.js';
-import type { NodeContext } from './compose.js';
-import { composeForming } from './compose-forming.js';
-import type { NodeParts } from './node-parts.js';
-import { isInMemory } from './options.js';
-import { EMPTY_PLACEMENT, Placements } from './placement.js';
-import { bootstrapProblem, ownFounder, ownMember } from './startup/bootstrap.js';
-import { duplicateProblem, markDuplicate } from './startup/duplicate-mark.js';
-import { pendingLoss } from './startup/loss-marker.js';
-import { requireReachable } from './startup/startup-checks.js';
+import { assert, definite } from '../base/errors.ts';
+import { type JoinWait, joinWaitsOf } from '../base/join-waits.ts';
+import { ClientHold } from '../gateway/client-hold.ts';
+import { requestOnce } from '../links/request-once.ts';
+import { type ClusterConfig, type Member, memberNamed } from '../membership/config/cluster-config.ts';
+import { ownSupport, ZERO_FILLED_LOGS_LEVEL } from '../membership/config/feature-level.ts';
+import { SlotOwners } from '../membership/config/slot-owners.ts';
+import type { Forming } from '../membership/startup/forming.ts';
+import { firstConfig } from '../membership/startup/founders.ts';
+import { JOIN_TIMEOUT_MS, join } from '../membership/startup/joining.ts';
+import { randomId } from '../ports/random-id.ts';
+import type { ReplicaPeer } from '../replication/peer.ts';
+import type { StopSignal } from '../scheduling/stop-signal.ts';
+import { numberedNode } from '../version/version.ts';
+import type { Body } from '../wire/body.ts';
+import type { BackgroundTasks } from './background/background-tasks.ts';
+import type { NodeContext } from './compose.ts';
+import { composeForming } from './compose-forming.ts';
+import type { NodeParts } from './node-parts.ts';
+import { isInMemory } from './options.ts';
+import { EMPTY_PLACEMENT, Placements } from './placement.ts';
+import { bootstrapProblem, ownFounder, ownMember } from './startup/bootstrap.ts';
+import { duplicateProblem, markDuplicate } from './startup/duplicate-mark.ts';
+import { pendingLoss } from './startup/loss-marker.ts';
+import { requireReachable } from './startup/startup-checks.ts';
 
 /** Twice the interval at which members redial a peer. */
 const BOOTSTRAP_WAIT_MS = 2000;

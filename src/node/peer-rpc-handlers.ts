@@ -1,25 +1,25 @@
 /** The dispatch table of peer RPCs, collected from the components that serve them. */
 
-import type { RedisHost } from '../gateway/redis/host.js';
-import type { PeerLink } from '../links/peer-link.js';
-import { clockAdvanceHandler } from '../service/backup/clock-advance.js';
-import type { Blocking } from '../service/blocking/blocking.js';
-import type { ClusterEvents } from '../service/cluster/cluster-events.js';
-import type { ClusterReads } from '../service/cluster/cluster-reads.js';
-import type { KeyCounts } from '../service/cluster/key-counts.js';
-import type { ReplicaScan } from '../service/cluster/replica-scan.js';
-import type { Eviction } from '../service/eviction/eviction.js';
-import type { Forwarding } from '../service/execution/forwarding.js';
-import type { ScanHandles } from '../service/execution/scan-handles.js';
-import type { Flushes } from '../service/flush/flushes.js';
-import type { ClusterLoad } from '../service/load/cluster-load.js';
-import { pagePrefetchHandler } from '../service/reads/prefetch.js';
-import type { SharedScripts } from '../service/scripts/shared-scripts.js';
-import type { ReplicaSpace } from '../service/space/replica-space.js';
-import type { RecordSync } from '../service/system/record-sync.js';
-import type { RpcHandler } from '../wire/peer-rpc.js';
-import type { BackgroundTasks } from './background/background-tasks.js';
-import type { NodeParts } from './node-parts.js';
+import type { RedisHost } from '../gateway/redis/host.ts';
+import type { PeerLink } from '../links/peer-link.ts';
+import { clockAdvanceHandler } from '../service/backup/clock-advance.ts';
+import type { Blocking } from '../service/blocking/blocking.ts';
+import type { ClusterEvents } from '../service/cluster/cluster-events.ts';
+import type { ClusterReads } from '../service/cluster/cluster-reads.ts';
+import type { KeyCounts } from '../service/cluster/key-counts.ts';
+import type { ReplicaScan } from '../service/cluster/replica-scan.ts';
+import type { Eviction } from '../service/eviction/eviction.ts';
+import type { Forwarding } from '../service/execution/forwarding.ts';
+import type { ScanHandles } from '../service/execution/scan-handles.ts';
+import type { Flushes } from '../service/flush/flushes.ts';
+import type { ClusterLoad } from '../service/load/cluster-load.ts';
+import { pagePrefetchHandler } from '../service/reads/prefetch.ts';
+import type { SharedScripts } from '../service/scripts/shared-scripts.ts';
+import type { ReplicaSpace } from '../service/space/replica-space.ts';
+import type { RecordSync } from '../service/system/record-sync.ts';
+import type { RpcHandler } from '../wire/peer-rpc.ts';
+import type { BackgroundTasks } from './background/background-tasks.ts';
+import type { NodeParts } from './node-parts.ts';
 
 export interface PeerRpcTargets
   extends Pick<

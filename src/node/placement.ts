@@ -1,11 +1,11 @@
 /** Builds the coordinator's view of slot ownership from the configuration and the peer links. */
-import type { ClusterConfig } from '../membership/config/cluster-config.js';
-import { BASE_LEVEL, featureLevelOf } from '../membership/config/feature-level.js';
-import { firstSlotOf, PARTS, partOf } from '../membership/config/move.js';
-import type { SlotOwners } from '../membership/config/slot-owners.js';
-import type { Placement, ReplicaPeer } from '../replication/peer.js';
-import type { MemberLists } from '../ring/ring.js';
-import { ALL_SLOTS } from '../ring/slot.js';
+import type { ClusterConfig } from '../membership/config/cluster-config.ts';
+import { BASE_LEVEL, featureLevelOf } from '../membership/config/feature-level.ts';
+import { firstSlotOf, PARTS, partOf } from '../membership/config/move.ts';
+import type { SlotOwners } from '../membership/config/slot-owners.ts';
+import type { Placement, ReplicaPeer } from '../replication/peer.ts';
+import type { MemberLists } from '../ring/ring.ts';
+import { ALL_SLOTS } from '../ring/slot.ts';
 
 /** By slot. */
 type PeerLists = readonly (readonly ReplicaPeer[])[];

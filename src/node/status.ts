@@ -1,27 +1,27 @@
 /** Collects the node status from the node's parts. */
 
-import type { MemberStatus, NodeStatus } from '../base/node-status.js';
+import type { MemberStatus, NodeStatus } from '../base/node-status.ts';
 import {
   effectiveReadQuorum,
   effectiveReplicas,
   effectiveWriteQuorum,
   type Member,
   memberNamed,
-} from '../membership/config/cluster-config.js';
-import { acceptorsOf, criticalZones } from '../membership/config/config-acceptors.js';
-import { estimateOf } from '../membership/time/cluster-time.js';
-import { absenceField } from '../monitoring/absence-state.js';
-import { clockStatus } from '../monitoring/clock-status.js';
-import { recurrenceOf } from '../monitoring/recurrence.js';
-import { securityStatus } from '../monitoring/security-status.js';
-import { hasAllQuorums } from '../service/cluster/own-reach.js';
-import type { Repairs } from '../service/cluster/repairs.js';
-import type { Eviction } from '../service/eviction/eviction.js';
-import type { ClientLoad } from '../service/load/client-load.js';
-import type { BackgroundTasks } from './background/background-tasks.js';
-import { backlogStatus } from './backlog-status.js';
-import type { NodeParts, RunningPorts } from './node-parts.js';
-import { isInMemory, type NodeOptions } from './options.js';
+} from '../membership/config/cluster-config.ts';
+import { acceptorsOf, criticalZones } from '../membership/config/config-acceptors.ts';
+import { estimateOf } from '../membership/time/cluster-time.ts';
+import { absenceField } from '../monitoring/absence-state.ts';
+import { clockStatus } from '../monitoring/clock-status.ts';
+import { recurrenceOf } from '../monitoring/recurrence.ts';
+import { securityStatus } from '../monitoring/security-status.ts';
+import { hasAllQuorums } from '../service/cluster/own-reach.ts';
+import type { Repairs } from '../service/cluster/repairs.ts';
+import type { Eviction } from '../service/eviction/eviction.ts';
+import type { ClientLoad } from '../service/load/client-load.ts';
+import type { BackgroundTasks } from './background/background-tasks.ts';
+import { backlogStatus } from './backlog-status.ts';
+import type { NodeParts, RunningPorts } from './node-parts.ts';
+import { isInMemory, type NodeOptions } from './options.ts';
 
 export interface ConnectionCounts {
   readonly clients: number;

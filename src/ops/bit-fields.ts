@@ -1,12 +1,12 @@
 /** Integers of arbitrary width at any bit offset of a value, as in Redis's BITFIELD. */
 
-import { definite } from '../base/errors.js';
-import { spend } from '../base/work-meter.js';
-import { arrayField, type Body } from '../wire/body.js';
-import { bitsOf, editBits, type OnWrite, writeBit } from './bits.js';
-import { requireInt64, requireInteger } from './fields.js';
-import type { Exists, OperationType } from './operation-type.js';
-import { readString, type StringEditor, type StringReader } from './string-value.js';
+import { definite } from '../base/errors.ts';
+import { spend } from '../base/work-meter.ts';
+import { arrayField, type Body } from '../wire/body.ts';
+import { bitsOf, editBits, type OnWrite, writeBit } from './bits.ts';
+import { requireInt64, requireInteger } from './fields.ts';
+import type { Exists, OperationType } from './operation-type.ts';
+import { readString, type StringEditor, type StringReader } from './string-value.ts';
 
 /** On overflow: wrap around, saturate, or skip the write. */
 export type Overflow = 'WRAP' | 'SAT' | 'FAIL';

@@ -1,13 +1,13 @@
 /** Bit operations. Bit 0 is the most significant bit of the first byte, and bits past the end are 0. */
 
-import { spend } from '../base/work-meter.js';
-import type { Body } from '../wire/body.js';
-import { requireInteger } from './fields.js';
-import { eventsOfChange } from './key-events.js';
-import type { KeyState } from './key-view.js';
-import type { Exists, OperationType, Outcome } from './operation-type.js';
-import { editString, readString, type StringEditor, type StringReader } from './string-value.js';
-import { GET_RANGE, type Range, rangeWithin } from './strings.js';
+import { spend } from '../base/work-meter.ts';
+import type { Body } from '../wire/body.ts';
+import { requireInteger } from './fields.ts';
+import { eventsOfChange } from './key-events.ts';
+import type { KeyState } from './key-view.ts';
+import type { Exists, OperationType, Outcome } from './operation-type.ts';
+import { editString, readString, type StringEditor, type StringReader } from './string-value.ts';
+import { GET_RANGE, type Range, rangeWithin } from './strings.ts';
 
 type Bit = { readonly bit: number };
 /** A range of bytes, or of bits. */

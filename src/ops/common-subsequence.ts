@@ -2,9 +2,9 @@
  * The longest common subsequence of two strings. Along a row of the usual table of lengths, each cell equals the one before or exceeds
  * it by one. A row is therefore kept as bits, with 0 for an increase, and one addition computes 32 cells.
  */
-import { definite } from '../base/errors.js';
-import { holdScratch } from '../base/scratch-memory.js';
-import { spend } from '../base/work-meter.js';
+import { definite } from '../base/errors.ts';
+import { holdScratch } from '../base/scratch-memory.ts';
+import { spend } from '../base/work-meter.ts';
 
 /** Consecutive bytes of the subsequence that are also consecutive in both strings. */
 export interface Match {

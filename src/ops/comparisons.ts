@@ -1,11 +1,11 @@
 /** Writes that depend on a string's current value. */
-import { definite } from '../base/errors.js';
-import { spendOnCopy } from '../base/work-meter.js';
-import { isTypedCollection } from '../collections/collection.js';
-import { type Body, bytesField } from '../wire/body.js';
-import { ABSENT, requireString } from './key-view.js';
-import { SET, type SetArgs } from './keys.js';
-import type { Done, OperationType, StringOperation } from './operation-type.js';
+import { definite } from '../base/errors.ts';
+import { spendOnCopy } from '../base/work-meter.ts';
+import { isTypedCollection } from '../collections/collection.ts';
+import { type Body, bytesField } from '../wire/body.ts';
+import { ABSENT, requireString } from './key-view.ts';
+import { SET, type SetArgs } from './keys.ts';
+import type { Done, OperationType, StringOperation } from './operation-type.ts';
 
 /** The value must equal `operand`, or with `differs` must not. An absent key differs from every value. */
 export type Comparison = { readonly operand: Uint8Array; readonly differs: boolean };

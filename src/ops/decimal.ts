@@ -1,5 +1,5 @@
 /** Arbitrary-precision decimal addition, so that 0.1 + 0.2 is 0.3, as Redis clients expect. */
-import { spend } from '../base/work-meter.js';
+import { spend } from '../base/work-meter.ts';
 
 /** `digits` / 10^`scale`. */
 export interface Decimal {

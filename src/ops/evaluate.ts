@@ -5,10 +5,10 @@
  * An evaluation has no effect; the caller stores `next`. One that lacks a resource, such as work or memory, therefore just
  * throws, and its caller waits and evaluates again (`src/docs/budgets.md`).
  */
-import type { FoundKey } from './key-view.js';
-import type { Outcome } from './operation-type.js';
-import { encodedBytesMax } from './sequence.js';
-import { applyOperation, type Operation, type ResultOf } from './table.js';
+import type { FoundKey } from './key-view.ts';
+import type { Outcome } from './operation-type.ts';
+import { encodedBytesMax } from './sequence.ts';
+import { applyOperation, type Operation, type ResultOf } from './table.ts';
 
 export interface ResultBudget {
   /** Pays for a result of at most this size. @throws KvError to discard the evaluation. */

@@ -1,8 +1,8 @@
 /** Operations on a key's expiry. */
-import { definite } from '../base/errors.js';
-import { expiryField } from './fields.js';
-import { ABSENT } from './key-view.js';
-import type { Done, NoArgs, OperationType } from './operation-type.js';
+import { definite } from '../base/errors.ts';
+import { expiryField } from './fields.ts';
+import { ABSENT } from './key-view.ts';
+import type { Done, NoArgs, OperationType } from './operation-type.ts';
 
 /** As in Redis: only if the key has no expiry, if it has one, if the new one is later, or if it is earlier. */
 export type ExpiryCondition = 'NX' | 'XX' | 'GT' | 'LT';

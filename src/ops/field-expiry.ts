@@ -1,11 +1,11 @@
 /** The write that expires the fields of a hash. Nothing else does, so no reader's clock can bring one back (`src/docs/field-ttls.md`). */
-import { assert } from '../base/errors.js';
-import { EXPIRY_MS_MAX } from '../base/limits.js';
-import { isCollection } from '../collections/collection.js';
-import { HashEditor } from '../collections/editors.js';
-import { PURGE_ALL, type PurgeAllowance } from '../collections/hash/deadlines.js';
-import type { KeyEvent } from './key-events.js';
-import { ABSENT, type KeyState } from './key-view.js';
+import { assert } from '../base/errors.ts';
+import { EXPIRY_MS_MAX } from '../base/limits.ts';
+import { isCollection } from '../collections/collection.ts';
+import { HashEditor } from '../collections/editors.ts';
+import { PURGE_ALL, type PurgeAllowance } from '../collections/hash/deadlines.ts';
+import type { KeyEvent } from './key-events.ts';
+import { ABSENT, type KeyState } from './key-view.ts';
 
 export type { PurgeAllowance };
 

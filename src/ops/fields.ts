@@ -1,7 +1,7 @@
 /** Validation of the argument fields that several operations share. Each function throws a definite KvError. */
-import { definite } from '../base/errors.js';
-import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
-import { type Body, bytesField, integerField } from '../wire/body.js';
+import { definite } from '../base/errors.ts';
+import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../base/limits.ts';
+import { type Body, bytesField, integerField } from '../wire/body.ts';
 
 const INT64 = /^-?\d{1,19}$/;
 const CANONICAL_INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;

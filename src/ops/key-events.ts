@@ -2,7 +2,7 @@
  * The events of keyspace notifications, with Redis's names (`src/docs/events.md`). An evaluation only lists its events, and only if its
  * caller asks. The caller passes them to the node's sink once the result is committed.
  */
-import type { KeyState } from './key-view.js';
+import type { KeyState } from './key-view.ts';
 
 /** By the letter of their class in `notify-keyspace-events`. */
 export const EVENTS_BY_CLASS = {

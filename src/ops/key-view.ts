@@ -1,7 +1,7 @@
 /** The state of a key as operations see it, and a view that applies several operations in order. */
-import { wrongType } from '../base/errors.js';
-import { isCollection, isPaged, type Value } from '../collections/collection.js';
-import { unpaged } from '../collections/paged-string.js';
+import { wrongType } from '../base/errors.ts';
+import { isCollection, isPaged, type Value } from '../collections/collection.ts';
+import { unpaged } from '../collections/paged-string.ts';
 import {
   hasTransactionFields,
   holdsRoot,
@@ -13,8 +13,8 @@ import {
   recordVersion,
   type TransactionFields,
   typedValue,
-} from '../version/record.js';
-import { NO_VERSION, type Version } from '../version/version.js';
+} from '../version/record.ts';
+import { NO_VERSION, type Version } from '../version/version.ts';
 
 /** The current or next contents of a key. Only `transactions/` and `leases.ts` set the inherited fields. */
 export interface KeyState extends TransactionFields {

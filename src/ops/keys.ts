@@ -1,8 +1,8 @@
 /** Operations on a key as a whole: read it, replace it, delete it. */
 
-import { copyBytes } from '../base/bytes.js';
-import { definite, wrongType } from '../base/errors.js';
-import { spendOnCopy } from '../base/work-meter.js';
+import { copyBytes } from '../base/bytes.ts';
+import { definite, wrongType } from '../base/errors.ts';
+import { spendOnCopy } from '../base/work-meter.ts';
 import {
   type CollectionType,
   encodeValue,
@@ -11,15 +11,15 @@ import {
   isTypedCollection,
   type Value,
   withoutContents,
-} from '../collections/collection.js';
-import { unpaged } from '../collections/paged-string.js';
-import { sliceOf } from '../collections/slice.js';
-import type { Version } from '../version/version.js';
-import { type Body, integerField } from '../wire/body.js';
-import { expiryField, valueField } from './fields.js';
-import { withExpiry } from './key-events.js';
-import { ABSENT, type FoundKey } from './key-view.js';
-import type { Done, Exists, NoArgs, OperationType, Outcome } from './operation-type.js';
+} from '../collections/collection.ts';
+import { unpaged } from '../collections/paged-string.ts';
+import { sliceOf } from '../collections/slice.ts';
+import type { Version } from '../version/version.ts';
+import { type Body, integerField } from '../wire/body.ts';
+import { expiryField, valueField } from './fields.ts';
+import { withExpiry } from './key-events.ts';
+import { ABSENT, type FoundKey } from './key-view.ts';
+import type { Done, Exists, NoArgs, OperationType, Outcome } from './operation-type.ts';
 
 export type VersionPair = readonly [time: number, node: number];
 /** A write happens only if the key is absent, present, or present at this version. */

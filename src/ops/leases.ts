@@ -2,12 +2,12 @@
  * Operations on leased keys (`src/docs/leases.md`). The owner id of such a key is its kept version: whatever leaves the
  * contents alone copies it, and every write drops it.
  */
-import { definite } from '../base/errors.js';
-import type { Body } from '../wire/body.js';
-import { expiryField, valueField } from './fields.js';
-import { UNKNOWN_VERSION } from './key-view.js';
-import { conditionField, holds, isVersionPair, type SetArgs, setValue, type VersionPair } from './keys.js';
-import type { Done, Exists, OperationType } from './operation-type.js';
+import { definite } from '../base/errors.ts';
+import type { Body } from '../wire/body.ts';
+import { expiryField, valueField } from './fields.ts';
+import { UNKNOWN_VERSION } from './key-view.ts';
+import { conditionField, holds, isVersionPair, type SetArgs, setValue, type VersionPair } from './keys.ts';
+import type { Done, Exists, OperationType } from './operation-type.ts';
 
 /** A `set` whose version outlasts rewrites of the record. */
 export const SET_LEASED: OperationType<SetArgs, Done> = {

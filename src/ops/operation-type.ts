@@ -1,8 +1,8 @@
 /** The interface that every entry in the operation table implements. */
 
-import type { Body } from '../wire/body.js';
-import type { KeyEvent } from './key-events.js';
-import type { FoundKey, FoundString, KeyState } from './key-view.js';
+import type { Body } from '../wire/body.ts';
+import type { KeyEvent } from './key-events.ts';
+import type { FoundKey, FoundString, KeyState } from './key-view.ts';
 
 export interface Outcome<Result> {
   /** The state to store; undefined leaves the key as it is. */

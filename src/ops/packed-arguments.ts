@@ -2,8 +2,8 @@
  * The later arguments of a very long command, in one buffer. As byte arrays of their own, a million would take 200 MB, and half as much
  * again on the worker. No peer sees this form, because an operation that has it is too large to forward.
  */
-import { definite } from '../base/errors.js';
-import { type Body, bytesField, countsField, mapField } from '../wire/body.js';
+import { definite } from '../base/errors.ts';
+import { type Body, bytesField, countsField, mapField } from '../wire/body.ts';
 
 export type PackedArguments = { readonly bytes: Uint8Array; readonly lengths: readonly number[] };
 

@@ -1,13 +1,13 @@
 /** Several operations on one key as a single atomic operation: a Redis transaction, a pipeline's batch, or forwarded writes. */
 
-import { definite, KvError } from '../base/errors.js';
-import { currentMeter } from '../base/work-meter.js';
-import { PagesMissing } from '../collections/tree/page-source.js';
-import { arrayField, type Body, integerField } from '../wire/body.js';
-import type { KeyEvent } from './key-events.js';
-import { copiedBytesOf, type FoundKey, fillsProposal, KeyView } from './key-view.js';
-import { hasVersion, isVersionPair, type VersionPair } from './keys.js';
-import type { OperationType, Outcome } from './operation-type.js';
+import { definite, KvError } from '../base/errors.ts';
+import { currentMeter } from '../base/work-meter.ts';
+import { PagesMissing } from '../collections/tree/page-source.ts';
+import { arrayField, type Body, integerField } from '../wire/body.ts';
+import type { KeyEvent } from './key-events.ts';
+import { copiedBytesOf, type FoundKey, fillsProposal, KeyView } from './key-view.ts';
+import { hasVersion, isVersionPair, type VersionPair } from './keys.ts';
+import type { OperationType, Outcome } from './operation-type.ts';
 
 /** Bounds the memory of one sequence or transaction: its results and intermediate values together. */
 export const SEQUENCE_BYTES_MAX = 256 * 1024 * 1024;

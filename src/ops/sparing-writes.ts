@@ -2,8 +2,8 @@
  * A *sparing* write cannot leave a blocked client empty-handed, so it need not wait until that client is served (`src/docs/blocking.md`).
  * These are the writes of a queue's producers, and the bookkeeping of its consumers.
  */
-import { latin1 } from '../base/bytes.js';
-import type { Body } from '../wire/body.js';
+import { latin1 } from '../base/bytes.ts';
+import type { Body } from '../wire/body.ts';
 
 const SPARING_COMMANDS: ReadonlySet<unknown> = new Set([
   ...['lpush', 'rpush', 'lpushx', 'rpushx', 'linsert', 'zadd', 'zincrby'],

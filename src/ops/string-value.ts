@@ -1,10 +1,10 @@
 /** A string for the operations that read or change a part of it, whether it is plain or paged. An absent key is an empty string. */
-import { wrongType } from '../base/errors.js';
-import { spendOnCopy } from '../base/work-meter.js';
-import { isCollection } from '../collections/collection.js';
-import { type ByteRange, PagedString } from '../collections/paged-string.js';
-import { requireValueSize } from './fields.js';
-import type { KeyState } from './key-view.js';
+import { wrongType } from '../base/errors.ts';
+import { spendOnCopy } from '../base/work-meter.ts';
+import { isCollection } from '../collections/collection.ts';
+import { type ByteRange, PagedString } from '../collections/paged-string.ts';
+import { requireValueSize } from './fields.ts';
+import type { KeyState } from './key-view.ts';
 
 export const EMPTY = new Uint8Array(0);
 

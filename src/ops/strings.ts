@@ -1,14 +1,14 @@
 /** Operations on a value as a number or as a string of bytes. An absent key counts as 0, or as empty. Errors have Redis's texts. */
-import { copyBytes, latin1, latin1Bytes } from '../base/bytes.js';
-import { definite } from '../base/errors.js';
-import { VALUE_BYTES_MAX } from '../base/limits.js';
-import { spendOnCopy, spendOnScan } from '../base/work-meter.js';
-import { stringField } from '../wire/body.js';
-import { addDecimals, formatDecimal, parseDecimal } from './decimal.js';
-import { isInt64, NOT_AN_INTEGER, parseInt64, requireInt64, requireInteger, valueField } from './fields.js';
-import type { FoundKey, FoundString } from './key-view.js';
-import type { Exists, OperationType, Outcome, StringOperation } from './operation-type.js';
-import { editString, readString } from './string-value.js';
+import { copyBytes, latin1, latin1Bytes } from '../base/bytes.ts';
+import { definite } from '../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../base/limits.ts';
+import { spendOnCopy, spendOnScan } from '../base/work-meter.ts';
+import { stringField } from '../wire/body.ts';
+import { addDecimals, formatDecimal, parseDecimal } from './decimal.ts';
+import { isInt64, NOT_AN_INTEGER, parseInt64, requireInt64, requireInteger, valueField } from './fields.ts';
+import type { FoundKey, FoundString } from './key-view.ts';
+import type { Exists, OperationType, Outcome, StringOperation } from './operation-type.ts';
+import { editString, readString } from './string-value.ts';
 
 type Addend = { readonly by: string };
 /** The sum, as it is stored. */

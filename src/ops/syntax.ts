@@ -9,7 +9,7 @@
  * - `numkeys` is the number of keys that follow it.
  * - `[STORE key]`, after the other keys, is an option that names a key to write.
  */
-import { assert } from '../base/errors.js';
+import { assert } from '../base/errors.ts';
 
 /** The argument indexes of the keys. The command name is argument 0. */
 export interface KeyPositions {

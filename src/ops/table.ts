@@ -4,22 +4,22 @@
  * in the gateways.
  */
 
-import { errorFor } from '../base/errors.js';
-import { spend } from '../base/work-meter.js';
-import { type Body, stringField } from '../wire/body.js';
-import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.js';
-import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.js';
-import { CHANGE_COLLECTION, READ_COLLECTION, SET_COLLECTION } from './collections/operations.js';
-import { COMPARE_AND_DELETE, COMPARE_AND_SET } from './comparisons.js';
-import { EXPIRE, PERSIST } from './expiry.js';
-import { ADD_DISTINCT, COUNT_DISTINCT } from './hyperloglog/operations.js';
-import { eventsOfChange } from './key-events.js';
-import { type FoundKey, requireString } from './key-view.js';
-import { type AnyType, DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.js';
-import { RENEW, SET_LEASED } from './leases.js';
-import type { OperationType, Outcome, StringOperation } from './operation-type.js';
-import { type SequenceArgs, type SequenceResult, sequenceOf } from './sequence.js';
-import { ADD, APPEND, GET_RANGE, INCREMENT, OVERWRITE } from './strings.js';
+import { errorFor } from '../base/errors.ts';
+import { spend } from '../base/work-meter.ts';
+import { type Body, stringField } from '../wire/body.ts';
+import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.ts';
+import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.ts';
+import { CHANGE_COLLECTION, READ_COLLECTION, SET_COLLECTION } from './collections/operations.ts';
+import { COMPARE_AND_DELETE, COMPARE_AND_SET } from './comparisons.ts';
+import { EXPIRE, PERSIST } from './expiry.ts';
+import { ADD_DISTINCT, COUNT_DISTINCT } from './hyperloglog/operations.ts';
+import { eventsOfChange } from './key-events.ts';
+import { type FoundKey, requireString } from './key-view.ts';
+import { type AnyType, DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.ts';
+import { RENEW, SET_LEASED } from './leases.ts';
+import type { OperationType, Outcome, StringOperation } from './operation-type.ts';
+import { type SequenceArgs, type SequenceResult, sequenceOf } from './sequence.ts';
+import { ADD, APPEND, GET_RANGE, INCREMENT, OVERWRITE } from './strings.ts';
 
 const SEQUENCE: OperationType<SequenceArgs, SequenceResult> = sequenceOf((body, found, nowMs, listsEvents) =>
   applyOperation(parseOperation(body, nowMs), found, nowMs, listsEvents),

@@ -10,11 +10,11 @@ import {
   COLLECTION_BYTES_MAX_DEFAULT,
   LONG_STEPS_DEFAULT,
   TRANSACTION_SECONDS_DEFAULT,
-} from '../base/limits.js';
-import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/config/cluster-config.js';
-import { FOUNDERS_MAX } from '../membership/startup/founders.js';
-import { LOG_LEVELS } from '../ports/log.js';
-import { INITIAL_MULTI_KEY_MODES, PIPELINE_MODES } from './redis-modes.js';
+} from '../base/limits.ts';
+import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/config/cluster-config.ts';
+import { FOUNDERS_MAX } from '../membership/startup/founders.ts';
+import { LOG_LEVELS } from '../ports/log.ts';
+import { INITIAL_MULTI_KEY_MODES, PIPELINE_MODES } from './redis-modes.ts';
 import {
   ADDRESS,
   ADDRESSES,
@@ -32,7 +32,7 @@ import {
   sizeLimit,
   text,
   type ValueType,
-} from './value-types.js';
+} from './value-types.ts';
 
 interface Usage<Value> {
   /** The default. Undefined if the option is required or derived from another. */

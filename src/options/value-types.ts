@@ -1,6 +1,6 @@
 /** The kinds of value that an option can have. Each parses the text of a flag or a variable, and a JSON value. */
-import { parseBytes } from '../base/quantity.js';
-import { addressProblem, nameProblem } from '../membership/config/cluster-config.js';
+import { parseBytes } from '../base/quantity.ts';
+import { addressProblem, nameProblem } from '../membership/config/cluster-config.ts';
 
 /** @typeParam Input what a program may pass to `quoral/server`. */
 export interface ValueType<Value, Input = Value> {

@@ -5,10 +5,10 @@
 import { closeSync, lstatSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readU64, viewOf, writeU64 } from '../base/bytes.js';
-import { messageOf } from '../base/errors.js';
-import type { CommitCounters } from '../ports/commit-counters.js';
-import type { Log } from '../ports/log.js';
+import { readU64, viewOf, writeU64 } from '../base/bytes.ts';
+import { messageOf } from '../base/errors.ts';
+import type { CommitCounters } from '../ports/commit-counters.ts';
+import type { Log } from '../ports/log.ts';
 
 export const COUNTER_DIRECTORY = process.platform === 'linux' ? '/dev/shm' : tmpdir();
 const BYTES = 8;

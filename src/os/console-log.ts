@@ -1,9 +1,9 @@
 /** Writes structured logs as JSON lines, to standard error or elsewhere. This is the only file that imports pino. */
 import { type Logger, pino } from 'pino';
-import { escapeControls } from '../base/terminal-text.js';
-import type { Log, LogFields, LogLevel } from '../ports/log.js';
-import { ErrorOutput } from './error-output.js';
-import { RepeatedLines } from './repeated-lines.js';
+import { escapeControls } from '../base/terminal-text.ts';
+import type { Log, LogFields, LogLevel } from '../ports/log.ts';
+import { ErrorOutput } from './error-output.ts';
+import { RepeatedLines } from './repeated-lines.ts';
 
 /** A {@link jsonLog} on standard error. */
 export function consoleLog(name: string, level: LogLevel): Log {

@@ -6,7 +6,7 @@
  * `--memory-reservation`, and in newer versions `ulimit -v`. It also misses the limit of a parent, such as a systemd slice.
  */
 import { totalmem } from 'node:os';
-import { readText } from './text-file.js';
+import { readText } from './text-file.ts';
 
 /** It has the lowest limit of the parents, whose own files a container cannot see. */
 const V1_STATISTICS = 'memory.stat';

@@ -1,11 +1,11 @@
 /** The credentials port on files, which are reloaded when they change. */
-import { definite } from '../base/errors.js';
-import type { SecretKind } from '../base/secret-text.js';
-import type { Clock } from '../ports/clock.js';
-import type { Credentials } from '../ports/credentials.js';
-import type { Log } from '../ports/log.js';
-import { FilePoller } from './file-poller.js';
-import { readSecretFile } from './secret-file.js';
+import { definite } from '../base/errors.ts';
+import type { SecretKind } from '../base/secret-text.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Credentials } from '../ports/credentials.ts';
+import type { Log } from '../ports/log.ts';
+import { FilePoller } from './file-poller.ts';
+import { readSecretFile } from './secret-file.ts';
 
 /** An empty path means that there is no such file. */
 export interface CredentialPaths {

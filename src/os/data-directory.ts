@@ -1,9 +1,9 @@
 /** Operations on a node's data directory: creation, removal, and atomic, durable renames. */
 import { access, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { definite, messageOf } from '../base/errors.js';
-import { makeDirectory, syncDirectory } from './durable-directory.js';
-import { throwNamed, withErrnoName } from './errno.js';
+import { definite, messageOf } from '../base/errors.ts';
+import { makeDirectory, syncDirectory } from './durable-directory.ts';
+import { throwNamed, withErrnoName } from './errno.ts';
 
 /** Creates the data directory and its parents. */
 export async function makeDataDirectory(path: string): Promise<void> {

@@ -1,7 +1,7 @@
 /** The name lookup and the timeouts of one connection attempt. */
 import type { LookupFunction } from 'node:net';
-import type { ConnectBounds } from '../ports/network.js';
-import { NameResolver } from './name-resolver.js';
+import type { ConnectBounds } from '../ports/network.ts';
+import { NameResolver } from './name-resolver.ts';
 
 /** The operating system would keep trying for minutes. */
 const CONNECT_TIMEOUT_MS = 10_000;

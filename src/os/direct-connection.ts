@@ -4,7 +4,7 @@
  */
 import { writeSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { TcpConnection } from './tcp-connection.js';
+import { TcpConnection } from './tcp-connection.ts';
 
 /** Other runtimes imitate Node's handles, without their descriptors. */
 const HAS_DESCRIPTORS = process.versions.bun === undefined && process.versions.deno === undefined;

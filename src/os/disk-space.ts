@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { appendFile, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Disk, DiskSpace } from '../ports/disk.js';
-import { blockBytesOf } from './block-size.js';
+import type { Disk, DiskSpace } from '../ports/disk.ts';
+import { blockBytesOf } from './block-size.ts';
 
 const BALLAST = 'ballast';
 const PIECE_BYTES = 256 * 1024;

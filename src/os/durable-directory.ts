@@ -1,7 +1,7 @@
 /** Creates and fsyncs directories. A new file or directory survives a power loss only once its parent is fsynced. */
 import { mkdir, open, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { withErrnoName } from './errno.js';
+import { withErrnoName } from './errno.ts';
 
 /** Creates a directory and its missing parents, and makes each of them durable. */
 export async function makeDirectory(path: string, mode?: number): Promise<void> {

@@ -3,7 +3,7 @@
  * are dropped and counted instead. A pipe with free space accepts a line synchronously, so the last line before a crash
  * is not lost.
  */
-import { makeNonBlocking } from './terminal.js';
+import { makeNonBlocking } from './terminal.ts';
 
 const UNREAD_BYTES_MAX = 1024 * 1024;
 

@@ -1,6 +1,6 @@
 /** Whether other machines may be able to reach a node. */
 import { BlockList, isIP } from 'node:net';
-import { splitAddress } from '../ports/network.js';
+import { splitAddress } from '../ports/network.ts';
 
 const LOOPBACK = new BlockList();
 LOOPBACK.addSubnet('127.0.0.0', 8, 'ipv4');

@@ -8,7 +8,7 @@
 import { accessSync, constants, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { withErrnoName } from './errno.js';
+import { withErrnoName } from './errno.ts';
 
 export interface FileLock {
   close(): void;

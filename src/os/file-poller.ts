@@ -3,8 +3,8 @@
  * link, which is how editors and Kubernetes replace files.
  */
 import { stat } from 'node:fs/promises';
-import { messageOf } from '../base/errors.js';
-import type { Clock, Timer } from '../ports/clock.js';
+import { messageOf } from '../base/errors.ts';
+import type { Clock, Timer } from '../ports/clock.ts';
 
 const POLL_MS = 1000;
 /** A change counts once a second read after this long agrees, so that a half-written file is not used. */

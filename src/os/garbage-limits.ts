@@ -4,8 +4,8 @@
  */
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import type { MemoryPlan } from '../base/memory-plan.js';
-import { mappedBytes } from '../base/returnable-memory.js';
+import type { MemoryPlan } from '../base/memory-plan.ts';
+import { mappedBytes } from '../base/returnable-memory.ts';
 
 /** V8 itself collects buffers once they have grown by this much. A larger share needs no frequent checks. */
 const V8_BUFFER_GROWTH_BYTES = 64 * 1024 * 1024;

@@ -3,8 +3,8 @@
  * before a retry or a dial in progress. `kvd` ends them by exiting; a node inside another program must end them itself.
  */
 import type { Socket } from 'node:net';
-import type { Timer } from '../ports/clock.js';
-import { SystemClock } from './system-clock.js';
+import type { Timer } from '../ports/clock.ts';
+import { SystemClock } from './system-clock.ts';
 
 export class HandleScope extends SystemClock {
   readonly #timers = new Set<Timer>();

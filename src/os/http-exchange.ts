@@ -1,9 +1,9 @@
 /** One request to Node's HTTP server, and its response. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { latin1 } from '../base/bytes.js';
-import { definite, type KvError } from '../base/errors.js';
-import type { BodyListener, HttpClient, HttpRequest, HttpResponse } from '../ports/http.js';
-import { unsentMarkOf } from './tcp-connection.js';
+import { latin1 } from '../base/bytes.ts';
+import { definite, type KvError } from '../base/errors.ts';
+import type { BodyListener, HttpClient, HttpRequest, HttpResponse } from '../ports/http.ts';
+import { unsentMarkOf } from './tcp-connection.ts';
 
 const NO_CONTENT = 204;
 const NOT_MODIFIED = 304;

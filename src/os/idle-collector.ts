@@ -3,7 +3,7 @@
  */
 import { getHeapSpaceStatistics, getHeapStatistics, type HeapSpaceInfo } from 'node:v8';
 import { measureMemory } from 'node:vm';
-import type { Clock } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.ts';
 
 const CHECK_MS = 10_000;
 /** The event loop's share of an interval. A busier process soon collects its garbage unasked. */

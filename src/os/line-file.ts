@@ -1,10 +1,10 @@
 /** The line file port on `node:fs`. Each append opens the file again, because an operator may have moved or deleted it. */
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import type { LineFile } from '../ports/line-file.js';
-import { exists } from './data-directory.js';
-import { syncDirectory } from './durable-directory.js';
-import { throwNamed } from './errno.js';
+import type { LineFile } from '../ports/line-file.ts';
+import { exists } from './data-directory.ts';
+import { syncDirectory } from './durable-directory.ts';
+import { throwNamed } from './errno.ts';
 
 export class SystemLineFile implements LineFile {
   readonly path: string;

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import type { LuaBinary } from '../ports/lua-binary.js';
+import type { LuaBinary } from '../ports/lua-binary.ts';
 
 export const installedLuaBinary: LuaBinary = {
   read() {

@@ -7,7 +7,7 @@
  * V8 keeps the heap of an ended thread for up to 20 s, but the worker thread is ended to get that memory back at once.
  */
 import { existsSync, statSync } from 'node:fs';
-import { HAS_KNOWN_FLAGS } from './compiled-code.js';
+import { HAS_KNOWN_FLAGS } from './compiled-code.ts';
 
 const LIMIT_BYTES_MAX = 512 * 1024 * 1024;
 const VARIABLES = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' };

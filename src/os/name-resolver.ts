@@ -11,7 +11,7 @@
  *   therefore succeeds even if its timeout is shorter than a lookup.
  */
 import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
-import { threadPoolSize } from './thread-pool.js';
+import { threadPoolSize } from './thread-pool.ts';
 
 export type LookupCallback = (error: Error | null, addresses: LookupAddress[]) => void;
 

@@ -8,13 +8,13 @@ import {
   STATUS_CODES,
 } from 'node:http';
 import { Server as NetServer, type Socket } from 'node:net';
-import { definite, messageOf } from '../base/errors.js';
-import type { HttpHandler, HttpResponse } from '../ports/http.js';
-import type { Address, Listener } from '../ports/network.js';
-import { splitAddress } from '../ports/network.js';
-import { HttpExchange } from './http-exchange.js';
-import { listenError, TcpListener } from './tcp-network.js';
-import type { TlsAcceptor } from './tls/acceptor.js';
+import { definite, messageOf } from '../base/errors.ts';
+import type { HttpHandler, HttpResponse } from '../ports/http.ts';
+import type { Address, Listener } from '../ports/network.ts';
+import { splitAddress } from '../ports/network.ts';
+import { HttpExchange } from './http-exchange.ts';
+import { listenError, TcpListener } from './tcp-network.ts';
+import type { TlsAcceptor } from './tls/acceptor.ts';
 
 /** A fully percent-encoded 8 KiB key takes 24 KiB. */
 const HEADER_BYTES_MAX = 32 * 1024;

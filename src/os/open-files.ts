@@ -1,4 +1,4 @@
-import { readText } from './text-file.js';
+import { readText } from './text-file.ts';
 
 /** The limit on open file descriptors, or undefined if it is unknown or unlimited. */
 export function openFilesMax(): number | undefined {

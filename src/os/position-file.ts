@@ -2,10 +2,10 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { messageOf } from '../base/errors.js';
-import type { Log } from '../ports/log.js';
-import type { PositionNote } from '../ports/position-note.js';
-import { readOwnFile } from './commit-counter-files.js';
+import { messageOf } from '../base/errors.ts';
+import type { Log } from '../ports/log.ts';
+import type { PositionNote } from '../ports/position-note.ts';
+import { readOwnFile } from './commit-counter-files.ts';
 
 const PREFIX = 'quoral-position-';
 /** A data directory may be missing for this long, as during a restore, before its note is removed. */

@@ -2,11 +2,11 @@
 
 import { freemem, totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
-import { dropSpareMemory, limitSpareMemory } from '../base/spare-memory.js';
-import type { ProcessMemory } from '../ports/usage.js';
-import { exposedGc, GarbageLimits } from './garbage-limits.js';
-import { residentBytes } from './process-usage.js';
-import { readText } from './text-file.js';
+import { dropSpareMemory, limitSpareMemory } from '../base/spare-memory.ts';
+import type { ProcessMemory } from '../ports/usage.ts';
+import { exposedGc, GarbageLimits } from './garbage-limits.ts';
+import { residentBytes } from './process-usage.ts';
+import { readText } from './text-file.ts';
 
 const MIB = 1024 * 1024;
 

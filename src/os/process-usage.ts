@@ -1,5 +1,5 @@
 import { machine, release, totalmem, type } from 'node:os';
-import type { ProcessFacts, Usage } from '../ports/usage.js';
+import type { ProcessFacts, Usage } from '../ports/usage.ts';
 
 const FACTS: ProcessFacts = {
   id: process.pid,

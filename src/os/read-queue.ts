@@ -5,7 +5,7 @@
  * The pool gets more reads only at the end of a turn, so on a fast disk and a busy node it needs a whole turn's worth. The window
  * therefore doubles whenever the pool has run dry, and loses what the pool has left untouched.
  */
-import { threadPoolSize } from './thread-pool.js';
+import { threadPoolSize } from './thread-pool.ts';
 
 const WINDOW_MAX = 1024;
 

@@ -1,7 +1,7 @@
 /** Reads a file with a password, a cluster secret or a backup key. */
-import { definite } from '../base/errors.js';
-import { parseSecretText, SECRET_FILE_BYTES_MAX, type SecretKind } from '../base/secret-text.js';
-import { MISSING, readSmallFile } from './small-file.js';
+import { definite } from '../base/errors.ts';
+import { parseSecretText, SECRET_FILE_BYTES_MAX, type SecretKind } from '../base/secret-text.ts';
+import { MISSING, readSmallFile } from './small-file.ts';
 
 /** Neither a path nor a name with an extension. It may be the secret itself, so no message quotes it. */
 const MAY_BE_SECRET = /^(?![./]|.*\.[a-z]{1,8}$)/s;

@@ -1,6 +1,6 @@
 /** Reads a small file that the operator names, such as a secret or a certificate. */
 import { createReadStream } from 'node:fs';
-import { messageOf } from '../base/errors.js';
+import { messageOf } from '../base/errors.ts';
 
 export const MISSING = 'it does not exist';
 

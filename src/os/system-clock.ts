@@ -2,7 +2,7 @@
  * The clock port on the system clock. The time is read once per event-loop callback and cached until that callback
  * ends: a request asks for the time about ten times, and reading the clock costs more than most uses of the result.
  */
-import type { Clock, Timer } from '../ports/clock.js';
+import type { Clock, Timer } from '../ports/clock.ts';
 
 const RESOLVED = Promise.resolve();
 

@@ -1,6 +1,6 @@
 /** The crypto port on `node:crypto`. */
 import { createHash, createHmac, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
-import type { Crypto } from '../ports/crypto.js';
+import type { Crypto } from '../ports/crypto.ts';
 
 const SCRYPT_KEY_BYTES = 32;
 const SCRYPT_BLOCK_SIZE = 8;

@@ -1,6 +1,6 @@
 /** The connection port on a TCP socket. */
 import type { Socket } from 'node:net';
-import type { Address, Connection, ConnectionHandler, Refusals } from '../ports/network.js';
+import type { Address, Connection, ConnectionHandler, Refusals } from '../ports/network.ts';
 
 /** Idle time before TCP keep-alive probes start, so that a vanished peer does not hold a descriptor forever. */
 const KEEP_ALIVE_MS = 60_000;

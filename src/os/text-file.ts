@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { TextFile } from '../ports/text-file.js';
-import { exists, replaceText } from './data-directory.js';
+import type { TextFile } from '../ports/text-file.ts';
+import { exists, replaceText } from './data-directory.ts';
 
 /** Reads a small text file. Returns undefined on any error. */
 export function readText(path: string): string | undefined {

@@ -1,9 +1,9 @@
 /** The connection port on a TLS socket whose handshake is complete. */
 import type { OnReadOpts, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { ConnectionHandler } from '../ports/network.js';
-import { forwardData, TcpConnection } from './tcp-connection.js';
-import { useStaticReads } from './tls/static-reads.js';
+import type { ConnectionHandler } from '../ports/network.ts';
+import { forwardData, TcpConnection } from './tcp-connection.ts';
+import { useStaticReads } from './tls/static-reads.ts';
 
 /** The `tls-exporter` channel binding of RFC 9266. */
 const BINDING_LABEL = 'EXPORTER-Channel-Binding';

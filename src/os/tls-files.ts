@@ -1,14 +1,14 @@
 /** A node's TLS, from its files: loads and reloads the certificates, and supplies both ends of its connections. */
-import { normalizePem } from '../base/pem.js';
-import type { Clock } from '../ports/clock.js';
-import type { Log } from '../ports/log.js';
-import type { TlsStatus } from '../ports/tls.js';
-import { FilePoller } from './file-poller.js';
-import { readSmallFile } from './small-file.js';
-import { TlsAcceptor } from './tls/acceptor.js';
-import { CertificateSet, fileError } from './tls/certificate-set.js';
-import { TlsDialler } from './tls/dialler.js';
-import type { NodePem } from './tls/settings.js';
+import { normalizePem } from '../base/pem.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Log } from '../ports/log.ts';
+import type { TlsStatus } from '../ports/tls.ts';
+import { FilePoller } from './file-poller.ts';
+import { readSmallFile } from './small-file.ts';
+import { TlsAcceptor } from './tls/acceptor.ts';
+import { CertificateSet, fileError } from './tls/certificate-set.ts';
+import { TlsDialler } from './tls/dialler.ts';
+import type { NodePem } from './tls/settings.ts';
 
 /** Several times the size of a system's bundle of authorities. */
 const FILE_BYTES_MAX = 1024 * 1024;

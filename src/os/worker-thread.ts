@@ -11,10 +11,10 @@ import {
   Worker as Thread,
   workerData,
 } from 'node:worker_threads';
-import { definite, type KvError, messageOf } from '../base/errors.js';
-import { type Slice, SliceJoiner, slicesOf } from '../base/slices.js';
-import type { ProcessMemory } from '../ports/usage.js';
-import { OutOfMemory, type Worker, type WorkerMain } from '../ports/worker.js';
+import { definite, type KvError, messageOf } from '../base/errors.ts';
+import { type Slice, SliceJoiner, slicesOf } from '../base/slices.ts';
+import type { ProcessMemory } from '../ports/usage.ts';
+import { OutOfMemory, type Worker, type WorkerMain } from '../ports/worker.ts';
 
 export interface WorkerThreadOptions {
   /** A module that calls {@link serveIfWorkerThread}. */

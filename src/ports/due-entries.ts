@@ -1,5 +1,5 @@
 /** What the engine's index can tell about the records that are due, without holding their names. */
-import type { EntryHead } from './entry-sizes.js';
+import type { EntryHead } from './entry-sizes.ts';
 
 /** A record is due by its key's deadline, by an earlier one of its hash fields, or as a tombstone by its version time. */
 export const KEY_TTL = 1;

@@ -1,6 +1,6 @@
 /** Keeps a `catch` that retries, logs or replies from hiding a broken invariant. */
-import { AssertionFailure, asKvError, FatalError, type KvError, messageOf } from '../base/errors.js';
-import type { Clock } from './clock.js';
+import { AssertionFailure, asKvError, FatalError, type KvError, messageOf } from '../base/errors.ts';
+import type { Clock } from './clock.ts';
 
 /** Ends the node if `error` is a failed assertion. It is thrown from the event loop, where no outer `catch` can swallow it. */
 export function crashOnAssertion(clock: Pick<Clock, 'defer'>, error: unknown): void {

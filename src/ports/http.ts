@@ -1,5 +1,5 @@
 /** HTTP/1.1 as a port: Node's server in `os/`, plain function calls in tests. */
-import type { Address } from './network.js';
+import type { Address } from './network.ts';
 
 /** The connection of a request. */
 export interface HttpClient {

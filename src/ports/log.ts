@@ -1,5 +1,5 @@
 /** Structured logging as a port. One line per change of state; nothing per request at the default level. */
-import type { EventKind } from '../base/cluster-event.js';
+import type { EventKind } from '../base/cluster-event.ts';
 
 /** From most to least verbose. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;

@@ -1,5 +1,5 @@
 /** Byte streams as a port: TCP in `os/`, an emulated network in the simulator. */
-import type { KvError } from '../base/errors.js';
+import type { KvError } from '../base/errors.ts';
 
 /** `host:port`, as in `127.0.0.1:7400` or `[::1]:7400`. */
 export type Address = string;

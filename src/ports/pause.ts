@@ -1,5 +1,5 @@
 /** Promise-based delays and timeouts on the node's clock. */
-import type { Clock } from './clock.js';
+import type { Clock } from './clock.ts';
 
 export function pause(clock: Clock, milliseconds: number): Promise<void> {
   return new Promise((resolve) => {

@@ -1,5 +1,5 @@
 /** Unique ids for clusters, data directories and runs. */
-import type { Random } from './random.js';
+import type { Random } from './random.ts';
 
 /** 128 random bits in hex. */
 export function randomId(random: Random): string {

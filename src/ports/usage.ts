@@ -1,5 +1,5 @@
 /** What a node can learn about its own process. */
-import type { MemoryPlan } from '../base/memory-plan.js';
+import type { MemoryPlan } from '../base/memory-plan.ts';
 
 /**
  * The resource usage of a process, for the status. CPU times are in microseconds. Optional fields are absent when

@@ -4,7 +4,7 @@
  * Tasks, questions, answers and results are *plain*: scalars, byte arrays, and arrays and objects of these. They are copied in slices,
  * over several turns of the event loop, and must not change meanwhile. A long array on a SharedArrayBuffer is not copied.
  */
-import { KvError } from '../base/errors.js';
+import { KvError } from '../base/errors.ts';
 
 /** Blocks the thread until the event loop has answered. */
 export type Ask = (question: unknown) => unknown;

@@ -1,6 +1,6 @@
 /** Names a key in a log line that asks the operator to act on it. */
-import { latin1 } from '../base/bytes.js';
-import { databaseField, userKey } from '../base/databases.js';
+import { latin1 } from '../base/bytes.ts';
+import { databaseField, userKey } from '../base/databases.ts';
 
 /** The whole key, in a form that `kvcli` accepts. */
 export function keyFields(stored: Uint8Array): Record<string, string | number> {

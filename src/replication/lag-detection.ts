@@ -5,12 +5,12 @@
  * - A node with a slow link or CPU sees all its peers as equally late. They tell it, so that it forwards contended work to them instead
  *   of competing with them.
  */
-import { HEARTBEAT_INTERVAL_MS } from '../membership/heartbeat.js';
-import type { Clock } from '../ports/clock.js';
-import { handle, peerRpc } from '../wire/peer-rpc.js';
-import * as s from '../wire/schema.js';
-import { LAG_MEMORY_MS, LATE_FACTOR } from './lag.js';
-import type { RemotePeer, ReplicaPeer } from './peer.js';
+import { HEARTBEAT_INTERVAL_MS } from '../membership/heartbeat.ts';
+import type { Clock } from '../ports/clock.ts';
+import { handle, peerRpc } from '../wire/peer-rpc.ts';
+import * as s from '../wire/schema.ts';
+import { LAG_MEMORY_MS, LATE_FACTOR } from './lag.ts';
+import type { RemotePeer, ReplicaPeer } from './peer.ts';
 
 export const LAGGING = peerRpc('LAGGING', 0xac, {
   request: s.map({ disks: s.array(s.string), receiver: s.flag }),

@@ -5,7 +5,7 @@
  * The verdict is relative. If all members are late, the cause is this node or the load, and avoiding one of them would gain nothing.
  * It also needs several heartbeat intervals, because a single pause must not cost every write a second round. Safety never rests on it.
  */
-import { FLOAT_ZERO } from '../base/float-zero.js';
+import { FLOAT_ZERO } from '../base/float-zero.ts';
 
 /** A reply is late only after this time plus {@link LATE_ROUND_TRIPS} of its own link. */
 const LATE_MS = 20;

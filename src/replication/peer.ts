@@ -3,17 +3,17 @@
  * links and gateway sessions implement them, so replication never handles a connection.
  */
 
-import { definite, type ErrorCode } from '../base/errors.js';
-import type { Operation } from '../base/origin.js';
-import { type Absence, isBehindIn, isExcusedIn } from '../membership/config/absence.js';
-import { majority } from '../membership/config/cluster-config.js';
-import type { KeyRef } from '../ring/key-ref.js';
-import type { RequestTerms } from '../scheduling/request-terms.js';
-import type { EvictionNotice } from '../storage/space/eviction-notice.js';
-import type { Resource } from '../storage/space/space.js';
-import type { Outbox } from '../wire/outbox.js';
-import type { RpcPeer } from '../wire/peer-rpc.js';
-import type { ReplyTimes } from './reply-times.js';
+import { definite, type ErrorCode } from '../base/errors.ts';
+import type { Operation } from '../base/origin.ts';
+import { type Absence, isBehindIn, isExcusedIn } from '../membership/config/absence.ts';
+import { majority } from '../membership/config/cluster-config.ts';
+import type { KeyRef } from '../ring/key-ref.ts';
+import type { RequestTerms } from '../scheduling/request-terms.ts';
+import type { EvictionNotice } from '../storage/space/eviction-notice.ts';
+import type { Resource } from '../storage/space/space.ts';
+import type { Outbox } from '../wire/outbox.ts';
+import type { RpcPeer } from '../wire/peer-rpc.ts';
+import type { ReplyTimes } from './reply-times.ts';
 
 export interface ReplicaPeer {
   readonly name: string;

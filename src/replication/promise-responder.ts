@@ -1,8 +1,8 @@
 /** Adapts the coordinator's callbacks to a promise, for requests off the hot path. */
 
-import { type ErrorCode, KvError } from '../base/errors.js';
-import type { RequestTerms } from '../scheduling/request-terms.js';
-import type { Responder } from './peer.js';
+import { type ErrorCode, KvError } from '../base/errors.ts';
+import type { RequestTerms } from '../scheduling/request-terms.ts';
+import type { Responder } from './peer.ts';
 
 /** Rejects a promise on an error. Its owner replaces the callback for success. */
 export class PromiseResponder implements Responder {

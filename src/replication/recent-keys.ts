@@ -7,8 +7,8 @@
  *
  * Keys are identified by the 53 hash bits of `keyNumber`, so different keys may share an entry unless lookups compare them.
  */
-import { KEY_NUMBER_HI_MASK } from '../ring/key-ref.js';
-import { HashIndex } from '../storage/tables/hash-index.js';
+import { KEY_NUMBER_HI_MASK } from '../ring/key-ref.ts';
+import { HashIndex } from '../storage/tables/hash-index.ts';
 
 /** Most deleted entries that are kept for reuse. */
 const SPARE_MAX = 1024;

@@ -1,13 +1,13 @@
 /** Fetches and verifies a range of records from another member, for cluster scans and the version audit. */
-import { definite } from '../base/errors.js';
-import type { ClusterState } from '../membership/cluster-state.js';
-import type { KeyHasher } from '../ring/hash.js';
-import { TAKES_DAMAGED } from '../wire/previous-release.js';
-import type { Coordinator } from './coordinator.js';
-import type { RemotePeer } from './peer.js';
-import { hasArrivedIntact } from './replica/record-check.js';
-import type { ScanRangeRequest, ScanRangeResult } from './replica/scan-range.js';
-import { REPLICA_SCAN } from './replica/scan-rpc.js';
+import { definite } from '../base/errors.ts';
+import type { ClusterState } from '../membership/cluster-state.ts';
+import type { KeyHasher } from '../ring/hash.ts';
+import { TAKES_DAMAGED } from '../wire/previous-release.ts';
+import type { Coordinator } from './coordinator.ts';
+import type { RemotePeer } from './peer.ts';
+import { hasArrivedIntact } from './replica/record-check.ts';
+import type { ScanRangeRequest, ScanRangeResult } from './replica/scan-range.ts';
+import { REPLICA_SCAN } from './replica/scan-rpc.ts';
 
 const TIMEOUT_MS = 5000;
 

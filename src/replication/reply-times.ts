@@ -6,12 +6,12 @@
  * A replica that owes a reply and answers no request is *stalled*. This is detected long before heartbeats report it. Its other frames
  * prove nothing, because a link can be silent in one direction. A replica is *slow* if it is stalled, or if it lags (`lag.ts`).
  */
-import { FLOAT_ZERO } from '../base/float-zero.js';
-import { Histogram } from '../base/histogram.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
-import type { Clock } from '../ports/clock.js';
-import { Lag } from './lag.js';
-import { RoundTrips } from './round-trips.js';
+import { FLOAT_ZERO } from '../base/float-zero.ts';
+import { Histogram } from '../base/histogram.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
+import type { Clock } from '../ports/clock.ts';
+import { Lag } from './lag.ts';
+import { RoundTrips } from './round-trips.ts';
 
 /** The timed request is considered lost after this many further requests. */
 const REQUESTS_MAX = 100_000;

@@ -2,10 +2,10 @@
  * A replica's reply to one request, local or decoded from a frame. The sender reuses the object, so read the fields
  * before calling anything else.
  */
-import { copyBetween } from '../base/bytes.js';
-import type { ErrorCode } from '../base/errors.js';
-import { takeMemory } from '../base/spare-memory.js';
-import { RecordRef } from '../version/record-ref.js';
+import { copyBetween } from '../base/bytes.ts';
+import type { ErrorCode } from '../base/errors.ts';
+import { takeMemory } from '../base/spare-memory.ts';
+import { RecordRef } from '../version/record-ref.ts';
 
 export type ReplyKind =
   /** The replica holds the version that the reader sent. */

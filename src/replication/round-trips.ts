@@ -4,7 +4,7 @@
  *
  * No safety argument may depend on these waits: nodes measure different values, and the values change.
  */
-import { defaultTimeoutMs, ROUND_TRIP_MS_MAX } from '../base/limits.js';
+import { defaultTimeoutMs, ROUND_TRIP_MS_MAX } from '../base/limits.ts';
 
 /** A shorter round trip counts as zero, so that a LAN always uses the floors. */
 export const DISTANT_MS_MIN = 10;

@@ -1,9 +1,9 @@
 /** Slots, keys and positions in peer RPCs. */
 
-import { KEY_BYTES_MAX } from '../base/limits.js';
-import { isSlot, type Slot } from '../ring/slot.js';
-import { SLOT_BYTES } from '../storage/keyspace.js';
-import * as s from '../wire/schema.js';
+import { KEY_BYTES_MAX } from '../base/limits.ts';
+import { isSlot, type Slot } from '../ring/slot.ts';
+import { SLOT_BYTES } from '../storage/keyspace.ts';
+import * as s from '../wire/schema.ts';
 
 export const slotSchema = s.matching((wire): wire is Slot => typeof wire === 'number' && isSlot(wire));
 

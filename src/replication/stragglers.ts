@@ -2,9 +2,9 @@
  * Bounds the wait of a request that asks several members at once, and can do without some of them. A frozen member counts as live for two
  * seconds, and its RPC fails only at its timeout. Safety never rests on this wait.
  */
-import type { Clock, Timer } from '../ports/clock.js';
-import type { ReplyTimes } from './reply-times.js';
-import type { RoundTrips } from './round-trips.js';
+import type { Clock, Timer } from '../ports/clock.ts';
+import type { ReplyTimes } from './reply-times.ts';
+import type { RoundTrips } from './round-trips.ts';
 
 const STRAGGLER_MS = 100;
 const STRAGGLER_ROUND_TRIPS = 2;

@@ -1,7 +1,7 @@
 /** Orders the members by their clockwise distance from the start of each slot. */
 
-import { SLOT_COUNT, type Slot, slotStart } from './slot.js';
-import type { TokenRing } from './tokens.js';
+import { SLOT_COUNT, type Slot, slotStart } from './slot.ts';
+import type { TokenRing } from './tokens.ts';
 
 /**
  * Returns all members for every slot, nearest first. The list for slot s starts at `s × memberCount`. Every member must

@@ -11,7 +11,7 @@
  * slots have two replicas in one zone.
  */
 
-import { SLOT_COUNT } from './slot.js';
+import { SLOT_COUNT } from './slot.ts';
 
 /** The factor by which a member may exceed its share by weight, to keep replicas in different zones. */
 export const ZONE_STRETCH = 2;

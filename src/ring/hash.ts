@@ -7,8 +7,8 @@
  */
 
 import xxhash, { type XXHashAPI } from 'xxhash-wasm';
-import { IS_LITTLE_ENDIAN } from '../base/bytes.js';
-import { SHORT_BYTES_MAX, ShortHash } from './short-hash.js';
+import { IS_LITTLE_ENDIAN } from '../base/bytes.ts';
+import { SHORT_BYTES_MAX, ShortHash } from './short-hash.ts';
 
 const encoder = new TextEncoder();
 

@@ -1,8 +1,8 @@
 /** Allocation-free ways to refer to a key. */
 
-import { copyInLoop, copyOfRange, latin1 } from '../base/bytes.js';
-import { databaseOf } from '../base/databases.js';
-import type { KeyHasher } from './hash.js';
+import { copyInLoop, copyOfRange, latin1 } from '../base/bytes.ts';
+import { databaseOf } from '../base/databases.ts';
+import type { KeyHasher } from './hash.ts';
 
 /** The bits of a hash's upper half that {@link keyNumber} keeps. */
 export const KEY_NUMBER_HI_MASK = 0x1fffff;

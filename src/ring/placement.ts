@@ -14,7 +14,7 @@
  * member exceeded its bound.
  */
 
-import { SLOT_COUNT } from './slot.js';
+import { SLOT_COUNT } from './slot.ts';
 
 const NO_MEMBER = -1;
 

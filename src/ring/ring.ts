@@ -6,13 +6,13 @@
  * moves 0.93 to 1.07 times the ideal amount of data (at most 1.08 over 540 sets of names).
  */
 
-import { clockwiseMembers } from './clockwise.js';
-import { fairShares } from './fair-share.js';
-import type { KeyHasher } from './hash.js';
-import { place } from './placement.js';
-import { balancePrimaries } from './primaries.js';
-import { SLOT_COUNT } from './slot.js';
-import { buildTokens, compareNames } from './tokens.js';
+import { clockwiseMembers } from './clockwise.ts';
+import { fairShares } from './fair-share.ts';
+import type { KeyHasher } from './hash.ts';
+import { place } from './placement.ts';
+import { balancePrimaries } from './primaries.ts';
+import { SLOT_COUNT } from './slot.ts';
+import { buildTokens, compareNames } from './tokens.ts';
 
 /** A member's load may exceed its fair share by this factor before slots overflow to other members. */
 const LOAD_BOUND = 1.05;

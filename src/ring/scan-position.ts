@@ -5,7 +5,7 @@
  * position is valid on every node and never expires. Each slot is a contiguous range of positions. 0 marks both the
  * start and the end of a scan.
  */
-import { SLOT_COUNT } from './slot.js';
+import { SLOT_COUNT } from './slot.ts';
 
 /** The number of bits taken from the lower half of the hash. */
 const LOW_BITS = 20;

@@ -6,7 +6,7 @@
  * one in a hundred sets of thirty names moved more than 1.1 times the ideal amount when a node joined.
  */
 
-import type { KeyHasher } from './hash.js';
+import type { KeyHasher } from './hash.ts';
 
 /** Virtual nodes of a member of weight 1. Changing it moves data in every cluster. */
 export const TOKENS_PER_WEIGHT = 512;

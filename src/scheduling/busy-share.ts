@@ -4,7 +4,7 @@
  *
  * It compares means, because a short window has too few requests for a high percentile, and a stall raises the mean too.
  */
-import type { Histogram } from '../base/histogram.js';
+import type { Histogram } from '../base/histogram.ts';
 
 export const SHARE_MAX = 1 / 4;
 /** The floor, so that no task starves however slow requests are. */

@@ -1,5 +1,5 @@
 /** Work that has effects, and so cannot be discarded like a trial. It is charged after it has run, and its owner then pauses if it must. */
-import { Ticket, type WorkBudget } from './work-budget.js';
+import { Ticket, type WorkBudget } from './work-budget.ts';
 
 export class ChargedWork {
   /** Defined while the owner must not do more. */

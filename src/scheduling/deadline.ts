@@ -1,5 +1,5 @@
 /** Ends the waits of a piece of work at one time, without ending what they wait for. */
-import type { Clock } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.ts';
 
 export const LATE = Symbol('late');
 /** The result of the promise, or {@link LATE} if the time is up first. */

@@ -2,8 +2,8 @@
  * Whether a client is still connected, for its requests that wait long. They are dropped when it leaves, so that its resends do
  * not pile up. A half-close cannot be told from a close, so a request that waits only briefly must ignore this.
  */
-import { definite, type KvError } from '../base/errors.js';
-import type { Clock, Timer } from '../ports/clock.js';
+import { definite, type KvError } from '../base/errors.ts';
+import type { Clock, Timer } from '../ports/clock.ts';
 
 /** A client that has only closed its side still gets the reply to a request that waits less than this. */
 const GRACE_MS = 1000;

@@ -6,9 +6,9 @@
  * one that a method here derives from it, so a wrapper cannot lose a part. The timeout's length is not a term: it differs from step to
  * step, and each call takes it as an argument.
  */
-import { FLOAT_ZERO } from '../base/float-zero.js';
-import { FROM_NODE, type Origin } from '../base/origin.js';
-import type { MemoryAccount } from './memory/account.js';
+import { FLOAT_ZERO } from '../base/float-zero.ts';
+import { FROM_NODE, type Origin } from '../base/origin.ts';
+import type { MemoryAccount } from './memory/account.ts';
 
 export type Wait =
   /** For a transaction that holds or has claimed the key, or for the removal of a hash's expired fields. */

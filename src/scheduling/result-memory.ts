@@ -4,13 +4,13 @@
  * cannot deadlock.
  */
 
-import { definite, KvError } from '../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.js';
-import { clientGoneError, MemoryAccount } from './memory/account.js';
-import { overdueError } from './memory/budget.js';
-import { UNRESERVED_BYTES_MAX } from './memory/ledger.js';
-import type { Presence } from './presence.js';
-import type { Payer } from './request-terms.js';
+import { definite, KvError } from '../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
+import { clientGoneError, MemoryAccount } from './memory/account.ts';
+import { overdueError } from './memory/budget.ts';
+import { UNRESERVED_BYTES_MAX } from './memory/ledger.ts';
+import type { Presence } from './presence.ts';
+import type { Payer } from './request-terms.ts';
 
 export interface ResultOptions {
   /** The request goes on after its client has gone. */

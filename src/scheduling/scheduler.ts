@@ -7,9 +7,9 @@
  * The duration of a step is estimated from its size. It cannot be measured, because a step also waits for disks and
  * peers, and an estimate keeps the simulator deterministic.
  */
-import { definite, type KvError } from '../base/errors.js';
-import type { Clock, Timer } from '../ports/clock.js';
-import { BusyShare, type Latencies } from './busy-share.js';
+import { definite, type KvError } from '../base/errors.ts';
+import type { Clock, Timer } from '../ports/clock.ts';
+import { BusyShare, type Latencies } from './busy-share.ts';
 
 /** Work that restores lost redundancy, or that writes depend on, weighs most. No task starves. */
 const WEIGHTS = {

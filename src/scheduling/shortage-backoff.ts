@@ -2,7 +2,7 @@
  * Spaces out the attempts of a copy while the node is short of disk or memory, because each attempt makes a peer read
  * and send records that are then refused. It never delays a node that has room.
  */
-import type { Clock } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.ts';
 
 const DELAY_MS_MIN = 100;
 /** Attempts continue, because a full node still accepts tombstones and slots that are already equal. */

@@ -1,5 +1,5 @@
 /** Tells a node or a background task that it has been stopped, and interrupts its current wait. */
-import type { Clock } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.ts';
 
 export class StopSignal {
   isStopped = false;

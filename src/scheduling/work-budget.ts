@@ -6,12 +6,12 @@
  * ordinary request. If it needs more, it is discarded, and queues for the whole limit.
  */
 
-import { newCounters, WORK_COUNTERS } from '../base/counters.js';
-import { definite, type KvError } from '../base/errors.js';
-import { LONG_STEPS_DEFAULT } from '../base/limits.js';
-import { type Allowance, spend, WorkMeter } from '../base/work-meter.js';
-import type { Clock, Timer } from '../ports/clock.js';
-import { type Lane, WorkQueue } from './work-queue.js';
+import { newCounters, WORK_COUNTERS } from '../base/counters.ts';
+import { definite, type KvError } from '../base/errors.ts';
+import { LONG_STEPS_DEFAULT } from '../base/limits.ts';
+import { type Allowance, spend, WorkMeter } from '../base/work-meter.ts';
+import type { Clock, Timer } from '../ports/clock.ts';
+import { type Lane, WorkQueue } from './work-queue.ts';
 
 export interface WorkLimits {
   /** One run that cannot leave the event loop may take this many steps. */

@@ -1,11 +1,11 @@
 /** The entry point for compiling and running Lua scripts. `src/docs/scripting.md` describes the sandbox. */
 
-import { copyBytes } from '../base/bytes.js';
-import type { Crypto } from '../ports/crypto.js';
-import type { LuaBinary } from '../ports/lua-binary.js';
-import type { CompileBudget, RegisteredFunction, RunRequest, RunResult, Script } from './script.js';
-import { ScriptRunner } from './script-runner.js';
-import { parseShebang } from './shebang.js';
+import { copyBytes } from '../base/bytes.ts';
+import type { Crypto } from '../ports/crypto.ts';
+import type { LuaBinary } from '../ports/lua-binary.ts';
+import type { CompileBudget, RegisteredFunction, RunRequest, RunResult, Script } from './script.ts';
+import { ScriptRunner } from './script-runner.ts';
+import { parseShebang } from './shebang.ts';
 
 export interface LuaEnginePorts {
   readonly luaBinary: LuaBinary;

@@ -1,24 +1,24 @@
 /** A Lua state with everything that a script may use and nothing else, to which the interpreter returns before each compilation. */
 
-import { GC, GLOBALS } from './interpreter/c-api.js';
-import { LuaStack, SCRATCH_BYTES } from './interpreter/lua-stack.js';
-import type { Image, Machine } from './interpreter/machine.js';
-import { BIT } from './libraries/bit.js';
-import { CMSGPACK } from './libraries/cmsgpack.js';
-import { decodeJson } from './libraries/json-decoder.js';
-import { encodeJson } from './libraries/json-encoder.js';
-import { pushInitialSettings, SETTING_FUNCTIONS } from './libraries/json-settings.js';
+import { GC, GLOBALS } from './interpreter/c-api.ts';
+import { LuaStack, SCRATCH_BYTES } from './interpreter/lua-stack.ts';
+import type { Image, Machine } from './interpreter/machine.ts';
+import { BIT } from './libraries/bit.ts';
+import { CMSGPACK } from './libraries/cmsgpack.ts';
+import { decodeJson } from './libraries/json-decoder.ts';
+import { encodeJson } from './libraries/json-encoder.ts';
+import { pushInitialSettings, SETTING_FUNCTIONS } from './libraries/json-settings.ts';
 import {
   type HostFunction,
   type Library,
   NULL_POINTER,
   type RunState,
   type Wrapper,
-} from './libraries/library.js';
-import { REDIS, VERSION_FIELDS } from './libraries/redis.js';
-import { REDIS_WHILE_LOADING } from './libraries/registration.js';
-import { BASE, GLOBALS_GUARD, MATH, OS, STRING } from './libraries/standard.js';
-import { STRUCT } from './libraries/struct.js';
+} from './libraries/library.ts';
+import { REDIS, VERSION_FIELDS } from './libraries/redis.ts';
+import { REDIS_WHILE_LOADING } from './libraries/registration.ts';
+import { BASE, GLOBALS_GUARD, MATH, OS, STRING } from './libraries/standard.ts';
+import { STRUCT } from './libraries/struct.ts';
 
 const LIBRARIES: Readonly<Record<string, Library>> = {
   _G: BASE,

@@ -3,25 +3,25 @@
  * script was compiled, or the top level of its function library has run, so nothing survives from one run to the next.
  */
 
-import { assert } from '../base/errors.js';
-import { RecencyMap } from '../base/recency-map.js';
-import { GLOBALS, STATUS, TYPE } from './interpreter/c-api.js';
-import type { LuaStack } from './interpreter/lua-stack.js';
-import { IMAGE_HEAP_BYTES_MAX, type Image, Machine } from './interpreter/machine.js';
-import type { HostFunction, RunState } from './libraries/library.js';
-import { CallFailure } from './libraries/redis.js';
-import { pushCallback } from './libraries/registration.js';
-import { cString, errorReply, lineAt, popReply, pushArray } from './libraries/replies.js';
-import { ScriptLimitError } from './limits.js';
-import { Sandbox } from './sandbox.js';
+import { assert } from '../base/errors.ts';
+import { RecencyMap } from '../base/recency-map.ts';
+import { GLOBALS, STATUS, TYPE } from './interpreter/c-api.ts';
+import type { LuaStack } from './interpreter/lua-stack.ts';
+import { IMAGE_HEAP_BYTES_MAX, type Image, Machine } from './interpreter/machine.ts';
+import type { HostFunction, RunState } from './libraries/library.ts';
+import { CallFailure } from './libraries/redis.ts';
+import { pushCallback } from './libraries/registration.ts';
+import { cString, errorReply, lineAt, popReply, pushArray } from './libraries/replies.ts';
+import { ScriptLimitError } from './limits.ts';
+import { Sandbox } from './sandbox.ts';
 import {
   type CompileBudget,
   CompileError,
   type RegisteredFunction,
   type RunResult,
   type Script,
-} from './script.js';
-import { parseLibraryShebang, parseShebang } from './shebang.js';
+} from './script.ts';
+import { parseLibraryShebang, parseShebang } from './shebang.ts';
 
 /** Room for about 250 small scripts. Others are compiled again when they next run. */
 const IMAGES_BYTES_MAX = 16 * 1024 * 1024;

@@ -1,5 +1,5 @@
 /** What callers of the Lua engine exchange with it: scripts, the values that pass in and out, and the outcome of a run. */
-import type { RequestArguments } from '../wire/resp/request-arguments.js';
+import type { RequestArguments } from '../wire/resp/request-arguments.ts';
 
 export const FUNCTION_FLAGS = [
   'no-writes',

@@ -1,9 +1,9 @@
 /** Parses a script's first line, such as `#!lua flags=no-writes,allow-stale`. */
 
-import { latin1 } from '../base/bytes.js';
-import { splitInlineArguments } from '../wire/resp/inline-arguments.js';
-import { RequestArguments } from '../wire/resp/request-arguments.js';
-import { CompileError, SCRIPT_FLAGS, type ScriptFlag } from './script.js';
+import { latin1 } from '../base/bytes.ts';
+import { splitInlineArguments } from '../wire/resp/inline-arguments.ts';
+import { RequestArguments } from '../wire/resp/request-arguments.ts';
+import { CompileError, SCRIPT_FLAGS, type ScriptFlag } from './script.ts';
 
 const HASH = 0x23;
 const BANG = 0x21;

@@ -3,23 +3,23 @@
  * After a refusal, the release that wrote the store can still run on it.
  */
 import { join } from 'node:path';
-import { definite } from '../base/errors.js';
-import { exists, removeAll } from '../os/data-directory.js';
-import { SystemDisk } from '../os/disk-space.js';
-import { FileDirectory } from '../os/file-directory.js';
-import { readText } from '../os/text-file.js';
-import type { Clock } from '../ports/clock.js';
-import type { Log } from '../ports/log.js';
+import { definite } from '../base/errors.ts';
+import { exists, removeAll } from '../os/data-directory.ts';
+import { SystemDisk } from '../os/disk-space.ts';
+import { FileDirectory } from '../os/file-directory.ts';
+import { readText } from '../os/text-file.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Log } from '../ports/log.ts';
 import {
   beginMigration,
   type MigrationSource,
   migrateEngine,
   sizeOf,
   sourceFingerprint,
-} from '../storage/level/engine-migration.js';
-import { LevelReader } from '../storage/level/level-reader.js';
-import { requireRoom } from '../storage/level/migration-room.js';
-import type { LogEngine } from '../storage/log/log-engine.js';
+} from '../storage/level/engine-migration.ts';
+import { LevelReader } from '../storage/level/level-reader.ts';
+import { requireRoom } from '../storage/level/migration-room.ts';
+import type { LogEngine } from '../storage/log/log-engine.ts';
 
 const PROGRESS_MS = 2000;
 

@@ -1,4 +1,4 @@
 /** The exports of the server bundle, which `kvd` and `quoral/server` share. */
-export { removeStore } from './open-engine.js';
-export { serve } from './serve.js';
-export { serveEmbedded } from './serve-embedded.js';
+export { removeStore } from './open-engine.ts';
+export { serve } from './serve.ts';
+export { serveEmbedded } from './serve-embedded.ts';

@@ -1,12 +1,12 @@
 /** Turns `--max-memory` and `--cache-mb` into the limit of a node and the size of its cache. */
 
-import { CACHE_BYTES_DEFAULT } from '../base/memory-plan.js';
-import type { NodeOptions } from '../node/options.js';
-import type { ServerOptions } from '../options/table.js';
-import { canReadCgroups, containerMemoryLimit, hostMemory, machineMemory } from '../os/container-memory.js';
-import { missingVariables } from '../os/memory-settings.js';
-import type { Clock } from '../ports/clock.js';
-import type { Log } from '../ports/log.js';
+import { CACHE_BYTES_DEFAULT } from '../base/memory-plan.ts';
+import type { NodeOptions } from '../node/options.ts';
+import type { ServerOptions } from '../options/table.ts';
+import { canReadCgroups, containerMemoryLimit, hostMemory, machineMemory } from '../os/container-memory.ts';
+import { missingVariables } from '../os/memory-settings.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Log } from '../ports/log.ts';
 
 const MIB = 1024 * 1024;
 const CONTAINER_CHECK_MS = 5000;

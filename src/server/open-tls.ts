@@ -1,11 +1,11 @@
 /** Checks the `--tls-*` options, and opens the files that they name. */
-import { definite } from '../base/errors.js';
-import type { OptionKey, ServerOptions } from '../options/table.js';
-import { openFilesMax } from '../os/open-files.js';
-import { TlsFiles } from '../os/tls-files.js';
-import type { Clock } from '../ports/clock.js';
-import type { Log } from '../ports/log.js';
-import { splitAddress } from '../ports/network.js';
+import { definite } from '../base/errors.ts';
+import type { OptionKey, ServerOptions } from '../options/table.ts';
+import { openFilesMax } from '../os/open-files.ts';
+import { TlsFiles } from '../os/tls-files.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Log } from '../ports/log.ts';
+import { splitAddress } from '../ports/network.ts';
 
 type TlsOptions = Pick<ServerOptions, Extract<OptionKey, `tls${string}`>>;
 

@@ -1,8 +1,8 @@
 /** Refuses to start a node that other machines could use without a login, unless the operator has asked for that. */
-import { definite } from '../base/errors.js';
-import type { ServerOptions } from '../options/table.js';
-import { exposedAddresses } from '../os/exposure.js';
-import { hasStore } from './open-engine.js';
+import { definite } from '../base/errors.ts';
+import type { ServerOptions } from '../options/table.ts';
+import { exposedAddresses } from '../os/exposure.ts';
+import { hasStore } from './open-engine.ts';
 
 const FLAG = '--allow-no-password';
 

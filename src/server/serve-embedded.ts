@@ -2,10 +2,10 @@
  * Runs a node in a process that belongs to another program. The node leaves that program's standard error and garbage
  * collector alone, and once it has stopped, for whatever reason, none of its timers or sockets remain.
  */
-import { jsonLog } from '../os/console-log.js';
-import { HandleScope } from '../os/handle-scope.js';
-import { observedMemory } from '../os/process-memory.js';
-import { type InspectableServer, type ServeOptions, type ServerProcess, serve } from './serve.js';
+import { jsonLog } from '../os/console-log.ts';
+import { HandleScope } from '../os/handle-scope.ts';
+import { observedMemory } from '../os/process-memory.ts';
+import { type InspectableServer, type ServeOptions, type ServerProcess, serve } from './serve.ts';
 
 export interface EmbeddingProgram {
   /** Receives each log line, as JSON. */

@@ -2,14 +2,14 @@
  * The HTTP port of a node. It opens before the node starts and closes after it stops, so that probes always get a
  * response.
  */
-import type { HttpHost } from '../gateway/http/context.js';
-import { HttpGateway } from '../gateway/http/gateway.js';
-import type { OptionKey, ServerOptions } from '../options/table.js';
-import { consoleFilesIn } from '../os/console-folder.js';
-import { listenHttp } from '../os/node-http.js';
-import type { TlsAcceptor } from '../os/tls/acceptor.js';
-import type { Log } from '../ports/log.js';
-import { splitAddress, withReachedHost } from '../ports/network.js';
+import type { HttpHost } from '../gateway/http/context.ts';
+import { HttpGateway } from '../gateway/http/gateway.ts';
+import type { OptionKey, ServerOptions } from '../options/table.ts';
+import { consoleFilesIn } from '../os/console-folder.ts';
+import { listenHttp } from '../os/node-http.ts';
+import type { TlsAcceptor } from '../os/tls/acceptor.ts';
+import type { Log } from '../ports/log.ts';
+import { splitAddress, withReachedHost } from '../ports/network.ts';
 
 export interface HttpSettings
   extends Pick<ServerOptions, 'listen' | 'advertise' | Extract<OptionKey, `http${string}`>> {

@@ -1,9 +1,9 @@
 /** The entry point of a node's worker thread. It has a bundle of its own, because parsing the server's would take 20 MiB more. */
 import { dirname, join } from 'node:path';
-import { workerMain } from '../gateway/programs.js';
-import { installedLuaBinary } from '../os/lua-binary.js';
-import { systemCrypto } from '../os/system-crypto.js';
-import { serveIfWorkerThread } from '../os/worker-thread.js';
+import { workerMain } from '../gateway/programs.ts';
+import { installedLuaBinary } from '../os/lua-binary.ts';
+import { systemCrypto } from '../os/system-crypto.ts';
+import { serveIfWorkerThread } from '../os/worker-thread.ts';
 
 /** In a bundle, `import.meta.url` is a path. */
 export const WORKER_FILE = import.meta.url.startsWith('file:')

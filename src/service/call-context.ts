@@ -3,10 +3,10 @@
  * that request. A session has many requests in flight, so it holds none of their state.
  */
 
-import type { Responder } from '../replication/peer.js';
-import type { Payer } from '../scheduling/request-terms.js';
-import type { GiveUp } from '../scheduling/work-budget.js';
-import type { RetryIdentity } from './execution/executor.js';
+import type { Responder } from '../replication/peer.ts';
+import type { Payer } from '../scheduling/request-terms.ts';
+import type { GiveUp } from '../scheduling/work-budget.ts';
+import type { RetryIdentity } from './execution/executor.ts';
 
 /** Valid until the request's reply. `ServiceSession.context` has the defaults. */
 export interface CallContext {

@@ -3,13 +3,13 @@
  * plain writes. A client that still conflicts therefore adds a claim, which holds those back on all members from its reads until its
  * commit. Claims are advisory, so one that is not allowed is simply left out.
  */
-import { CLAIMED_KEYS_MAX } from '../base/limits.js';
-import type { Clock } from '../ports/clock.js';
-import type { RoundTrips } from '../replication/round-trips.js';
-import type { Precedence } from '../transactions/contention/precedence.js';
-import type { CallerAccess } from './access/caller-access.js';
-import { WRITE } from './access/key-access.js';
-import { SET } from './access/permission.js';
+import { CLAIMED_KEYS_MAX } from '../base/limits.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { RoundTrips } from '../replication/round-trips.ts';
+import type { Precedence } from '../transactions/contention/precedence.ts';
+import type { CallerAccess } from './access/caller-access.ts';
+import { WRITE } from './access/key-access.ts';
+import { SET } from './access/permission.ts';
 
 /** Even if the commit is still running, a claim ends before the writes that it holds back time out. */
 const TIMEOUT_SHARE = 0.75;

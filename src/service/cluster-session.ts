@@ -1,26 +1,26 @@
 /** The part of a caller's session that inspects and administers the cluster. Every method checks the caller's access first. */
 
-import type { EventsReport, EventsRequest } from '../base/cluster-event.js';
-import { assert } from '../base/errors.js';
-import type { TopReport } from '../base/load-report.js';
-import { FROM_REDIS } from '../base/origin.js';
-import type { Body } from '../wire/body.js';
-import type { RING_RPC } from '../wire/requests/admin.js';
-import type { ReplyOf } from '../wire/requests/client-rpc.js';
-import { CallerAccess } from './access/caller-access.js';
-import * as permissions from './access/permission.js';
-import type { Caller } from './access/principal.js';
-import { UserAdmin } from './access/user-admin.js';
-import type { BackupSteps } from './backup/backups.js';
-import { RestoreSteps } from './backup/restore-steps.js';
-import { checkedAdministration, checkedBackups } from './checked-administration.js';
-import type { Administration } from './cluster/admin.js';
-import type { ClusterEvents } from './cluster/cluster-events.js';
-import type { Monitor } from './cluster/monitor.js';
-import type { ClusterLoad } from './load/cluster-load.js';
-import type { SlowEntry, SlowLog } from './load/slow-log.js';
-import { permissionOfTop, type TopRequest, topReport } from './load/top.js';
-import type { TransferBackend } from './transfers/transfer-steps.js';
+import type { EventsReport, EventsRequest } from '../base/cluster-event.ts';
+import { assert } from '../base/errors.ts';
+import type { TopReport } from '../base/load-report.ts';
+import { FROM_REDIS } from '../base/origin.ts';
+import type { Body } from '../wire/body.ts';
+import type { RING_RPC } from '../wire/requests/admin.ts';
+import type { ReplyOf } from '../wire/requests/client-rpc.ts';
+import { CallerAccess } from './access/caller-access.ts';
+import * as permissions from './access/permission.ts';
+import type { Caller } from './access/principal.ts';
+import { UserAdmin } from './access/user-admin.ts';
+import type { BackupSteps } from './backup/backups.ts';
+import { RestoreSteps } from './backup/restore-steps.ts';
+import { checkedAdministration, checkedBackups } from './checked-administration.ts';
+import type { Administration } from './cluster/admin.ts';
+import type { ClusterEvents } from './cluster/cluster-events.ts';
+import type { Monitor } from './cluster/monitor.ts';
+import type { ClusterLoad } from './load/cluster-load.ts';
+import type { SlowEntry, SlowLog } from './load/slow-log.ts';
+import { permissionOfTop, type TopRequest, topReport } from './load/top.ts';
+import type { TransferBackend } from './transfers/transfer-steps.ts';
 
 export interface ClusterBackend extends TransferBackend {
   readonly recentVersionTime: () => number;

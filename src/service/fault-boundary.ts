@@ -2,9 +2,9 @@
  * Confines a bug in a gateway to one connection, or to one HTTP request. Every way into that connection's code passes
  * what it throws to {@link FaultBoundary.onFault}. `src/docs/gateways.md` lists those ways.
  */
-import { FatalError, messageOf, stackOf } from '../base/errors.js';
-import type { Clock } from '../ports/clock.js';
-import type { Log } from '../ports/log.js';
+import { FatalError, messageOf, stackOf } from '../base/errors.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Log } from '../ports/log.ts';
 
 export class FaultBoundary {
   readonly #log: Log;

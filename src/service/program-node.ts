@@ -1,15 +1,15 @@
 /** What a program on the worker needs of its node: some settings, which travel with it, and a few services, which it asks for. */
 
-import { KvError } from '../base/errors.js';
-import type { Availability } from '../membership/availability.js';
-import { majority } from '../membership/config/cluster-config.js';
-import type { WorkLimits } from '../scheduling/work-budget.js';
-import { type PlainError, plainError } from '../transactions/long/messages.js';
-import type { Authenticator } from './access/authenticator.js';
-import type { Collections } from './execution/collections.js';
-import type { Executor } from './execution/executor.js';
-import type { PubSub } from './pubsub/pubsub.js';
-import type { ChannelKind } from './pubsub/topics.js';
+import { KvError } from '../base/errors.ts';
+import type { Availability } from '../membership/availability.ts';
+import { majority } from '../membership/config/cluster-config.ts';
+import type { WorkLimits } from '../scheduling/work-budget.ts';
+import { type PlainError, plainError } from '../transactions/long/messages.ts';
+import type { Authenticator } from './access/authenticator.ts';
+import type { Collections } from './execution/collections.ts';
+import type { Executor } from './execution/executor.ts';
+import type { PubSub } from './pubsub/pubsub.ts';
+import type { ChannelKind } from './pubsub/topics.ts';
 
 export interface NodeSettings {
   readonly placement: Availability;

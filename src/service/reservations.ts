@@ -6,12 +6,12 @@
  * Reservations are advisory and local to this node. They delay only other reservations, unless they have a claim
  * (`client-claims.ts`), and no guarantee depends on them.
  */
-import { definite } from '../base/errors.js';
-import type { Clock, Timer } from '../ports/clock.js';
-import { within } from '../ports/pause.js';
-import { RoundTrips } from '../replication/round-trips.js';
-import { type Turn, TurnTable } from '../transactions/contention/turn-table.js';
-import type { ClientClaim, ClientClaims } from './client-claims.js';
+import { definite } from '../base/errors.ts';
+import type { Clock, Timer } from '../ports/clock.ts';
+import { within } from '../ports/pause.ts';
+import { RoundTrips } from '../replication/round-trips.ts';
+import { type Turn, TurnTable } from '../transactions/contention/turn-table.ts';
+import type { ClientClaim, ClientClaims } from './client-claims.ts';
 
 /** A waiter is then told to ask again. The client library suspects a node that is silent for twice as long. */
 const WAIT_MS_MAX = 250;

@@ -3,12 +3,12 @@
  * other clients. Guards are pooled, so a request allocates none.
  */
 
-import type { ErrorCode } from '../base/errors.js';
-import type { Operation } from '../base/origin.js';
-import type { Responder } from '../replication/peer.js';
-import type { KeyRef } from '../ring/key-ref.js';
-import { NODE_TERMS, type RequestTerms } from '../scheduling/request-terms.js';
-import type { FaultBoundary } from './fault-boundary.js';
+import type { ErrorCode } from '../base/errors.ts';
+import type { Operation } from '../base/origin.ts';
+import type { Responder } from '../replication/peer.ts';
+import type { KeyRef } from '../ring/key-ref.ts';
+import { NODE_TERMS, type RequestTerms } from '../scheduling/request-terms.ts';
+import type { FaultBoundary } from './fault-boundary.ts';
 
 export class ResponderGuards {
   /** The limit on requests in flight bounds its size. */

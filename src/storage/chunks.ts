@@ -1,5 +1,5 @@
 /** Reads a range in chunks, whose size follows that of the records, so that no step is long and none holds much memory. */
-import type { EngineEntry, EngineIterator, NamelessEntry } from '../ports/storage-engine.js';
+import type { EngineEntry, EngineIterator, NamelessEntry } from '../ports/storage-engine.ts';
 
 const RECORDS_FIRST = 16;
 const RECORDS_MAX = 256;

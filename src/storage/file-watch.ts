@@ -6,8 +6,8 @@
  * of them only if the directory has changed without the engine. To tell that, the engine creates and removes its files through this
  * class. A foreign change at the same moment as one of those is found when the file has its turn.
  */
-import { messageOf } from '../base/errors.js';
-import { type Directory, LOCK_FILE, type StoredFile } from '../ports/directory.js';
+import { messageOf } from '../base/errors.ts';
+import { type Directory, LOCK_FILE, type StoredFile } from '../ports/directory.ts';
 
 const FILES_PER_CHECK = 4;
 const SELF = '.';

@@ -4,11 +4,11 @@
  * A task that spans an `await` takes the generation when it begins. What it has read or queued so far may be lost once that has ended,
  * even if the storage works again. So from then on, every method here throws KvError `STORAGE_FAILED`, and a later tick begins the task again.
  */
-import { assert, definite, messageOf } from '../base/errors.js';
-import type { EngineCallback, EngineScan, NamelessEntry, StorageEngine } from '../ports/storage-engine.js';
-import { type ChunkHandler, type ChunkSize, type ChunksRead, readChunks } from './chunks.js';
-import type { GroupCommitter } from './commit/group-committer.js';
-import { SYNC_KEY } from './keyspace.js';
+import { assert, definite, messageOf } from '../base/errors.ts';
+import type { EngineCallback, EngineScan, NamelessEntry, StorageEngine } from '../ports/storage-engine.ts';
+import { type ChunkHandler, type ChunkSize, type ChunksRead, readChunks } from './chunks.ts';
+import type { GroupCommitter } from './commit/group-committer.ts';
+import { SYNC_KEY } from './keyspace.ts';
 
 const EMPTY = new Uint8Array(0);
 

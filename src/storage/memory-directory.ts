@@ -4,9 +4,9 @@
  * Each file is a resizable ArrayBuffer, which V8 maps separately. A file therefore grows without a copy, and its pages return to the
  * operating system as soon as it is removed and closed, without a garbage collection. Nothing survives the process, so an fsync does nothing.
  */
-import { assert } from '../base/errors.js';
-import { resizeMapped } from '../base/returnable-memory.js';
-import type { Directory, FileCallback, FileStamp, StoredFile } from '../ports/directory.js';
+import { assert } from '../base/errors.ts';
+import { resizeMapped } from '../base/returnable-memory.ts';
+import type { Directory, FileCallback, FileStamp, StoredFile } from '../ports/directory.ts';
 
 /** The address space that each file reserves: twice the largest data file. */
 const FILE_BYTES_MAX = 64 * 1024 * 1024;

@@ -1,6 +1,6 @@
 /** Reads metadata that a node can do without, so that one unreadable record does not keep it from starting. */
-import { requireKvError } from '../base/errors.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
+import { requireKvError } from '../base/errors.ts';
+import type { StorageEngine } from '../ports/storage-engine.ts';
 
 /** An unreadable record reads as an empty value, which the caller must treat like any other malformed one. */
 export function readMetadata(

@@ -2,7 +2,7 @@
  * Decides whether a failed storage may reopen on what its directory holds now. Opening changes the files, so this comes first, and a node
  * that stays failed leaves them to the operator.
  */
-import type { FoundFiles } from '../ports/storage-engine.js';
+import type { FoundFiles } from '../ports/storage-engine.ts';
 
 /** Why the storage stays failed, and what the operator can do. */
 export interface Obstacle {

@@ -1,7 +1,7 @@
 /** A 64-bit hash of bytes whose collisions clients cannot construct. Its secret key is drawn on first use, and never stored. */
-import { copyRange } from '../base/bytes.js';
-import type { Random } from '../ports/random.js';
-import { KeyHash } from './log/key-hash.js';
+import { copyRange } from '../base/bytes.ts';
+import type { Random } from '../ports/random.ts';
+import { KeyHash } from './log/key-hash.ts';
 
 let words = new Int32Array(64);
 let wordBytes = new Uint8Array(words.buffer);

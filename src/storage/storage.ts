@@ -15,11 +15,11 @@
  * The rest of the node is not rebuilt. It keeps coordinating requests, and its clients and peers keep their connections and watches.
  * The node opens the engine first and closes it last, because the engine holds the lock of the data directory.
  */
-import { equalBytes } from '../base/bytes.js';
-import { assert, messageOf } from '../base/errors.js';
-import type { Log } from '../ports/log.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
-import { EngineReopener } from './commit/engine-reopener.js';
+import { equalBytes } from '../base/bytes.ts';
+import { assert, messageOf } from '../base/errors.ts';
+import type { Log } from '../ports/log.ts';
+import type { StorageEngine } from '../ports/storage-engine.ts';
+import { EngineReopener } from './commit/engine-reopener.ts';
 import {
   type Commits,
   type CommitWriter,
@@ -27,11 +27,11 @@ import {
   type GroupCommitterOptions,
   type LostCommits,
   type RecordWriter,
-} from './commit/group-committer.js';
-import { Generation } from './generation.js';
-import { KEPT_STATE, type KeptName } from './kept-state.js';
-import { LOSS_KEY, SYNC_KEY } from './keyspace.js';
-import { type Obstacle, OTHER_STORE, obstacleOf } from './reopen-obstacle.js';
+} from './commit/group-committer.ts';
+import { Generation } from './generation.ts';
+import { KEPT_STATE, type KeptName } from './kept-state.ts';
+import { LOSS_KEY, SYNC_KEY } from './keyspace.ts';
+import { type Obstacle, OTHER_STORE, obstacleOf } from './reopen-obstacle.ts';
 
 export type StorageState = 'starting' | 'open' | 'failed' | 'reopening' | 'closed';
 

@@ -2,10 +2,10 @@
  * Admits one large transaction at a time, in order of arrival (`src/docs/large-transactions.md`). One
  * that waits holds no lock and no reservation, and the admitted one never waits for the memory budget, so they cannot deadlock.
  */
-import type { TransactionCounters } from '../base/counters.js';
-import { assert, definite } from '../base/errors.js';
-import type { Job } from './job.js';
-import { LimitError } from './limits.js';
+import type { TransactionCounters } from '../base/counters.ts';
+import { assert, definite } from '../base/errors.ts';
+import type { Job } from './job.ts';
+import { LimitError } from './limits.ts';
 
 const NOT_ADMITTED = 'the transaction timed out behind other large transactions, and had no effect';
 

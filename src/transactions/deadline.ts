@@ -1,8 +1,8 @@
 /** The time that a transaction, or a request that waits for one, has left. */
-import { assert, definite, type KvError } from '../base/errors.js';
-import type { Clock, Timer } from '../ports/clock.js';
-import { pause } from '../ports/pause.js';
-import type { RoundTrips } from '../replication/round-trips.js';
+import { assert, definite, type KvError } from '../base/errors.ts';
+import type { Clock, Timer } from '../ports/clock.ts';
+import { pause } from '../ports/pause.ts';
+import type { RoundTrips } from '../replication/round-trips.ts';
 
 /** After this many tries that got no further than an earlier one, repeating its steps gains no time. */
 const FRUITLESS_TRIES_MAX = 3;

@@ -2,10 +2,10 @@
  * Decides when a committed DEL replies. Key counts take an intent for a key, so a DEL usually waits for its releases. One that has already
  * taken long replies first, and the counts wait instead (`service/cluster/key-counts.ts`).
  */
-import { PARALLEL } from '../base/key-window.js';
-import type { Clock } from '../ports/clock.js';
-import { within } from '../ports/pause.js';
-import type { Job } from './job.js';
+import { PARALLEL } from '../base/key-window.ts';
+import type { Clock } from '../ports/clock.ts';
+import { within } from '../ports/pause.ts';
+import type { Job } from './job.ts';
 
 /** Half of the shortest timeout that common clients have by default. */
 const REPLY_BY_MS = 500;

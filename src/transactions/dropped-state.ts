@@ -1,7 +1,7 @@
 /** What a large attempt keeps of a key whose value it does not hold (`large/held-values.ts`). No view may see it. */
-import type { FoundKey } from '../ops/key-view.js';
-import type { Version } from '../version/version.js';
-import { heldBytesOf } from './pages/sizes.js';
+import type { FoundKey } from '../ops/key-view.ts';
+import type { Version } from '../version/version.ts';
+import { heldBytesOf } from './pages/sizes.ts';
 
 const PRESENT = new Uint8Array(0);
 

@@ -2,15 +2,15 @@
  * Expiry at one instant for all keys. A single-key step evaluates expiry when it happens, so states that were read or
  * locked one after the other may have expired by the time the last one arrives.
  */
-import { latin1Bytes } from '../base/bytes.js';
-import { assert } from '../base/errors.js';
-import { bindValue, isPaged } from '../collections/collection.js';
-import { expireFields, NO_PURGE } from '../ops/field-expiry.js';
-import type { KeyEvent } from '../ops/key-events.js';
-import { ABSENT, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.js';
-import type { Coordinator } from '../replication/coordinator.js';
-import { PagesGone } from '../replication/pages/page-scope.js';
-import { NO_VERSION } from '../version/version.js';
+import { latin1Bytes } from '../base/bytes.ts';
+import { assert } from '../base/errors.ts';
+import { bindValue, isPaged } from '../collections/collection.ts';
+import { expireFields, NO_PURGE } from '../ops/field-expiry.ts';
+import type { KeyEvent } from '../ops/key-events.ts';
+import { ABSENT, type FoundKey, type KeyState, UNKNOWN_VERSION } from '../ops/key-view.ts';
+import type { Coordinator } from '../replication/coordinator.ts';
+import { PagesGone } from '../replication/pages/page-scope.ts';
+import { NO_VERSION } from '../version/version.ts';
 
 /** The state that an expiry leaves. The attempt that commits it publishes its events. */
 export interface ExpiredState extends FoundKey {

@@ -1,5 +1,5 @@
 /** The keys of a transaction, by key in Latin-1, in the order in which it found them. */
-import { latin1Bytes } from '../base/bytes.js';
+import { latin1Bytes } from '../base/bytes.ts';
 
 export interface JobKeys extends Iterable<[name: string, key: Uint8Array]> {
   readonly size: number;

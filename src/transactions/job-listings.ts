@@ -2,14 +2,14 @@
  * The listings of one transaction: loads those that its runs lack, keeps them for its later runs, and validates them. After a conflict,
  * it claims their keys and loads them again.
  */
-import { definite } from '../base/errors.js';
-import type { Random } from '../ports/random.js';
-import { keyPosition } from '../ring/scan-position.js';
-import type { ResultMemory } from '../scheduling/result-memory.js';
-import { Precedence } from './contention/precedence.js';
-import type { AttemptKind } from './job-state.js';
-import type { TransactionLimits } from './limits.js';
-import type { ListedRange } from './listings/listed-range.js';
+import { definite } from '../base/errors.ts';
+import type { Random } from '../ports/random.ts';
+import { keyPosition } from '../ring/scan-position.ts';
+import type { ResultMemory } from '../scheduling/result-memory.ts';
+import { Precedence } from './contention/precedence.ts';
+import type { AttemptKind } from './job-state.ts';
+import type { TransactionLimits } from './limits.ts';
+import type { ListedRange } from './listings/listed-range.ts';
 import {
   covering,
   type Lister,
@@ -20,8 +20,8 @@ import {
   type Source,
   type Span,
   subjectOf,
-} from './listings/listing.js';
-import { type PassOwner, type PassParts, RangePasses } from './listings/range-passes.js';
+} from './listings/listing.ts';
+import { type PassOwner, type PassParts, RangePasses } from './listings/range-passes.ts';
 
 /** Ends a script that invents ever new patterns. */
 const LISTINGS_MAX = 10_000;

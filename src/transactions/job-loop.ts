@@ -1,18 +1,18 @@
 /** Takes a job from its arrival to its reply: chooses the cheapest way to run it, and takes the steps that `next-run.ts` decides. */
 
-import { latin1Bytes } from '../base/bytes.js';
-import { assert, definite, KvError, requireKvError } from '../base/errors.js';
-import { allOf } from '../base/key-window.js';
-import { CLAIMED_KEYS_MAX } from '../base/limits.js';
-import { areFieldsDue, nextFieldMs } from '../ops/field-expiry.js';
-import type { FoundKey } from '../ops/key-view.js';
-import { isUnchanged } from '../ops/sequence.js';
-import { crashOnAssertion } from '../ports/fatal-assertion.js';
-import type { LargeAdmission } from './admission.js';
-import type { Job } from './job.js';
-import { mayExceed } from './job-state.js';
-import type { TransactionLimits } from './limits.js';
-import type { ListingQuery } from './listings/listing.js';
+import { latin1Bytes } from '../base/bytes.ts';
+import { assert, definite, KvError, requireKvError } from '../base/errors.ts';
+import { allOf } from '../base/key-window.ts';
+import { CLAIMED_KEYS_MAX } from '../base/limits.ts';
+import { areFieldsDue, nextFieldMs } from '../ops/field-expiry.ts';
+import type { FoundKey } from '../ops/key-view.ts';
+import { isUnchanged } from '../ops/sequence.ts';
+import { crashOnAssertion } from '../ports/fatal-assertion.ts';
+import type { LargeAdmission } from './admission.ts';
+import type { Job } from './job.ts';
+import { mayExceed } from './job-state.ts';
+import type { TransactionLimits } from './limits.ts';
+import type { ListingQuery } from './listings/listing.ts';
 import {
   type JobStep,
   type LastStep,
@@ -21,13 +21,13 @@ import {
   nextRun,
   RUN,
   type StartOver,
-} from './next-run.js';
-import { heldBytesOf } from './pages/sizes.js';
-import { ReadingScripts } from './reading-scripts.js';
-import { type NoSnapshot, OVERTAKES_WAITERS, publishes, type RunEnd, WATCH_CHANGED } from './run-end.js';
-import type { SettledUpdates } from './settled-updates.js';
-import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.js';
-import type { Writer } from './writer.js';
+} from './next-run.ts';
+import { heldBytesOf } from './pages/sizes.ts';
+import { ReadingScripts } from './reading-scripts.ts';
+import { type NoSnapshot, OVERTAKES_WAITERS, publishes, type RunEnd, WATCH_CHANGED } from './run-end.ts';
+import type { SettledUpdates } from './settled-updates.ts';
+import { copyOf, readWatched, Snapshot, type SnapshotParts, type TimedStates } from './snapshot.ts';
+import type { Writer } from './writer.ts';
 
 export interface JobLoopParts extends SnapshotParts {
   readonly limits: TransactionLimits;

@@ -1,7 +1,7 @@
 /** What `next-run.ts` knows of a job. Only `Job` changes it. */
-import type { RequestTerms } from '../scheduling/request-terms.js';
-import type { SizeLimits } from './limits.js';
-import type { InputSize } from './request.js';
+import type { RequestTerms } from '../scheduling/request-terms.ts';
+import type { SizeLimits } from './limits.ts';
+import type { InputSize } from './request.ts';
 
 /**
  * The attempts that a job enters. It only moves down this list.

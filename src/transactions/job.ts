@@ -1,23 +1,23 @@
 /** One transaction across all its runs and attempts. Only its own methods change its state, which `job-state.ts` describes. */
 
-import { latin1, latin1Bytes } from '../base/bytes.js';
-import { assert } from '../base/errors.js';
-import type { EventOnKey, PublicationId } from '../ops/key-events.js';
-import { isUnchanged, type Watch } from '../ops/sequence.js';
-import type { RequestTerms } from '../scheduling/request-terms.js';
-import type { ResultMemory } from '../scheduling/result-memory.js';
-import type { TransactionClient } from './contention/wait-graph.js';
-import type { Deadline } from './deadline.js';
-import { type JobKeys, NamedKeys } from './job-keys.js';
-import { JobListings, type ListingParts } from './job-listings.js';
-import type { AttemptKind, JobChange, JobState, Room } from './job-state.js';
-import type { SizeLimits } from './limits.js';
-import type { Lister } from './listings/listing.js';
-import type { InputSize, Program, Publisher, Sender, TransactionRequest } from './request.js';
-import { type Finished, isRun, type RunEnd } from './run-end.js';
-import { Runner, type RunnerParts } from './running/runner.js';
-import type { ViewAccess, ViewStates } from './view.js';
-import { type Waiters, Yielding } from './yielding.js';
+import { latin1, latin1Bytes } from '../base/bytes.ts';
+import { assert } from '../base/errors.ts';
+import type { EventOnKey, PublicationId } from '../ops/key-events.ts';
+import { isUnchanged, type Watch } from '../ops/sequence.ts';
+import type { RequestTerms } from '../scheduling/request-terms.ts';
+import type { ResultMemory } from '../scheduling/result-memory.ts';
+import type { TransactionClient } from './contention/wait-graph.ts';
+import type { Deadline } from './deadline.ts';
+import { type JobKeys, NamedKeys } from './job-keys.ts';
+import { JobListings, type ListingParts } from './job-listings.ts';
+import type { AttemptKind, JobChange, JobState, Room } from './job-state.ts';
+import type { SizeLimits } from './limits.ts';
+import type { Lister } from './listings/listing.ts';
+import type { InputSize, Program, Publisher, Sender, TransactionRequest } from './request.ts';
+import { type Finished, isRun, type RunEnd } from './run-end.ts';
+import { Runner, type RunnerParts } from './running/runner.ts';
+import type { ViewAccess, ViewStates } from './view.ts';
+import { type Waiters, Yielding } from './yielding.ts';
 
 const NOTHING_WATCHED: ReadonlyMap<string, Watch> = new Map();
 const NO_INPUT: InputSize = { bytes: 0, heldBytes: 0 };

@@ -1,13 +1,13 @@
 /** Serves one read or atomic operation through all the intents that it meets. */
 
-import type { IntentWait } from '../replication/coordinator/blocked-requests.js';
-import type { RequestTerms } from '../scheduling/request-terms.js';
-import type { Contention } from './contention/contention.js';
-import { Precedence } from './contention/precedence.js';
-import type { Deadline } from './deadline.js';
-import { decodeIntent } from './protocol/intent.js';
-import type { Holder } from './protocol/steps.js';
-import type { Resolver } from './resolver.js';
+import type { IntentWait } from '../replication/coordinator/blocked-requests.ts';
+import type { RequestTerms } from '../scheduling/request-terms.ts';
+import type { Contention } from './contention/contention.ts';
+import { Precedence } from './contention/precedence.ts';
+import type { Deadline } from './deadline.ts';
+import { decodeIntent } from './protocol/intent.ts';
+import type { Holder } from './protocol/steps.ts';
+import type { Resolver } from './resolver.ts';
 
 /** A blocked request takes a turn at its second intent, or its first on a contended key, and claims the key from its third on. */
 const TURN_AT_INTENT = 2;

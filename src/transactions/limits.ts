@@ -1,12 +1,12 @@
 /** What a small transaction may use, and what a large one may (`src/docs/large-transactions.md`). */
-import { KvError } from '../base/errors.js';
+import { KvError } from '../base/errors.ts';
 import {
   REQUEST_TIMEOUT_MS_MAX,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEYS_MAX,
   TRANSACTION_SECONDS_DEFAULT,
-} from '../base/limits.js';
-import { SEQUENCE_BYTES_MAX } from '../ops/sequence.js';
+} from '../base/limits.ts';
+import { SEQUENCE_BYTES_MAX } from '../ops/sequence.ts';
 
 export interface SizeLimits {
   /** Including those that it only reads or watches. */

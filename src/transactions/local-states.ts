@@ -1,10 +1,10 @@
 /** What this node knows of keys without asking another. It may be stale or uncommitted, so it serves only as a prediction. */
-import { latin1Bytes } from '../base/bytes.js';
-import { ABSENT, type FoundKey, foundByRead } from '../ops/key-view.js';
-import { COLD, CORRUPT, MISSING, type RecordStore } from '../storage/records/record-store.js';
-import { NO_VERSION } from '../version/version.js';
-import type { Registers } from './protocol/registers.js';
-import type { RememberedStates } from './protocol/remembered-states.js';
+import { latin1Bytes } from '../base/bytes.ts';
+import { ABSENT, type FoundKey, foundByRead } from '../ops/key-view.ts';
+import { COLD, CORRUPT, MISSING, type RecordStore } from '../storage/records/record-store.ts';
+import { NO_VERSION } from '../version/version.ts';
+import type { Registers } from './protocol/registers.ts';
+import type { RememberedStates } from './protocol/remembered-states.ts';
 
 export type LocalRecords = Pick<
   RecordStore,

@@ -16,12 +16,12 @@
  *
  * A {@link JobStep} leads back to the start. `src/docs/large-transactions.md` has a picture.
  */
-import { assert, definite, KvError, unreachable } from '../base/errors.js';
-import { PARALLEL } from '../base/key-window.js';
-import { OutOfMemory } from '../ports/worker.js';
-import { type JobChange, type JobState, mayExceed } from './job-state.js';
-import { LimitError } from './limits.js';
-import type { ListingQuery } from './listings/listing.js';
+import { assert, definite, KvError, unreachable } from '../base/errors.ts';
+import { PARALLEL } from '../base/key-window.ts';
+import { OutOfMemory } from '../ports/worker.ts';
+import { type JobChange, type JobState, mayExceed } from './job-state.ts';
+import { LimitError } from './limits.ts';
+import type { ListingQuery } from './listings/listing.ts';
 import {
   ALONE,
   type Blocker,
@@ -36,7 +36,7 @@ import {
   type RunEnd,
   type Setback,
   type Unknown,
-} from './run-end.js';
+} from './run-end.ts';
 
 /** Runs the function at once: on the states that the job holds, or else on new ones. */
 export const RUN = { kind: 'run' } as const;

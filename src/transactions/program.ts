@@ -1,5 +1,5 @@
 /** How a node runs the program of a forwarded transaction. Only the layers above know the encoding. */
-import type { TransactionOutcome, TransactionRequest } from './request.js';
+import type { TransactionOutcome, TransactionRequest } from './request.ts';
 
 /** A transaction with a larger program or result runs on its own node. */
 export const PROGRAM_BYTES_MAX = 256 * 1024;

@@ -2,11 +2,11 @@
  * Remembers the scripts that declare many keys and have never written one. Clients rarely send them as read-only, and a snapshot costs
  * far less than an attempt. This is only a prediction: a run that writes on its snapshot does not count.
  */
-import { CLAIMED_KEYS_MAX } from '../base/limits.js';
-import { RecencyMap } from '../base/recency-map.js';
-import type { Job } from './job.js';
-import type { JobStep } from './next-run.js';
-import { isWideScript } from './sharing/speculation.js';
+import { CLAIMED_KEYS_MAX } from '../base/limits.ts';
+import { RecencyMap } from '../base/recency-map.ts';
+import type { Job } from './job.ts';
+import type { JobStep } from './next-run.ts';
+import { isWideScript } from './sharing/speculation.ts';
 
 const SCRIPTS_MAX = 4096;
 

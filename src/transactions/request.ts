@@ -1,10 +1,10 @@
 /** What a caller asks of a transaction, and what it gets back. */
 
-import { assert } from '../base/errors.js';
-import type { EventOnKey, PublicationId } from '../ops/key-events.js';
-import type { Watch } from '../ops/sequence.js';
-import type { TransactionId } from './protocol/intent.js';
-import type { TransactionView } from './view.js';
+import { assert } from '../base/errors.ts';
+import type { EventOnKey, PublicationId } from '../ops/key-events.ts';
+import type { Watch } from '../ops/sequence.ts';
+import type { TransactionId } from './protocol/intent.ts';
+import type { TransactionView } from './view.ts';
 
 export interface TransactionRequest<R> {
   /** May be empty, or repeat a key. A run that touches another key is repeated with that key added. */

@@ -3,19 +3,19 @@
  * its own key. The sweeper finishes the rest, unless some node is at work on it.
  */
 
-import { copyOfRange, latin1, latin1Bytes } from '../base/bytes.js';
-import { allOf, PARALLEL } from '../base/key-window.js';
-import { RecencyMap } from '../base/recency-map.js';
-import { provisionalBytes } from '../ops/key-view.js';
-import type { Clock } from '../ports/clock.js';
-import { crashOnAssertion } from '../ports/fatal-assertion.js';
-import type { Running } from './contention/running.js';
-import { heldBytesOf } from './pages/sizes.js';
-import type { CommittedWrites } from './protocol/committed-writes.js';
-import { ID_BYTES, type TransactionId } from './protocol/intent.js';
-import { type Holder, holderOf, SLOW_BYTES, type Steps } from './protocol/steps.js';
-import { isRecordKey, type Writes } from './protocol/transaction-record.js';
-import { ValueWindow } from './value-window.js';
+import { copyOfRange, latin1, latin1Bytes } from '../base/bytes.ts';
+import { allOf, PARALLEL } from '../base/key-window.ts';
+import { RecencyMap } from '../base/recency-map.ts';
+import { provisionalBytes } from '../ops/key-view.ts';
+import type { Clock } from '../ports/clock.ts';
+import { crashOnAssertion } from '../ports/fatal-assertion.ts';
+import type { Running } from './contention/running.ts';
+import { heldBytesOf } from './pages/sizes.ts';
+import type { CommittedWrites } from './protocol/committed-writes.ts';
+import { ID_BYTES, type TransactionId } from './protocol/intent.ts';
+import { type Holder, holderOf, SLOW_BYTES, type Steps } from './protocol/steps.ts';
+import { isRecordKey, type Writes } from './protocol/transaction-record.ts';
+import { ValueWindow } from './value-window.ts';
 
 /** An outcome is kept until it has been unused for this long. */
 const OUTCOME_MS = 1000;

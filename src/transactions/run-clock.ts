@@ -1,5 +1,5 @@
 /** The time that a transaction's function sees. */
-import type { RoundTrips } from '../replication/round-trips.js';
+import type { RoundTrips } from '../replication/round-trips.ts';
 
 const SAME_TIME_MS_MAX = 250;
 /** Enough to lock the missing keys. */

@@ -1,11 +1,11 @@
 /** Why a run, or a transaction's part in an attempt, has ended. `next-run.ts` decides what follows from each reason. */
-import type { KvError } from '../base/errors.js';
-import type { EventOnKey, PublicationId } from '../ops/key-events.js';
-import { LimitError, type SizeLimits } from './limits.js';
-import type { ListingQuery } from './listings/listing.js';
-import type { Holder } from './protocol/steps.js';
-import { type Publication, type Publisher, resultOf, type TransactionOutcome } from './request.js';
-import type { ViewWrites } from './view.js';
+import type { KvError } from '../base/errors.ts';
+import type { EventOnKey, PublicationId } from '../ops/key-events.ts';
+import { LimitError, type SizeLimits } from './limits.ts';
+import type { ListingQuery } from './listings/listing.ts';
+import type { Holder } from './protocol/steps.ts';
+import { type Publication, type Publisher, resultOf, type TransactionOutcome } from './request.ts';
+import type { ViewWrites } from './view.ts';
 
 /** The function has returned or thrown. */
 export interface Finished<R = unknown> {

@@ -4,16 +4,16 @@
  * on this node, so its size does not matter.
  */
 
-import { definite, KvError, requireKvError } from '../base/errors.js';
-import type { Clock } from '../ports/clock.js';
-import { pause } from '../ports/pause.js';
-import type { Random } from '../ports/random.js';
-import type { AtomicOperation } from '../replication/atomic/operation.js';
-import type { Coordinator } from '../replication/coordinator.js';
-import type { Body } from '../wire/body.js';
-import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../wire/request-issuer.js';
-import { stepTermsOf } from './protocol/read-responder.js';
-import type { Registers, StepOptions, Update } from './protocol/registers.js';
+import { definite, KvError, requireKvError } from '../base/errors.ts';
+import type { Clock } from '../ports/clock.ts';
+import { pause } from '../ports/pause.ts';
+import type { Random } from '../ports/random.ts';
+import type { AtomicOperation } from '../replication/atomic/operation.ts';
+import type { Coordinator } from '../replication/coordinator.ts';
+import type { Body } from '../wire/body.ts';
+import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../wire/request-issuer.ts';
+import { stepTermsOf } from './protocol/read-responder.ts';
+import type { Registers, StepOptions, Update } from './protocol/registers.ts';
 
 export interface SettledUpdatesParts {
   readonly clock: Clock;

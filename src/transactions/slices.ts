@@ -1,5 +1,5 @@
 /** Divides a loop over the keys of a large transaction among event-loop turns. */
-import type { Clock } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.ts';
 
 /** Also the keys of one part of a claim, so at most `CLAIMED_KEYS_MAX`. */
 const SLICE_KEYS = 2048;

@@ -1,8 +1,8 @@
 /** Reads several keys without locks: in passes, until a pass agrees with the one before. */
 
-import { ARENA_BYTES_MAX, ARENA_BYTES_MIN, ByteArena } from '../base/byte-arena.js';
-import { KeyWindow } from '../base/key-window.js';
-import { CLAIMED_KEYS_MAX } from '../base/limits.js';
+import { ARENA_BYTES_MAX, ARENA_BYTES_MIN, ByteArena } from '../base/byte-arena.ts';
+import { KeyWindow } from '../base/key-window.ts';
+import { CLAIMED_KEYS_MAX } from '../base/limits.ts';
 import {
   copyValue,
   decodeValue,
@@ -11,26 +11,26 @@ import {
   isPaged,
   isTimedHash,
   type Value,
-} from '../collections/collection.js';
-import { areFieldsDue } from '../ops/field-expiry.js';
-import type { FoundKey } from '../ops/key-view.js';
-import { pairOf } from '../ops/keys.js';
-import { isUnchanged, type Watch } from '../ops/sequence.js';
-import type { Clock } from '../ports/clock.js';
-import { NODE_TERMS } from '../scheduling/request-terms.js';
-import type { ResultMemory } from '../scheduling/result-memory.js';
-import { isSameVersion, type Version } from '../version/version.js';
-import { COMPARED_MAX } from '../wire/comparison-messages.js';
-import type { Contention } from './contention/contention.js';
-import { Precedence } from './contention/precedence.js';
-import type { Deadline } from './deadline.js';
-import { hasExpired } from './expiry.js';
-import { LimitError, SMALL_LIMITS } from './limits.js';
-import { heldBytesOf } from './pages/sizes.js';
-import { ReadResponder } from './protocol/read-responder.js';
-import type { Registers, StepOptions } from './protocol/registers.js';
-import { agreesWith, type Holder, holderOf, type Observation } from './protocol/steps.js';
-import type { Resolver } from './resolver.js';
+} from '../collections/collection.ts';
+import { areFieldsDue } from '../ops/field-expiry.ts';
+import type { FoundKey } from '../ops/key-view.ts';
+import { pairOf } from '../ops/keys.ts';
+import { isUnchanged, type Watch } from '../ops/sequence.ts';
+import type { Clock } from '../ports/clock.ts';
+import { NODE_TERMS } from '../scheduling/request-terms.ts';
+import type { ResultMemory } from '../scheduling/result-memory.ts';
+import { isSameVersion, type Version } from '../version/version.ts';
+import { COMPARED_MAX } from '../wire/comparison-messages.ts';
+import type { Contention } from './contention/contention.ts';
+import { Precedence } from './contention/precedence.ts';
+import type { Deadline } from './deadline.ts';
+import { hasExpired } from './expiry.ts';
+import { LimitError, SMALL_LIMITS } from './limits.ts';
+import { heldBytesOf } from './pages/sizes.ts';
+import { ReadResponder } from './protocol/read-responder.ts';
+import type { Registers, StepOptions } from './protocol/registers.ts';
+import { agreesWith, type Holder, holderOf, type Observation } from './protocol/steps.ts';
+import type { Resolver } from './resolver.ts';
 
 export interface SnapshotParts {
   readonly clock: Clock;

@@ -1,8 +1,8 @@
 /** Bounds the large values in one attempt's concurrent steps. Each is copied several times, and for every replica. */
-import { latin1Bytes } from '../base/bytes.js';
-import { Semaphore } from '../base/semaphore.js';
-import type { Registers } from './protocol/registers.js';
-import { SLOW_BYTES } from './protocol/steps.js';
+import { latin1Bytes } from '../base/bytes.ts';
+import { Semaphore } from '../base/semaphore.ts';
+import type { Registers } from './protocol/registers.ts';
+import { SLOW_BYTES } from './protocol/steps.ts';
 
 export class ValueWindow {
   readonly #registers: Pick<Registers, 'storedBytesOf'>;

@@ -1,23 +1,23 @@
 /** A private copy of some keys, on which one run of a transaction reads and writes. */
 
-import { ARENA_BYTES_MAX, ARENA_BYTES_MIN, type ByteArena } from '../base/byte-arena.js';
-import { copyBytes, latin1 } from '../base/bytes.js';
-import { storedKey } from '../base/databases.js';
-import { definite, KvError, requireKvError } from '../base/errors.js';
-import { swapScratchAccount } from '../base/scratch-memory.js';
-import { currentMeter, spend, spendOnCopy, spendOnScan } from '../base/work-meter.js';
+import { ARENA_BYTES_MAX, ARENA_BYTES_MIN, type ByteArena } from '../base/byte-arena.ts';
+import { copyBytes, latin1 } from '../base/bytes.ts';
+import { storedKey } from '../base/databases.ts';
+import { definite, KvError, requireKvError } from '../base/errors.ts';
+import { swapScratchAccount } from '../base/scratch-memory.ts';
+import { currentMeter, spend, spendOnCopy, spendOnScan } from '../base/work-meter.ts';
 import {
   type Collection,
   isCollection,
   isPaged,
   storedBytesOf,
   type Value,
-} from '../collections/collection.js';
-import { pageString, unpaged } from '../collections/paged-string.js';
-import { type PageSource, PagesMissing } from '../collections/tree/page-source.js';
-import { evaluate } from '../ops/evaluate.js';
-import { requireValueSize } from '../ops/fields.js';
-import { type EventOnKey, eventBytes, type KeyEvent } from '../ops/key-events.js';
+} from '../collections/collection.ts';
+import { pageString, unpaged } from '../collections/paged-string.ts';
+import { type PageSource, PagesMissing } from '../collections/tree/page-source.ts';
+import { evaluate } from '../ops/evaluate.ts';
+import { requireValueSize } from '../ops/fields.ts';
+import { type EventOnKey, eventBytes, type KeyEvent } from '../ops/key-events.ts';
 import {
   ABSENT,
   copiedBytesOf,
@@ -25,16 +25,16 @@ import {
   type KeyState,
   stringToPage,
   UNKNOWN_VERSION,
-} from '../ops/key-view.js';
-import type { Outcome } from '../ops/operation-type.js';
-import { isSparing } from '../ops/sparing-writes.js';
-import { accessOf, type Operation, type ResultOf } from '../ops/table.js';
-import { NO_VERSION, type Version } from '../version/version.js';
-import { LimitError, type SizeLimits } from './limits.js';
-import type { ListingQuery, ListingSource } from './listings/listing.js';
-import { ViewKeyspace } from './listings/view-keyspace.js';
-import { heldBytesOf } from './pages/sizes.js';
-import type { WaitedWrites } from './yielding.js';
+} from '../ops/key-view.ts';
+import type { Outcome } from '../ops/operation-type.ts';
+import { isSparing } from '../ops/sparing-writes.ts';
+import { accessOf, type Operation, type ResultOf } from '../ops/table.ts';
+import { NO_VERSION, type Version } from '../version/version.ts';
+import { LimitError, type SizeLimits } from './limits.ts';
+import type { ListingQuery, ListingSource } from './listings/listing.ts';
+import { ViewKeyspace } from './listings/view-keyspace.ts';
+import { heldBytesOf } from './pages/sizes.ts';
+import type { WaitedWrites } from './yielding.ts';
 
 /** The caller's access. Each method takes a stored key, and throws a KvError if the key is invalid or the access is denied. */
 export interface ViewAccess {

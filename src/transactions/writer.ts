@@ -1,21 +1,21 @@
 /** Runs a transaction that needs locks: forwards it, or enters it in one attempt after another for as long as `next-run.ts` says so. */
 
-import { assert, definite, type KvError } from '../base/errors.js';
-import { PARALLEL } from '../base/key-window.js';
-import { crashOnAssertion } from '../ports/fatal-assertion.js';
-import type { Random } from '../ports/random.js';
-import type { RemotePeer } from '../replication/peer.js';
-import { Precedence } from './contention/precedence.js';
-import type { Forwarder } from './forwarding/forwarder.js';
-import type { Job } from './job.js';
-import { LargeAttempt, type LargeAttemptParts } from './large/large-attempt.js';
-import { type JobStep, nextRun } from './next-run.js';
-import type { Resolver } from './resolver.js';
-import { type Blocker, type Interrupted, overLimit, type Run, WATCH_CHANGED } from './run-end.js';
-import { Attempt } from './sharing/attempt.js';
-import { BatchRunner, type BatchRunnerParts } from './sharing/batch-runner.js';
-import { Batches } from './sharing/batches.js';
-import { type AttemptResult, Participant } from './sharing/participant.js';
+import { assert, definite, type KvError } from '../base/errors.ts';
+import { PARALLEL } from '../base/key-window.ts';
+import { crashOnAssertion } from '../ports/fatal-assertion.ts';
+import type { Random } from '../ports/random.ts';
+import type { RemotePeer } from '../replication/peer.ts';
+import { Precedence } from './contention/precedence.ts';
+import type { Forwarder } from './forwarding/forwarder.ts';
+import type { Job } from './job.ts';
+import { LargeAttempt, type LargeAttemptParts } from './large/large-attempt.ts';
+import { type JobStep, nextRun } from './next-run.ts';
+import type { Resolver } from './resolver.ts';
+import { type Blocker, type Interrupted, overLimit, type Run, WATCH_CHANGED } from './run-end.ts';
+import { Attempt } from './sharing/attempt.ts';
+import { BatchRunner, type BatchRunnerParts } from './sharing/batch-runner.ts';
+import { Batches } from './sharing/batches.ts';
+import { type AttemptResult, Participant } from './sharing/participant.ts';
 
 export interface WriterParts extends LargeAttemptParts, BatchRunnerParts {
   readonly random: Random;

@@ -10,7 +10,7 @@
  * and it ignores times in messages that are more than a day ahead. The only exception is a stored record with such a
  * version, because the write that replaces the record needs a higher one.
  */
-import type { Clock } from '../ports/clock.js';
+import type { Clock } from '../ports/clock.ts';
 import {
   CLOCK_LEAP_MS,
   COUNTER_LIMIT,
@@ -18,7 +18,7 @@ import {
   STAMP_AHEAD_MAX,
   timeToWallMs,
   VERSION_TIME_MAX,
-} from './version.js';
+} from './version.ts';
 
 /** How far the durable bound is set ahead of the clock, in packed time (20 s). */
 const RESERVE = 20_000 * COUNTER_LIMIT;

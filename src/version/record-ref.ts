@@ -2,7 +2,7 @@
  * A reference to a record inside a buffer. Producers reuse one object so that requests allocate nothing. The reference
  * is valid only during the call that receives it, so a consumer that keeps the record must copy its bytes.
  */
-import { type ByteSlice, viewOf } from '../base/bytes.js';
+import { type ByteSlice, viewOf } from '../base/bytes.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 const EMPTY_VIEW = viewOf(EMPTY);

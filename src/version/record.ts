@@ -22,13 +22,13 @@ import {
   viewOf,
   wholeOf,
   writeU64,
-} from '../base/bytes.js';
-import { crc32 } from '../base/crc32.js';
-import { EXPIRY_MS_MAX } from '../base/limits.js';
-import { decodeValue, type Value } from '../collections/collection.js';
-import type { FieldState } from '../collections/hash/layout.js';
-import { STRING_CODE } from '../collections/types.js';
-import { EXPIRED_BIT, VERSION_BYTES, VERSION_TIME_MAX, type Version } from './version.js';
+} from '../base/bytes.ts';
+import { crc32 } from '../base/crc32.ts';
+import { EXPIRY_MS_MAX } from '../base/limits.ts';
+import { decodeValue, type Value } from '../collections/collection.ts';
+import type { FieldState } from '../collections/hash/layout.ts';
+import { STRING_CODE } from '../collections/types.ts';
+import { EXPIRED_BIT, VERSION_BYTES, VERSION_TIME_MAX, type Version } from './version.ts';
 
 const TIME_OFFSET = 4;
 const NODE_OFFSET = 12;

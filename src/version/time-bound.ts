@@ -1,5 +1,5 @@
 /** A bounded write takes no version time above its bound, so it cannot replace a record above it, however late it runs. */
-import { definite } from '../base/errors.js';
+import { definite } from '../base/errors.ts';
 
 export const TOO_LATE = definite('CONFLICT', 'the write is too late: the version time has passed its bound');
 

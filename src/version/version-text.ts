@@ -1,5 +1,5 @@
 /** The text form of a version, used for HTTP ETags and for `--if-version` in kvcli. */
-import { VERSION_TIME_MAX, type Version } from './version.js';
+import { VERSION_TIME_MAX, type Version } from './version.ts';
 
 const TEXT = /^([\da-z]{1,11})-([\da-f]{1,8})$/;
 

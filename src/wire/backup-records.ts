@@ -8,10 +8,10 @@
  * after that its first and its last part.
  */
 
-import { u32At, u64At, writeU64 } from '../base/bytes.js';
-import { databaseOf } from '../base/databases.js';
-import { definite } from '../base/errors.js';
-import { ENTRY_BYTES_MAX, EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.js';
+import { u32At, u64At, writeU64 } from '../base/bytes.ts';
+import { databaseOf } from '../base/databases.ts';
+import { definite } from '../base/errors.ts';
+import { ENTRY_BYTES_MAX, EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.ts';
 import {
   decodeValue,
   encodeValue,
@@ -19,9 +19,9 @@ import {
   isPaged,
   typeOf,
   type Value,
-} from '../collections/collection.js';
-import { PART_HEADER_BYTES } from '../collections/parts.js';
-import { codeIn, TIMED_HASH_CODE } from '../collections/types.js';
+} from '../collections/collection.ts';
+import { PART_HEADER_BYTES } from '../collections/parts.ts';
+import { codeIn, TIMED_HASH_CODE } from '../collections/types.ts';
 
 export interface BackupRecord {
   readonly key: Uint8Array;

@@ -3,7 +3,7 @@
  * DEPTH_MAX} deep, with at most {@link VALUES_MAX} values and no length field that exceeds the remaining bytes. The
  * decoder allocates whatever a length field claims, so without this check a few hostile bytes could request gigabytes.
  */
-import { u32At } from '../base/bytes.js';
+import { u32At } from '../base/bytes.ts';
 
 /** The maximum nesting of arrays and maps. Quoral's own messages use five levels. */
 export const DEPTH_MAX = 16;

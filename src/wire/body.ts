@@ -6,10 +6,10 @@
  */
 
 import { Decoder, Encoder } from '@msgpack/msgpack';
-import { copyRange } from '../base/bytes.js';
-import { isBoundedBody } from './body-shape.js';
-import type { Frame } from './frame.js';
-import type { Outbox } from './outbox.js';
+import { copyRange } from '../base/bytes.ts';
+import { isBoundedBody } from './body-shape.ts';
+import type { Frame } from './frame.ts';
+import type { Outbox } from './outbox.ts';
 
 const encoder = new Encoder({ ignoreUndefined: true });
 const decoder = new Decoder();

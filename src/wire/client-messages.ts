@@ -6,10 +6,10 @@
  * calls a reader, the caller must check that the {@link Frame}'s body covers the message's fixed part.
  */
 
-import { copyRange, readU64, writeU64 } from '../base/bytes.js';
-import { clientHeaderBytes, copyClientHeader, valueStart } from '../version/record.js';
-import { VERSION_BYTES } from '../version/version.js';
-import type { Frame } from './frame.js';
+import { copyRange, readU64, writeU64 } from '../base/bytes.ts';
+import { clientHeaderBytes, copyClientHeader, valueStart } from '../version/record.ts';
+import { VERSION_BYTES } from '../version/version.ts';
+import type { Frame } from './frame.ts';
 import {
   ABSENT,
   DELETE,
@@ -21,8 +21,8 @@ import {
   GET,
   SET,
   VALUE,
-} from './message-type.js';
-import type { Outbox } from './outbox.js';
+} from './message-type.ts';
+import type { Outbox } from './outbox.ts';
 
 /** GET and DELETE: u8 quorum (0: the cluster's default) · u8 reserved · u16 timeout in ms (0: the default). */
 export const REQUEST_BODY_BYTES = 4;

@@ -3,12 +3,12 @@
  * replica replies with a bitmap of those that it also holds. REPLICA_COMPARE_KEYS can also list absent keys. See PEERS.md
  * for the fields.
  */
-import { copyRange, readU64, writeU64 } from '../base/bytes.js';
-import { assert } from '../base/errors.js';
-import { VERSION_BYTES } from '../version/version.js';
-import type { Frame } from './frame.js';
-import { COMPARED, REPLICA_COMPARE, REPLICA_COMPARE_KEYS } from './message-type.js';
-import type { Outbox } from './outbox.js';
+import { copyRange, readU64, writeU64 } from '../base/bytes.ts';
+import { assert } from '../base/errors.ts';
+import { VERSION_BYTES } from '../version/version.ts';
+import type { Frame } from './frame.ts';
+import { COMPARED, REPLICA_COMPARE, REPLICA_COMPARE_KEYS } from './message-type.ts';
+import type { Outbox } from './outbox.ts';
 
 /** The maximum number of versions in one message. */
 export const COMPARED_MAX = 128;

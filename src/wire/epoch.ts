@@ -1,6 +1,6 @@
 /** Fencing of peer RPCs by the epoch of the sender's configuration. */
-import { definite, type KvError } from '../base/errors.js';
-import * as s from './schema.js';
+import { definite, type KvError } from '../base/errors.ts';
+import * as s from './schema.ts';
 
 /** A missing or invalid epoch fails both checks below. */
 export const senderEpoch = s.fallback(s.integer(1, 0xffffffff), Infinity);

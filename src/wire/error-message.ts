@@ -1,11 +1,11 @@
 /** The ERROR reply: a MessagePack map `{ code, message, definite }`. */
-import { copyBytes, equalBytes } from '../base/bytes.js';
-import { type ErrorCode, KvError } from '../base/errors.js';
-import { decodeBody, encodeBody } from './body.js';
-import type { Frame } from './frame.js';
-import { ERROR } from './message-type.js';
-import type { Outbox } from './outbox.js';
-import * as s from './schema.js';
+import { copyBytes, equalBytes } from '../base/bytes.ts';
+import { type ErrorCode, KvError } from '../base/errors.ts';
+import { decodeBody, encodeBody } from './body.ts';
+import type { Frame } from './frame.ts';
+import { ERROR } from './message-type.ts';
+import type { Outbox } from './outbox.ts';
+import * as s from './schema.ts';
 
 export const ERROR_BODY = s.map({ code: s.string, message: s.string, definite: s.boolean });
 /** A node needs only the code. */

@@ -2,12 +2,12 @@
  * A connection that carries frames. It decodes incoming bytes for its consumer, and buffers outgoing frames in its
  * outbox. The consumer can be replaced: a connection whose HELLO identifies a peer becomes a peer link.
  */
-import type { KvError } from '../base/errors.js';
-import type { Connection, ConnectionHandler } from '../ports/network.js';
-import { writeError } from './error-message.js';
-import type { Frame } from './frame.js';
-import { FrameDecoder, type FrameHandler } from './frame-decoder.js';
-import { type Flusher, Outbox } from './outbox.js';
+import type { KvError } from '../base/errors.ts';
+import type { Connection, ConnectionHandler } from '../ports/network.ts';
+import { writeError } from './error-message.ts';
+import type { Frame } from './frame.ts';
+import { FrameDecoder, type FrameHandler } from './frame-decoder.ts';
+import { type Flusher, Outbox } from './outbox.ts';
 
 export interface FrameConsumer {
   /** The frame is valid only during the call. */

@@ -1,5 +1,5 @@
 /** Keeps frames beyond the decoder's callback. The decoder reuses its frame and its buffer. */
-import { Frame } from './frame.js';
+import { Frame } from './frame.ts';
 
 /** Short frames share a buffer of up to this size, because an overloaded node copies thousands. */
 const SHARED_BYTES_MAX = 4096;

@@ -5,11 +5,11 @@
  * that grows with the bytes that have arrived, not with the length that its header claims. An invalid stream is
  * reported once, and the decoder ignores the rest of it.
  */
-import { viewOf } from '../base/bytes.js';
-import { definite, type KvError } from '../base/errors.js';
-import { FRAME_BYTES_MAX } from '../base/limits.js';
-import { recycleMemory, takeMemory } from '../base/spare-memory.js';
-import { Frame, HEADER_BYTES, KEY_LENGTH_OFFSET, LENGTH_BYTES, LENGTH_MIN, TYPE_OFFSET } from './frame.js';
+import { viewOf } from '../base/bytes.ts';
+import { definite, type KvError } from '../base/errors.ts';
+import { FRAME_BYTES_MAX } from '../base/limits.ts';
+import { recycleMemory, takeMemory } from '../base/spare-memory.ts';
+import { Frame, HEADER_BYTES, KEY_LENGTH_OFFSET, LENGTH_BYTES, LENGTH_MIN, TYPE_OFFSET } from './frame.ts';
 
 export interface FrameHandler {
   /** The frame is valid only during the call. */

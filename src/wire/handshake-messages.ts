@@ -2,8 +2,8 @@
  * The fields that the receivers of HELLO and WELCOME read (`FORMAT.md`). Most are lenient, so that the receiver can give a better
  * reason for a refusal than a malformed message.
  */
-import { PROTOCOL_VERSION } from './message-type.js';
-import * as s from './schema.js';
+import { PROTOCOL_VERSION } from './message-type.ts';
+import * as s from './schema.ts';
 
 const text = s.lenient(s.string);
 const epoch = s.integer(0, 0xffffffff);

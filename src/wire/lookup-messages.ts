@@ -2,12 +2,12 @@
  * REPLICA_LOOKUP and LOOKED_UP, which batch the quorum reads of a coordinator that is no replica. It lists keys, and the replica replies
  * with the record or only the version of each. See PEERS.md for the fields.
  */
-import { copyBetween, copyInLoop, viewOf, writeU64 } from '../base/bytes.js';
-import { VERSION_BYTES } from '../version/version.js';
-import { COMPARED_MAX, SHORT_KEY_BYTES } from './comparison-messages.js';
-import type { Frame } from './frame.js';
-import { LOOKED_UP, REPLICA_LOOKUP } from './message-type.js';
-import type { Outbox } from './outbox.js';
+import { copyBetween, copyInLoop, viewOf, writeU64 } from '../base/bytes.ts';
+import { VERSION_BYTES } from '../version/version.ts';
+import { COMPARED_MAX, SHORT_KEY_BYTES } from './comparison-messages.ts';
+import type { Frame } from './frame.ts';
+import { LOOKED_UP, REPLICA_LOOKUP } from './message-type.ts';
+import type { Outbox } from './outbox.ts';
 
 /** Larger records are read individually. */
 export const LOOKED_UP_BYTES_MAX = 4096;

@@ -3,7 +3,7 @@
  * 0x10–0x1f and 0x30–0x3f, their replies 0x20–0x2f, and peer messages 0x40–0xbf. FORMAT.md leads to their descriptions.
  * A peer RPC has its number in its declaration (`peer-rpc.ts`).
  */
-import { assert } from '../base/errors.js';
+import { assert } from '../base/errors.ts';
 
 // Connection.
 export const HELLO = 0x01;

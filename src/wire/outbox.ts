@@ -2,10 +2,10 @@
  * The send buffer of one connection. Frames are encoded directly into a reused buffer, and all frames of one event-loop
  * turn are sent in one write. This batching is the largest single saving on the request path.
  */
-import { recycleMemory, takeMemory } from '../base/spare-memory.js';
-import type { Clock } from '../ports/clock.js';
-import type { Connection } from '../ports/network.js';
-import { HEADER_BYTES, LENGTH_BYTES } from './frame.js';
+import { recycleMemory, takeMemory } from '../base/spare-memory.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Connection } from '../ports/network.ts';
+import { HEADER_BYTES, LENGTH_BYTES } from './frame.ts';
 
 const BUFFER_BYTES_FIRST = 4096;
 /** With this many bytes buffered, the outbox writes before the end of the turn. */

@@ -1,9 +1,9 @@
 /** REPLICA_PAGES: the new pages of a collection, sent ahead of the record that refers to them. It has no reply. */
-import { latin1 } from '../base/bytes.js';
-import { type NamedPage, PAGE_NAME_BYTES } from '../collections/tree/page-source.js';
-import type { Frame } from './frame.js';
-import { REPLICA_PAGES } from './message-type.js';
-import type { Outbox } from './outbox.js';
+import { latin1 } from '../base/bytes.ts';
+import { type NamedPage, PAGE_NAME_BYTES } from '../collections/tree/page-source.ts';
+import type { Frame } from './frame.ts';
+import { REPLICA_PAGES } from './message-type.ts';
+import type { Outbox } from './outbox.ts';
 
 /** A larger page has a frame of its own. */
 const BODY_BYTES_MAX = 256 * 1024;

@@ -1,8 +1,8 @@
 /** The bodies of a peer login (PEER_CHALLENGE, PEER_PROOF and their replies), and the bytes that a proof covers. */
-import { type Body, frameBody } from './body.js';
-import type { Frame } from './frame.js';
-import { HELLO, PEER_CHALLENGE } from './message-type.js';
-import * as s from './schema.js';
+import { type Body, frameBody } from './body.ts';
+import type { Frame } from './frame.ts';
+import { HELLO, PEER_CHALLENGE } from './message-type.ts';
+import * as s from './schema.ts';
 
 export const NONCE_BYTES = 32;
 /** One proof for each of the dialler's secrets. */

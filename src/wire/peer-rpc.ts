@@ -2,9 +2,9 @@
  * Peer RPCs: requests with a MessagePack body, whose reply is RESULT or ERROR. Each is declared once with {@link peerRpc}, beside the
  * component that serves it. That component lists it in its `handlers`, and senders pass it to `call`.
  */
-import { assert, definite, indefinite, type KvError } from '../base/errors.js';
-import { nameType } from './message-type.js';
-import { Invalid, type Schema } from './schema.js';
+import { assert, definite, indefinite, type KvError } from '../base/errors.ts';
+import { nameType } from './message-type.ts';
+import { Invalid, type Schema } from './schema.ts';
 
 export interface PeerRpc<Request = unknown, Reply = unknown> {
   readonly name: string;

@@ -1,8 +1,8 @@
 /** The client protocol's messages for pub/sub. CLIENTS.md describes their fields. */
-import { copyBytes } from '../base/bytes.js';
-import type { Frame } from './frame.js';
-import { MESSAGE } from './message-type.js';
-import type { Outbox } from './outbox.js';
+import { copyBytes } from '../base/bytes.ts';
+import type { Frame } from './frame.ts';
+import { MESSAGE } from './message-type.ts';
+import type { Outbox } from './outbox.ts';
 
 /** The channels and patterns of one subscription. */
 export const SUBSCRIPTION_TOPICS_MAX = 1024;

@@ -5,10 +5,10 @@
  * reply starts with the sender's clock. The functions take positional arguments because they run several times per
  * request.
  */
-import { copyBetween, copyRange, readU64, writeU64 } from '../base/bytes.js';
-import type { RecordRef } from '../version/record-ref.js';
-import { NO_VERSION, VERSION_BYTES, type Version } from '../version/version.js';
-import { type Frame, HEADER_BYTES, KEY_LENGTH_OFFSET, LENGTH_BYTES, TYPE_OFFSET } from './frame.js';
+import { copyBetween, copyRange, readU64, writeU64 } from '../base/bytes.ts';
+import type { RecordRef } from '../version/record-ref.ts';
+import { NO_VERSION, VERSION_BYTES, type Version } from '../version/version.ts';
+import { type Frame, HEADER_BYTES, KEY_LENGTH_OFFSET, LENGTH_BYTES, TYPE_OFFSET } from './frame.ts';
 import {
   APPLIED,
   FLAG_FENCE,
@@ -29,8 +29,8 @@ import {
   REPLICA_READ,
   STALE,
   UNSURE,
-} from './message-type.js';
-import type { Outbox } from './outbox.js';
+} from './message-type.ts';
+import type { Outbox } from './outbox.ts';
 
 /** Replica requests: u64 clock · u32 epoch · u64 hash of the key. */
 export const REPLICA_PREFIX_BYTES = 20;

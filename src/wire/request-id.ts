@@ -1,6 +1,6 @@
-import type { ClockReading } from '../version/hybrid-clock.js';
-import type { Body } from './body.js';
-import * as s from './schema.js';
+import type { ClockReading } from '../version/hybrid-clock.ts';
+import type { Body } from './body.ts';
+import * as s from './schema.ts';
 
 export const SEQUENCE_MAX = 0xffffffff;
 const MALFORMED = 'request must be [client, sequence, acknowledged, stamp, retry]';

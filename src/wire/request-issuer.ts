@@ -5,14 +5,14 @@
  * A stamp from the coordinator's clock is above the key's horizon unless a plain write has just replaced the record. But it is also
  * above the versions of the fast path. So after a reply marked `fast`, the next request on the key is stamped with that reply's time.
  */
-import { crc32 } from '../base/crc32.js';
-import { RecencyMap } from '../base/recency-map.js';
-import type { Clock } from '../ports/clock.js';
-import type { Random } from '../ports/random.js';
-import type { ClockReading } from '../version/hybrid-clock.js';
-import { CHAIN_MS_MAX, COUNTER_LIMIT } from '../version/version.js';
-import type { Body } from './body.js';
-import { type RequestId, replyTime, SEQUENCE_MAX } from './request-id.js';
+import { crc32 } from '../base/crc32.ts';
+import { RecencyMap } from '../base/recency-map.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Random } from '../ports/random.ts';
+import type { ClockReading } from '../version/hybrid-clock.ts';
+import { CHAIN_MS_MAX, COUNTER_LIMIT } from '../version/version.ts';
+import type { Body } from './body.ts';
+import { type RequestId, replyTime, SEQUENCE_MAX } from './request-id.ts';
 
 /**
  * After this many refusals, plain writes are evidently superseding the stamps, so the request is sent once without an

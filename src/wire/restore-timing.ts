@@ -2,7 +2,7 @@
  * The time limits of RESTORE, on which the node and its client must agree. They let a client fence a request whose
  * reply it never got, so that the request cannot overwrite a key after the restore has finished.
  */
-import { COUNTER_LIMIT } from '../version/version.js';
+import { COUNTER_LIMIT } from '../version/version.ts';
 
 /** A node starts writes only this long after it began to read the marker that allows them. */
 export const RESTORE_LEASE_MS = 3000;

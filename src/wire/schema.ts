@@ -5,7 +5,7 @@
  * Reading ignores unknown fields and surplus tuple elements, so that a newer release can add some. Writing validates nothing, and
  * keeps the order of the sender's fields.
  */
-import { type Body, isMap } from './body.js';
+import { type Body, isMap } from './body.ts';
 
 export interface Schema<T> {
   /** Never throws. A missing value is `undefined`. */

@@ -1,6 +1,6 @@
 /** The body of an EVENT, which a node sends for a client's WATCH. See FORMAT.md for the fields. */
 
-import { EXPIRY_MS_MAX } from '../base/limits.js';
+import { EXPIRY_MS_MAX } from '../base/limits.ts';
 import {
   decodeValue,
   encodeValue,
@@ -8,11 +8,11 @@ import {
   VALUE_TYPES,
   type Value,
   type ValueType,
-} from '../collections/collection.js';
-import { lacksContents } from '../collections/omitted.js';
-import { VERSION_TIME_MAX, type Version } from '../version/version.js';
-import type { Body } from './body.js';
-import * as s from './schema.js';
+} from '../collections/collection.ts';
+import { lacksContents } from '../collections/omitted.ts';
+import { VERSION_TIME_MAX, type Version } from '../version/version.ts';
+import type { Body } from './body.ts';
+import * as s from './schema.ts';
 
 /** The most watches that one connection may have open. */
 export const CONNECTION_WATCHES_MAX = 16_384;

@@ -3,8 +3,8 @@ import { cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Test } from 'tap';
-import { projectRoot } from '../support/project-root.js';
-import type { Toolchain } from './toolchains.js';
+import { projectRoot } from '../support/project-root.ts';
+import type { Toolchain } from './toolchains.ts';
 
 const SOURCES = join(projectRoot(), 'test/applications');
 const CACHE = resolve(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'quoral-applications');

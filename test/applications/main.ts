@@ -3,12 +3,12 @@
  * checks are right. Each application gets fresh servers, so that none depends on a setting that another has changed.
  */
 import t from 'tap';
-import { startRedis } from '../clients/servers.js';
-import { isInstalled } from '../clients/tools.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { install } from './install.js';
-import { readChecks } from './report.js';
-import { GO, JAVA, NODE, PHP, PYTHON, RUBY, type Toolchain } from './toolchains.js';
+import { startRedis } from '../clients/servers.ts';
+import { isInstalled } from '../clients/tools.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { install } from './install.ts';
+import { readChecks } from './report.ts';
+import { GO, JAVA, NODE, PHP, PYTHON, RUBY, type Toolchain } from './toolchains.ts';
 
 const RUN_MS_MAX = 900_000;
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { readChecks } from './report.js';
+import { readChecks } from './report.ts';
 
 t.test('checks are told apart from log lines', async (t) => {
   t.strictSame(readChecks('pass\ta\nfailed over\nfail\tb\tgot\t2\nfail\tc\t\ndone\n', 0), [

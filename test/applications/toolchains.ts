@@ -1,8 +1,8 @@
 /** For each language: how to download an application's libraries, and how to compile and start it. */
 import { readdir } from 'node:fs/promises';
 import type { Test } from 'tap';
-import { pythonInstallArguments } from '../clients/python.js';
-import { Tool, type ToolName } from '../clients/tools.js';
+import { pythonInstallArguments } from '../clients/python.ts';
+import { Tool, type ToolName } from '../clients/tools.ts';
 
 const STEP_MS_MAX = 900_000;
 const SMALL_JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];

@@ -12,8 +12,8 @@ import {
   toBytes,
   viewOf,
   writeU64,
-} from '../../src/base/bytes.js';
-import { fc } from '../support/fast-check.js';
+} from '../../src/base/bytes.ts';
+import { fc } from '../support/fast-check.ts';
 
 const bytes = () => fc.uint8Array({ maxLength: 40 });
 

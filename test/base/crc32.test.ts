@@ -1,8 +1,8 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { crc32 } from '../../src/base/crc32.js';
-import { fc } from '../support/fast-check.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { crc32 } from '../../src/base/crc32.ts';
+import { fc } from '../support/fast-check.ts';
 
 t.test('known vectors of CRC-32/ISO-HDLC', async (t) => {
   const cases: [string | Uint8Array, number][] = [

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { readPage } from '../docs/pages.js';
-import { projectRoot } from '../support/project-root.js';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { readPage } from '../docs/pages.ts';
+import { projectRoot } from '../support/project-root.ts';
 
 /** The members of a union of string literals. Types do not exist at run time, so this reads the source. */
 function membersOf(path: string, type: string): string[] {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { assert, definite, indefinite, KvError, messageOf } from '../../src/base/errors.js';
+import { assert, definite, indefinite, KvError, messageOf } from '../../src/base/errors.ts';
 
 t.test('an error carries its code, its definiteness and its cause', async (t) => {
   const cause = new Error('disk');

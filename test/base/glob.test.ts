@@ -1,6 +1,6 @@
 import t from 'tap';
-import { Glob } from '../../src/base/glob.js';
-import { fc } from '../support/fast-check.js';
+import { Glob } from '../../src/base/glob.ts';
+import { fc } from '../support/fast-check.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
 const matches = (pattern: string, text: string): boolean => new Glob(bytes(pattern)).matches(bytes(text));

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Histogram, LONGEST_MS } from '../../src/base/histogram.js';
+import { Histogram, LONGEST_MS } from '../../src/base/histogram.ts';
 
 /** The bound of the cell that takes a time. */
 function boundOf(milliseconds: number): number | undefined {

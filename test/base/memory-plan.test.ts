@@ -1,6 +1,6 @@
 import t from 'tap';
-import { CACHE_BYTES_DEFAULT, KEY_BYTES, planCaches, planMemory } from '../../src/base/memory-plan.js';
-import { formatCountOf } from '../../src/base/quantity.js';
+import { CACHE_BYTES_DEFAULT, KEY_BYTES, planCaches, planMemory } from '../../src/base/memory-plan.ts';
+import { formatCountOf } from '../../src/base/quantity.ts';
 
 const MIB = 1024 * 1024;
 const LIMITS_MIB = [64, 100, 128, 200, 256, 512, 683, 1024, 8192, 65_536];

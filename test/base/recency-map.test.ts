@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { RecencyMap } from '../../src/base/recency-map.js';
-import { fc } from '../support/fast-check.js';
+import { RecencyMap } from '../../src/base/recency-map.ts';
+import { fc } from '../support/fast-check.ts';
 
 const KEY_MAX = 7;
 const step = fc.record({

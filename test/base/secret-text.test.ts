@@ -1,6 +1,6 @@
 /** The format of password files and cluster secret files. */
 import t from 'tap';
-import { parseSecretText } from '../../src/base/secret-text.js';
+import { parseSecretText } from '../../src/base/secret-text.ts';
 
 const utf16 = (text: string) => Buffer.from(text, 'utf16le');
 

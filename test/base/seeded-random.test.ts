@@ -1,5 +1,5 @@
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
 
 /** The first outputs, computed with an independent implementation of sfc32. */
 const GOLDEN: [seed: number, outputs: number[]][] = [

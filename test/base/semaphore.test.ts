@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Semaphore } from '../../src/base/semaphore.js';
+import { Semaphore } from '../../src/base/semaphore.ts';
 
 t.test('tasks run in order, and one above the capacity runs alone', async (t) => {
   const semaphore = new Semaphore(10);

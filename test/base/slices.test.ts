@@ -1,8 +1,8 @@
 /** Plain values survive slicing, and slices are small. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { SliceJoiner, slicesOf } from '../../src/base/slices.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { SliceJoiner, slicesOf } from '../../src/base/slices.ts';
 
 function randomValue(random: SeededRandom, depth: number): unknown {
   const children = () => Array.from({ length: random.u32() % 12 }, () => randomValue(random, depth - 1));

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { RELEASES } from '../../bench/servers/releases.js';
-import { SOFTWARE } from '../../src/base/software.js';
-import { projectRoot } from '../support/project-root.js';
+import { RELEASES } from '../../bench/servers/releases.ts';
+import { SOFTWARE } from '../../src/base/software.ts';
+import { projectRoot } from '../support/project-root.ts';
 
 const read = (path: string) => readFileSync(join(projectRoot(), path), 'utf8');
 const { name, version } = JSON.parse(read('package.json'));

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
-import { recycleMemory, takeMemory, transientCopy } from '../../src/base/spare-memory.js';
-import { collectGarbage } from '../support/collect-garbage.js';
+import { recycleMemory, takeMemory, transientCopy } from '../../src/base/spare-memory.ts';
+import { collectGarbage } from '../support/collect-garbage.ts';
 
 const KIB = 1024;
 

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { pause, within } from '../../src/ports/pause.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { pause, within } from '../../src/ports/pause.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 t.test('a promise that settles in time is passed on, and leaves no timer', async (t) => {
   const clock = new VirtualClock();

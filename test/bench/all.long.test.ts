@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { HEADLINE_COMMANDS, PAGE_COMMANDS } from '../../bench/suites/all.js';
-import { dispatch } from '../../bench/suites/commands.js';
-import { projectRoot } from '../support/project-root.js';
-import { Run } from './bench-run.js';
-import { NO_HOST } from './suites.js';
+import { HEADLINE_COMMANDS, PAGE_COMMANDS } from '../../bench/suites/all.ts';
+import { dispatch } from '../../bench/suites/commands.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { Run } from './bench-run.ts';
+import { NO_HOST } from './suites.ts';
 
 t.test('the benchmark page names each command once, in the order of the run', async (t) => {
   const page = readFileSync(join(projectRoot(), 'bench/README.md'), 'utf8');

@@ -1,10 +1,10 @@
 /** Runs `npm run bench -- backlog` at a tiny size. Asserts nothing about speed. */
 import { readdir } from 'node:fs/promises';
 import t from 'tap';
-import { LatencyHistogram } from '../../bench/load/histogram.js';
-import { type BacklogRow, backlogSuite } from '../../bench/suites/backlog/suite.js';
-import { Run } from './bench-run.js';
-import { reportOf } from './suites.js';
+import { LatencyHistogram } from '../../bench/load/histogram.ts';
+import { type BacklogRow, backlogSuite } from '../../bench/suites/backlog/suite.ts';
+import { Run } from './bench-run.ts';
+import { reportOf } from './suites.ts';
 
 t.test('each result is printed as it comes, and again in the table', async (t) => {
   const run = await Run.start(t, 'backlog --only multi --nodes 0,1 --scale 0.01'.split(' '));

@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { BOUND_MS, until } from '../process/program.js';
+import { BOUND_MS, until } from '../process/program.ts';
 
 const MAIN = join(import.meta.dirname, '../../bench/main.js');
 /** Covers starting six servers and writing the keys. */

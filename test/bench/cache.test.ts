@@ -1,8 +1,8 @@
 import t from 'tap';
-import { parseOptions } from '../../bench/harness/options.js';
-import { OPTIONS } from '../../bench/suites/cache/options.js';
-import { failuresOf, type Outcome, type Sample } from '../../bench/suites/cache/outcome.js';
-import { Trace } from '../../bench/suites/cache/trace.js';
+import { parseOptions } from '../../bench/harness/options.ts';
+import { OPTIONS } from '../../bench/suites/cache/options.ts';
+import { failuresOf, type Outcome, type Sample } from '../../bench/suites/cache/outcome.ts';
+import { Trace } from '../../bench/suites/cache/trace.ts';
 
 const FIRST: Sample = {
   ...{ seconds: 1, written: 100, refused: 0, failed: 0, reads: 100, hits: 10, redisHits: 10, slowestMs: 1 },

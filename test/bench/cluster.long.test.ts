@@ -1,9 +1,9 @@
 /** The temporary cluster that every suite measures. */
 import { tmpdir } from 'node:os';
 import t from 'tap';
-import { systemShell } from '../../bench/harness/shell.js';
-import { Cluster } from '../../bench/servers/cluster.js';
-import { fetchState } from '../../bench/servers/node-state.js';
+import { systemShell } from '../../bench/harness/shell.ts';
+import { Cluster } from '../../bench/servers/cluster.ts';
+import { fetchState } from '../../bench/servers/node-state.ts';
 
 t.test('a started cluster has no slots to move', async (t) => {
   const shell = systemShell();

@@ -1,9 +1,9 @@
 import t from 'tap';
-import { collectionsSuite } from '../../bench/suites/collections/suite.js';
-import { WORKLOADS } from '../../bench/suites/collections/workloads.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { reportOf, valuesOf } from './suites.js';
+import { collectionsSuite } from '../../bench/suites/collections/suite.ts';
+import { WORKLOADS } from '../../bench/suites/collections/workloads.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { reportOf, valuesOf } from './suites.ts';
 
 t.test('a node gives the replies that each workload expects', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });

@@ -1,10 +1,10 @@
 /** Runs `npm run bench -- compare cold` at a tiny size, and checks by its counts that each load reads from where it claims. */
 import { readdir, statfs } from 'node:fs/promises';
 import t from 'tap';
-import type { ColdTurn } from '../../bench/suites/compare/cold-turn.js';
-import type { Series } from '../../bench/suites/compare/result.js';
-import { skip } from '../support/skip.js';
-import { Run } from './bench-run.js';
+import type { ColdTurn } from '../../bench/suites/compare/cold-turn.ts';
+import type { Series } from '../../bench/suites/compare/result.ts';
+import { skip } from '../support/skip.ts';
+import { Run } from './bench-run.ts';
 
 const TMPFS = 0x01021994;
 

@@ -2,12 +2,12 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import type { EtcdComparison } from '../../bench/suites/compare/charts.js';
-import { STORES } from '../../bench/suites/compare/charts.js';
-import { wrongReads } from '../../bench/suites/faults/result.js';
-import { testWith } from '../clients/tools.js';
-import { inLong } from '../support/long.js';
-import { Run } from './bench-run.js';
+import type { EtcdComparison } from '../../bench/suites/compare/charts.ts';
+import { STORES } from '../../bench/suites/compare/charts.ts';
+import { wrongReads } from '../../bench/suites/faults/result.ts';
+import { testWith } from '../clients/tools.ts';
+import { inLong } from '../support/long.ts';
+import { Run } from './bench-run.ts';
 
 const WORKLOADS = inLong('get,set,txn-2', 'get,set');
 const LOADS = ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16', ...inLong(['txn-2 50×1'], [])];

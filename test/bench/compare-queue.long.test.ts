@@ -1,7 +1,7 @@
 /** Runs `npm run bench -- compare queue` at a tiny size. Asserts nothing about speed. */
 import { readdir } from 'node:fs/promises';
 import t from 'tap';
-import { Run } from './bench-run.js';
+import { Run } from './bench-run.ts';
 
 t.test('two builds run jobs, a promotion and a flow', async (t) => {
   const size =

@@ -1,12 +1,12 @@
 /** Runs `npm run bench -- compare redis` as a user does, and checks its report and its cleanup. */
 import { readdir } from 'node:fs/promises';
 import t from 'tap';
-import { isRunning } from '../../bench/servers/is-running.js';
-import type { LoadResult } from '../../bench/suites/compare/result.js';
-import { testWith } from '../clients/tools.js';
-import { until } from '../process/program.js';
-import { IS_LONG, inFull } from '../support/long.js';
-import { Run } from './bench-run.js';
+import { isRunning } from '../../bench/servers/is-running.ts';
+import type { LoadResult } from '../../bench/suites/compare/result.ts';
+import { testWith } from '../clients/tools.ts';
+import { until } from '../process/program.ts';
+import { IS_LONG, inFull } from '../support/long.ts';
+import { Run } from './bench-run.ts';
 
 const LOADS = ['get 50×1', 'set 50×1', 'get 16×16', 'set 16×16', 'incr 50×1', 'hot-incr 200×1'];
 

@@ -1,10 +1,10 @@
 /** Runs the script and transaction loads of `compare redis`, `compare build` and `compare tls`. Asserts nothing about speed. */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import type { Turn } from '../../bench/load/turn.js';
-import type { LoadResult } from '../../bench/suites/compare/result.js';
-import { testWith } from '../clients/tools.js';
-import { Run } from './bench-run.js';
+import type { Turn } from '../../bench/load/turn.ts';
+import type { LoadResult } from '../../bench/suites/compare/result.ts';
+import { testWith } from '../clients/tools.ts';
+import { Run } from './bench-run.ts';
 
 const KVD = join(import.meta.dirname, '../../cli/kvd.js');
 const BRIEF = ['--rounds', '1', '--duration', '0.1', '--warmup', '0', '--json', '-'];

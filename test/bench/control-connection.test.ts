@@ -1,10 +1,10 @@
 import t from 'tap';
-import type { Shell } from '../../bench/harness/shell.js';
-import { ControlConnection } from '../../bench/protocols/control-connection.js';
-import { fetchRing } from '../../bench/servers/node-info.js';
-import { writeBody } from '../../src/wire/body.js';
-import { HELLO, OWNERS, RESULT, RING, STATUS } from '../../src/wire/message-type.js';
-import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.js';
+import type { Shell } from '../../bench/harness/shell.ts';
+import { ControlConnection } from '../../bench/protocols/control-connection.ts';
+import { fetchRing } from '../../bench/servers/node-info.ts';
+import { writeBody } from '../../src/wire/body.ts';
+import { HELLO, OWNERS, RESULT, RING, STATUS } from '../../src/wire/message-type.ts';
+import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.ts';
 
 class Control {
   readonly clock = new TurningClock();

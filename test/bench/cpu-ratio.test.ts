@@ -1,10 +1,10 @@
 /** The statistics and the stopping rule of `compare build`, on seeded data. */
 import t from 'tap';
-import type { Turn } from '../../bench/load/turn.js';
-import { buildSuite } from '../../bench/suites/compare/build.js';
-import { measureInBlocks } from '../../bench/suites/compare/cpu-ratio.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { NO_HOST, reportOf, valuesOf } from './suites.js';
+import type { Turn } from '../../bench/load/turn.ts';
+import { buildSuite } from '../../bench/suites/compare/build.ts';
+import { measureInBlocks } from '../../bench/suites/compare/cpu-ratio.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { NO_HOST, reportOf, valuesOf } from './suites.ts';
 
 const DEFAULTS = valuesOf(buildSuite);
 const ONE_LOAD = { ...DEFAULTS, loads: DEFAULTS.loads.slice(0, 1) };

@@ -8,10 +8,10 @@ import {
 } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
-import { Payload } from '../../bench/load/payload.js';
-import { type Kind, READ, WRITE, WRITE_2 } from '../../bench/load/workload.js';
-import { EtcdClient } from '../../bench/protocols/etcd-client.js';
-import { EtcdConnection } from '../../bench/protocols/etcd-connection.js';
+import { Payload } from '../../bench/load/payload.ts';
+import { type Kind, READ, WRITE, WRITE_2 } from '../../bench/load/workload.ts';
+import { EtcdClient } from '../../bench/protocols/etcd-client.ts';
+import { EtcdConnection } from '../../bench/protocols/etcd-connection.ts';
 import {
   PUT,
   putRequest,
@@ -19,12 +19,12 @@ import {
   rangeRequest,
   rangeValue,
   roleOf,
-} from '../../bench/protocols/etcd-messages.js';
-import { GrpcConnection, type GrpcOutcome } from '../../bench/protocols/grpc-connection.js';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { Network } from '../../src/ports/network.js';
-import { Flusher } from '../../src/wire/outbox.js';
+} from '../../bench/protocols/etcd-messages.ts';
+import { GrpcConnection, type GrpcOutcome } from '../../bench/protocols/grpc-connection.ts';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { Network } from '../../src/ports/network.ts';
+import { Flusher } from '../../src/wire/outbox.ts';
 
 const clock = new SystemClock();
 const settings = { clock, network: new TcpNetwork(), flusher: new Flusher(clock) };

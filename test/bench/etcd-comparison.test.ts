@@ -1,14 +1,14 @@
 /** The options, text report and charts of `compare etcd`. */
 import t from 'tap';
-import type { EtcdComparison } from '../../bench/suites/compare/charts.js';
-import { comparisonChart, killChart } from '../../bench/suites/compare/charts.js';
-import { etcdSuite } from '../../bench/suites/compare/etcd.js';
-import type { KillResult } from '../../bench/suites/compare/kill-timeline.js';
-import { GET_SET_LOADS } from '../../bench/suites/compare/loads.js';
-import { PhaseTally } from '../../bench/suites/faults/phase-tally.js';
-import { phaseResult } from '../../bench/suites/faults/result.js';
-import { RESULT, TURN } from './results.js';
-import { reportOf, valuesOf } from './suites.js';
+import type { EtcdComparison } from '../../bench/suites/compare/charts.ts';
+import { comparisonChart, killChart } from '../../bench/suites/compare/charts.ts';
+import { etcdSuite } from '../../bench/suites/compare/etcd.ts';
+import type { KillResult } from '../../bench/suites/compare/kill-timeline.ts';
+import { GET_SET_LOADS } from '../../bench/suites/compare/loads.ts';
+import { PhaseTally } from '../../bench/suites/faults/phase-tally.ts';
+import { phaseResult } from '../../bench/suites/faults/result.ts';
+import { RESULT, TURN } from './results.ts';
+import { reportOf, valuesOf } from './suites.ts';
 
 /** One interval per latency, starting just before the kill; null stands for a timeout. */
 function kill(name: string, longestGapMs: number, latenciesMs: readonly (number | null)[]): KillResult {

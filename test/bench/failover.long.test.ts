@@ -1,8 +1,8 @@
 /** Runs `npm run bench -- failover` as a user does. */
 import { readdir } from 'node:fs/promises';
 import t from 'tap';
-import { testWith } from '../clients/tools.js';
-import { Run } from './bench-run.js';
+import { testWith } from '../clients/tools.ts';
+import { Run } from './bench-run.ts';
 
 testWith(t, ['redis-server'], 'both clients resume on both stores', async (t) => {
   const run = await Run.start(t, ['failover', '--rounds', '1', '--rate', '20']);

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { writeThroughKill } from '../../bench/suites/failover/writes.js';
-import { TurningClock } from './scripted-network.js';
+import { writeThroughKill } from '../../bench/suites/failover/writes.ts';
+import { TurningClock } from './scripted-network.ts';
 
 /** Writes every 100 ms to a store that loses its first key in the kill, and then fails `failures` writes. */
 async function measured(failures: number, fail: () => Promise<never>) {

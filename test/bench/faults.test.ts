@@ -2,15 +2,15 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import t from 'tap';
-import { NodeProcess } from '../../bench/servers/node-process.js';
-import { failureCount, PhaseTally } from '../../bench/suites/faults/phase-tally.js';
-import type { PhaseResult } from '../../bench/suites/faults/result.js';
-import { phaseResult } from '../../bench/suites/faults/result.js';
-import { faultScript, victimsOf } from '../../bench/suites/faults/script.js';
-import { SmallDisk } from '../../bench/suites/faults/small-disk.js';
-import { faultsSuite } from '../../bench/suites/faults/suite.js';
-import { skip } from '../support/skip.js';
-import { helpOf, reportOf, valuesOf } from './suites.js';
+import { NodeProcess } from '../../bench/servers/node-process.ts';
+import { failureCount, PhaseTally } from '../../bench/suites/faults/phase-tally.ts';
+import type { PhaseResult } from '../../bench/suites/faults/result.ts';
+import { phaseResult } from '../../bench/suites/faults/result.ts';
+import { faultScript, victimsOf } from '../../bench/suites/faults/script.ts';
+import { SmallDisk } from '../../bench/suites/faults/small-disk.ts';
+import { faultsSuite } from '../../bench/suites/faults/suite.ts';
+import { skip } from '../support/skip.ts';
+import { helpOf, reportOf, valuesOf } from './suites.ts';
 
 t.test('without options: five nodes, 100,000 keys, half gets', async (t) => {
   const settings = valuesOf(faultsSuite);

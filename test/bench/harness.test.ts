@@ -1,11 +1,11 @@
 /** The harness: the saved result, the verdict and the cleanup that every suite gets. */
 import t from 'tap';
-import { environmentLine } from '../../bench/harness/environment.js';
-import { Host } from '../../bench/harness/host.js';
-import { DATA, keyCount } from '../../bench/harness/shared-options.js';
-import { systemShell } from '../../bench/harness/shell.js';
-import { defineSuite } from '../../bench/harness/suite.js';
-import { RESULT } from './results.js';
+import { environmentLine } from '../../bench/harness/environment.ts';
+import { Host } from '../../bench/harness/host.ts';
+import { DATA, keyCount } from '../../bench/harness/shared-options.ts';
+import { systemShell } from '../../bench/harness/shell.ts';
+import { defineSuite } from '../../bench/harness/suite.ts';
+import { RESULT } from './results.ts';
 
 function newHost() {
   const events: string[] = [];

@@ -1,13 +1,13 @@
 /** The options, convergence check and report of `healing`. */
 import t from 'tap';
-import { parseState } from '../../bench/servers/node-state.js';
-import type { Sample } from '../../bench/suites/healing/monitor.js';
-import { between, growth } from '../../bench/suites/healing/monitor.js';
-import { HealingProgress } from '../../bench/suites/healing/progress.js';
-import type { HealingResult, IdleResult } from '../../bench/suites/healing/result.js';
-import { cpuResult } from '../../bench/suites/healing/result.js';
-import { healingSuite } from '../../bench/suites/healing/suite.js';
-import { helpOf, reportOf, valuesOf } from './suites.js';
+import { parseState } from '../../bench/servers/node-state.ts';
+import type { Sample } from '../../bench/suites/healing/monitor.ts';
+import { between, growth } from '../../bench/suites/healing/monitor.ts';
+import { HealingProgress } from '../../bench/suites/healing/progress.ts';
+import type { HealingResult, IdleResult } from '../../bench/suites/healing/result.ts';
+import { cpuResult } from '../../bench/suites/healing/result.ts';
+import { healingSuite } from '../../bench/suites/healing/suite.ts';
+import { helpOf, reportOf, valuesOf } from './suites.ts';
 
 const settings = (args: string) => valuesOf(healingSuite, args);
 

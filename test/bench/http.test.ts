@@ -1,13 +1,13 @@
 import t from 'tap';
-import { Payload } from '../../bench/load/payload.js';
-import type { Turn } from '../../bench/load/turn.js';
-import { type Kind, READ, WRITE } from '../../bench/load/workload.js';
-import { HttpConnection } from '../../bench/protocols/http-connection.js';
-import { httpSuite } from '../../bench/suites/http.js';
-import { SystemClock } from '../../src/os/system-clock.js';
-import type { Connection, Network } from '../../src/ports/network.js';
-import { TURN } from './results.js';
-import { helpOf, reportOf, valuesOf } from './suites.js';
+import { Payload } from '../../bench/load/payload.ts';
+import type { Turn } from '../../bench/load/turn.ts';
+import { type Kind, READ, WRITE } from '../../bench/load/workload.ts';
+import { HttpConnection } from '../../bench/protocols/http-connection.ts';
+import { httpSuite } from '../../bench/suites/http.ts';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import type { Connection, Network } from '../../src/ports/network.ts';
+import { TURN } from './results.ts';
+import { helpOf, reportOf, valuesOf } from './suites.ts';
 
 const turns = (...cpuUs: number[]): Turn[] => cpuUs.map((serverCpuUs) => ({ ...TURN, serverCpuUs }));
 const result = {

@@ -1,11 +1,11 @@
 /** The kill measurement, on virtual time, against a store that stalls for a known time. */
 import t from 'tap';
-import { Payload } from '../../bench/load/payload.js';
-import { Workload } from '../../bench/load/workload.js';
-import { type KillResult, measureKill } from '../../bench/suites/compare/kill-timeline.js';
-import { indefinite } from '../../src/base/errors.js';
-import { pause } from '../../src/ports/pause.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { Payload } from '../../bench/load/payload.ts';
+import { Workload } from '../../bench/load/workload.ts';
+import { type KillResult, measureKill } from '../../bench/suites/compare/kill-timeline.ts';
+import { indefinite } from '../../src/base/errors.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 /** 100 writes per second for 3 s, of which 2 s follow the kill. A write takes 2 ms, except during the outage. */
 async function killFor(outageMs: number, during: 'stall' | 'fail'): Promise<KillResult> {

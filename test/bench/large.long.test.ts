@@ -1,6 +1,6 @@
 /** Runs `npm run bench -- large` briefly. The benchmark itself checks every reply. */
 import t from 'tap';
-import { Run } from './bench-run.js';
+import { Run } from './bench-run.ts';
 
 t.test('every row has a figure', async (t) => {
   const run = await Run.start(t, 'large --millions 20 --gib 1 --keys 5000 --duration 0.2'.split(' '));

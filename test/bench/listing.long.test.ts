@@ -1,10 +1,10 @@
 /** Runs `npm run bench -- listing` and `new-keys` briefly. The benchmark itself checks every listing. */
 import { join } from 'node:path';
 import t from 'tap';
-import { testWith } from '../clients/tools.js';
-import { projectRoot } from '../support/project-root.js';
-import { testWithRelease } from '../support/released-build.js';
-import { Run } from './bench-run.js';
+import { testWith } from '../clients/tools.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { testWithRelease } from '../support/released-build.ts';
+import { Run } from './bench-run.ts';
 
 testWith(t, ['etcd'], 'both stores answer every query at both sizes', async (t) => {
   const run = await Run.start(t, 'listing --keys 10000 --duration 0.01'.split(' '));

@@ -1,9 +1,9 @@
 /** The measured window, its histograms, and the schedule of an open loop. */
 import t from 'tap';
-import { LATENCY_MS_MAX, LatencyHistogram } from '../../bench/load/histogram.js';
-import { Measurement } from '../../bench/load/measurement.js';
-import { RateSchedule } from '../../bench/load/rate-schedule.js';
-import { READ, WRITE } from '../../bench/load/workload.js';
+import { LATENCY_MS_MAX, LatencyHistogram } from '../../bench/load/histogram.ts';
+import { Measurement } from '../../bench/load/measurement.ts';
+import { RateSchedule } from '../../bench/load/rate-schedule.ts';
+import { READ, WRITE } from '../../bench/load/workload.ts';
 
 t.test('the window decides what counts as throughput and what as latency', async (t) => {
   const cases: [string, number, number, { operation: boolean; latency: boolean }][] = [

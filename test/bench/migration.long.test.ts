@@ -1,16 +1,16 @@
 /** Runs `npm run bench -- migration` briefly, and shows that its check of the target can fail. */
 import { tmpdir } from 'node:os';
 import t from 'tap';
-import { Host } from '../../bench/harness/host.js';
-import { systemShell } from '../../bench/harness/shell.js';
-import { connectIoredis } from '../../bench/protocols/ioredis.js';
-import { REDIS, startRedis } from '../../bench/servers/redis-group.js';
-import { differences, fill } from '../../bench/suites/migration/contents.js';
-import { Dataset } from '../../bench/suites/migration/dataset.js';
-import { testWith } from '../clients/tools.js';
-import { BOUND_MS } from '../process/program.js';
-import { Run } from './bench-run.js';
-import { RESULT } from './results.js';
+import { Host } from '../../bench/harness/host.ts';
+import { systemShell } from '../../bench/harness/shell.ts';
+import { connectIoredis } from '../../bench/protocols/ioredis.ts';
+import { REDIS, startRedis } from '../../bench/servers/redis-group.ts';
+import { differences, fill } from '../../bench/suites/migration/contents.ts';
+import { Dataset } from '../../bench/suites/migration/dataset.ts';
+import { testWith } from '../clients/tools.ts';
+import { BOUND_MS } from '../process/program.ts';
+import { Run } from './bench-run.ts';
+import { RESULT } from './results.ts';
 
 testWith(t, ['redis-server'], 'both directions are measured, and lose no write', async (t) => {
   const run = await Run.start(t, 'migration --keys 500 --rate 200 --busy-list 600 --follow 1'.split(' '));

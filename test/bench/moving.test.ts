@@ -1,8 +1,8 @@
 import t from 'tap';
-import type { PhaseResult } from '../../bench/suites/faults/result.js';
-import type { MoveResult } from '../../bench/suites/moving/suite.js';
-import { movingSuite, recordBytes } from '../../bench/suites/moving/suite.js';
-import { helpOf, reportOf, valuesOf } from './suites.js';
+import type { PhaseResult } from '../../bench/suites/faults/result.ts';
+import type { MoveResult } from '../../bench/suites/moving/suite.ts';
+import { movingSuite, recordBytes } from '../../bench/suites/moving/suite.ts';
+import { helpOf, reportOf, valuesOf } from './suites.ts';
 
 const LATENCY = { count: 9, mean: 1500, p50: 1234, p95: 3000, p99: 4567, p99_9: 9876, max: 23_456 };
 const BEFORE: PhaseResult = {

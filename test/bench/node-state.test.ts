@@ -1,5 +1,5 @@
 import t from 'tap';
-import { healthProblem, parseState, settlingProblem } from '../../bench/servers/node-state.js';
+import { healthProblem, parseState, settlingProblem } from '../../bench/servers/node-state.ts';
 
 const STATUS = {
   state: 'serving',

@@ -1,11 +1,11 @@
 import t from 'tap';
-import { Payload } from '../../bench/load/payload.js';
-import { Workload } from '../../bench/load/workload.js';
-import { drained, type LoadClient, OpenLoad } from '../../bench/suites/faults/open-load.js';
-import { PhaseTally } from '../../bench/suites/faults/phase-tally.js';
-import { definite, indefinite } from '../../src/base/errors.js';
-import type { Clock } from '../../src/ports/clock.js';
-import { TurningClock } from './scripted-network.js';
+import { Payload } from '../../bench/load/payload.ts';
+import { Workload } from '../../bench/load/workload.ts';
+import { drained, type LoadClient, OpenLoad } from '../../bench/suites/faults/open-load.ts';
+import { PhaseTally } from '../../bench/suites/faults/phase-tally.ts';
+import { definite, indefinite } from '../../src/base/errors.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import { TurningClock } from './scripted-network.ts';
 
 const KEYS = 50;
 const RATE = 200;

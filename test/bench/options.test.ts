@@ -1,12 +1,12 @@
 import t from 'tap';
-import { COMMANDS } from '../../bench/suites/commands.js';
+import { COMMANDS } from '../../bench/suites/commands.ts';
 import {
   mainHelp,
   matrixEverysecRun,
   parseThroughputOptions,
-} from '../../bench/suites/throughput/options.js';
-import { runName } from '../../bench/suites/throughput/result.js';
-import { printed } from './suites.js';
+} from '../../bench/suites/throughput/options.ts';
+import { runName } from '../../bench/suites/throughput/result.ts';
+import { printed } from './suites.ts';
 
 const OWN = { nodes: 3, fsync: 'always', storage: 'log' } as const;
 const names = (args: string[]) => parseThroughputOptions(args).runs.map((run) => runName(run, OWN));

@@ -1,13 +1,13 @@
 import t from 'tap';
-import { Host } from '../../bench/harness/host.js';
-import { systemShell } from '../../bench/harness/shell.js';
-import { Payload } from '../../bench/load/payload.js';
-import { type OutageResult, problemsOf, type Sample } from '../../bench/suites/outage/result.js';
-import { checkWitnesses, GROUP_KEYS, KEYS_END, VALUES } from '../../bench/suites/outage/witnesses.js';
-import { writeBody } from '../../src/wire/body.js';
-import { ERROR } from '../../src/wire/message-type.js';
-import { RESULT } from './results.js';
-import { ScriptedNetwork, TurningClock } from './scripted-network.js';
+import { Host } from '../../bench/harness/host.ts';
+import { systemShell } from '../../bench/harness/shell.ts';
+import { Payload } from '../../bench/load/payload.ts';
+import { type OutageResult, problemsOf, type Sample } from '../../bench/suites/outage/result.ts';
+import { checkWitnesses, GROUP_KEYS, KEYS_END, VALUES } from '../../bench/suites/outage/witnesses.ts';
+import { writeBody } from '../../src/wire/body.ts';
+import { ERROR } from '../../src/wire/message-type.ts';
+import { RESULT } from './results.ts';
+import { ScriptedNetwork, TurningClock } from './scripted-network.ts';
 
 t.test('the check finds deleted keys, lost or damaged values, and failed reads', async (t) => {
   const clock = new TurningClock();

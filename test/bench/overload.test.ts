@@ -1,8 +1,8 @@
 import t from 'tap';
-import { READ } from '../../bench/load/workload.js';
-import { overloadSuite } from '../../bench/suites/overload/suite.js';
-import { OverloadTally, overloadPhase } from '../../bench/suites/overload/tally.js';
-import { helpOf, valuesOf } from './suites.js';
+import { READ } from '../../bench/load/workload.ts';
+import { overloadSuite } from '../../bench/suites/overload/suite.ts';
+import { OverloadTally, overloadPhase } from '../../bench/suites/overload/tally.ts';
+import { helpOf, valuesOf } from './suites.ts';
 
 const settings = (args: string) => valuesOf(overloadSuite, args);
 

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { KEY_BYTES, Payload } from '../../bench/load/payload.js';
-import { withFrame, written } from '../support/wire.js';
-import { writeRecord } from './scripted-network.js';
+import { KEY_BYTES, Payload } from '../../bench/load/payload.ts';
+import { withFrame, written } from '../support/wire.ts';
+import { writeRecord } from './scripted-network.ts';
 
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import { LoadDriver } from '../../bench/load/driver.js';
-import { Measurement } from '../../bench/load/measurement.js';
-import { Payload } from '../../bench/load/payload.js';
+import { LoadDriver } from '../../bench/load/driver.ts';
+import { Measurement } from '../../bench/load/measurement.ts';
+import { Payload } from '../../bench/load/payload.ts';
 import {
   type Kind,
   LIMIT,
@@ -10,11 +10,11 @@ import {
   READ,
   WRITE_2,
   WriteEach,
-} from '../../bench/load/workload.js';
-import { PipelineConnection } from '../../bench/protocols/pipeline-connection.js';
-import type { Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
-import { Flusher } from '../../src/wire/outbox.js';
-import { TurningClock } from './scripted-network.js';
+} from '../../bench/load/workload.ts';
+import { PipelineConnection } from '../../bench/protocols/pipeline-connection.ts';
+import type { Connection, ConnectionHandler, Network } from '../../src/ports/network.ts';
+import { Flusher } from '../../src/wire/outbox.ts';
+import { TurningClock } from './scripted-network.ts';
 
 const VALUE_BYTES = 8;
 const PAYLOAD = new Payload(VALUE_BYTES, 1);

@@ -1,9 +1,9 @@
 import t from 'tap';
-import { preload } from '../../bench/load/preload.js';
-import { connectionSettings } from '../../bench/protocols/connection.js';
-import { writeBody } from '../../src/wire/body.js';
-import { ERROR, SET } from '../../src/wire/message-type.js';
-import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.js';
+import { preload } from '../../bench/load/preload.ts';
+import { connectionSettings } from '../../bench/protocols/connection.ts';
+import { writeBody } from '../../src/wire/body.ts';
+import { ERROR, SET } from '../../src/wire/message-type.ts';
+import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.ts';
 
 const KEYS = 1000;
 

@@ -5,7 +5,7 @@ import {
   processCpuUs,
   processGroupCpuUs,
   serverCpuUs,
-} from '../../bench/servers/process-cpu.js';
+} from '../../bench/servers/process-cpu.ts';
 
 const STAT = '42 (a (odd) name) S 1 42 42 0 -1 4194560 100 200 0 0 11 22 33 44 20 0 11 0 5 6 7';
 

@@ -2,17 +2,17 @@
 import { readdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import t from 'tap';
-import { currentEnvironment } from '../../bench/harness/environment.js';
-import { Host } from '../../bench/harness/host.js';
-import { systemShell } from '../../bench/harness/shell.js';
-import { connectIoredis } from '../../bench/protocols/ioredis.js';
-import { writeBacklog } from '../../bench/suites/queue/backlog.js';
-import { measureBulk } from '../../bench/suites/queue/bulk.js';
-import { dataOf, type JobQueue, openQueue } from '../../bench/suites/queue/client.js';
-import { measureThroughput } from '../../bench/suites/queue/loads.js';
-import { BOUND_MS } from '../process/program.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { Run } from './bench-run.js';
+import { currentEnvironment } from '../../bench/harness/environment.ts';
+import { Host } from '../../bench/harness/host.ts';
+import { systemShell } from '../../bench/harness/shell.ts';
+import { connectIoredis } from '../../bench/protocols/ioredis.ts';
+import { writeBacklog } from '../../bench/suites/queue/backlog.ts';
+import { measureBulk } from '../../bench/suites/queue/bulk.ts';
+import { dataOf, type JobQueue, openQueue } from '../../bench/suites/queue/client.ts';
+import { measureThroughput } from '../../bench/suites/queue/loads.ts';
+import { BOUND_MS } from '../process/program.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { Run } from './bench-run.ts';
 
 t.test("a turn leaves out the worker's start", async (t) => {
   const clock = new VirtualClock();

@@ -1,12 +1,12 @@
 import t from 'tap';
-import type { Turn } from '../../bench/load/turn.js';
-import { compare } from '../../bench/suites/compare/command.js';
-import { orderOf } from '../../bench/suites/compare/contest.js';
-import { COUNTER_LOADS, GET_SET_LOADS as LOADS } from '../../bench/suites/compare/loads.js';
-import { redisSuite } from '../../bench/suites/compare/redis.js';
-import { isComplete, type Round, summarize } from '../../bench/suites/compare/result.js';
-import { TURN } from './results.js';
-import { helpOf, NO_HOST, printed, reportOf, valuesOf } from './suites.js';
+import type { Turn } from '../../bench/load/turn.ts';
+import { compare } from '../../bench/suites/compare/command.ts';
+import { orderOf } from '../../bench/suites/compare/contest.ts';
+import { COUNTER_LOADS, GET_SET_LOADS as LOADS } from '../../bench/suites/compare/loads.ts';
+import { redisSuite } from '../../bench/suites/compare/redis.ts';
+import { isComplete, type Round, summarize } from '../../bench/suites/compare/result.ts';
+import { TURN } from './results.ts';
+import { helpOf, NO_HOST, printed, reportOf, valuesOf } from './suites.ts';
 
 /** Redis is twice as fast as `TURN`, and Quoral `factor` times as fast. */
 function round(factor: number, ours: Partial<Turn> = {}): Round<'redis'> {

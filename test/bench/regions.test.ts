@@ -1,7 +1,7 @@
 import t from 'tap';
-import { measureRegions } from '../../bench/suites/regions/phases.js';
-import type { RegionClient } from '../../bench/suites/regions/stores.js';
-import { TurningClock } from './scripted-network.js';
+import { measureRegions } from '../../bench/suites/regions/phases.ts';
+import type { RegionClient } from '../../bench/suites/regions/stores.ts';
+import { TurningClock } from './scripted-network.ts';
 
 /** Sends every 100 ms to a store that refuses sets for 400 ms after the loss. */
 async function measured(bug: Partial<RegionClient> = {}) {

@@ -7,7 +7,7 @@ import {
   NIL_LENGTH,
   ReplyParser,
   STATUS,
-} from '../../bench/protocols/reply-parser.js';
+} from '../../bench/protocols/reply-parser.ts';
 
 type Parsed = readonly [type: number, content: string | number];
 

@@ -1,11 +1,11 @@
 /** The throughput report, and its comparison with a saved result. */
 import t from 'tap';
-import { duration, grouped, textTable } from '../../bench/harness/table.js';
-import { formatComparison, parseResult } from '../../bench/suites/throughput/compare.js';
-import { formatResult, formatRun } from '../../bench/suites/throughput/report.js';
-import type { BenchResult } from '../../bench/suites/throughput/result.js';
-import { CLOSED_RUN, OPEN_RUN, RESULT } from './results.js';
-import { printed } from './suites.js';
+import { duration, grouped, textTable } from '../../bench/harness/table.ts';
+import { formatComparison, parseResult } from '../../bench/suites/throughput/compare.ts';
+import { formatResult, formatRun } from '../../bench/suites/throughput/report.ts';
+import type { BenchResult } from '../../bench/suites/throughput/result.ts';
+import { CLOSED_RUN, OPEN_RUN, RESULT } from './results.ts';
+import { printed } from './suites.ts';
 
 const REPORT = `node v20.20.2, linux x64, 8 × Example CPU, 2026-01-02T03:04:05.678Z
 

@@ -1,6 +1,6 @@
 /** Results to print and compare, with round figures. */
-import type { Turn } from '../../bench/load/turn.js';
-import type { BenchResult, RunResult } from '../../bench/suites/throughput/result.js';
+import type { Turn } from '../../bench/load/turn.ts';
+import type { BenchResult, RunResult } from '../../bench/suites/throughput/result.ts';
 
 export const CLOSED_RUN: RunResult = {
   name: 'get 50×1',

@@ -1,11 +1,11 @@
 import t from 'tap';
-import type { Shell } from '../../bench/harness/shell.js';
-import { loadKeys } from '../../bench/load/preload.js';
-import { warmUntilSteady, warmUpLines } from '../../bench/load/warm-up.js';
-import type { RunResult, RunSettings } from '../../bench/suites/throughput/result.js';
-import { runLoad } from '../../bench/suites/throughput/run.js';
-import { GET } from '../../src/wire/message-type.js';
-import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.js';
+import type { Shell } from '../../bench/harness/shell.ts';
+import { loadKeys } from '../../bench/load/preload.ts';
+import { warmUntilSteady, warmUpLines } from '../../bench/load/warm-up.ts';
+import type { RunResult, RunSettings } from '../../bench/suites/throughput/result.ts';
+import { runLoad } from '../../bench/suites/throughput/run.ts';
+import { GET } from '../../src/wire/message-type.ts';
+import { ScriptedNetwork, type ScriptedNode, TurningClock } from './scripted-network.ts';
 
 const SETTINGS: RunSettings = {
   workload: 'a',

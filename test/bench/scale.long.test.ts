@@ -1,10 +1,10 @@
 /** `npm run bench -- scale` on real processes, at a tiny size. It checks that rows are measured, not their figures. */
 import { readdir } from 'node:fs/promises';
 import t from 'tap';
-import { isRunning } from '../../bench/servers/is-running.js';
-import type { ScaleResult } from '../../bench/suites/scale/report.js';
-import { skip } from '../support/skip.js';
-import { Run } from './bench-run.js';
+import { isRunning } from '../../bench/servers/is-running.ts';
+import type { ScaleResult } from '../../bench/suites/scale/report.ts';
+import { skip } from '../support/skip.ts';
+import { Run } from './bench-run.ts';
 
 // One connection, because nodes that share their cores with other tests shed a heavier load.
 const TINY = 'scale --keys 1000 --duration 0.1 --wait 30 --rate 200 --connections 1'.split(' ');

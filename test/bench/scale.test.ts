@@ -1,14 +1,14 @@
 /** The parts of `npm run bench -- scale` that need no servers: options, checks, verdicts and the report. */
 import t from 'tap';
-import { Payload } from '../../bench/load/payload.js';
-import { failure, inSeconds, moreThan } from '../../bench/suites/scale/figure.js';
-import { whileCollecting } from '../../bench/suites/scale/removal.js';
-import type { Cell } from '../../bench/suites/scale/report.js';
-import { rowsAt } from '../../bench/suites/scale/rows.js';
-import { SeenKeys } from '../../bench/suites/scale/scans.js';
-import { levelsOf, type SteadyInterval } from '../../bench/suites/scale/steady.js';
-import { scaleSuite } from '../../bench/suites/scale/suite.js';
-import { reportOf, valuesOf } from './suites.js';
+import { Payload } from '../../bench/load/payload.ts';
+import { failure, inSeconds, moreThan } from '../../bench/suites/scale/figure.ts';
+import { whileCollecting } from '../../bench/suites/scale/removal.ts';
+import type { Cell } from '../../bench/suites/scale/report.ts';
+import { rowsAt } from '../../bench/suites/scale/rows.ts';
+import { SeenKeys } from '../../bench/suites/scale/scans.ts';
+import { levelsOf, type SteadyInterval } from '../../bench/suites/scale/steady.ts';
+import { scaleSuite } from '../../bench/suites/scale/suite.ts';
+import { reportOf, valuesOf } from './suites.ts';
 
 const settingsOf = (...args: string[]) => valuesOf(scaleSuite, args);
 

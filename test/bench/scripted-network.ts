@@ -2,17 +2,17 @@
  * Scripted nodes for the load generator. They store values, respond after a fixed delay in random chunks, and can stall, misbehave
  * or disconnect. Each chunk is wiped after delivery, like a reused receive buffer.
  */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Address, Connection, ConnectionHandler, Listener, Network } from '../../src/ports/network.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { writeBody } from '../../src/wire/body.js';
-import { SET_BODY_BYTES, writeAbsent, writeDone, writeValue } from '../../src/wire/client-messages.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { ERROR, GET, HELLO, RESULT, RING, SET, STATUS, WELCOME } from '../../src/wire/message-type.js';
-import { Flusher, Outbox } from '../../src/wire/outbox.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Address, Connection, ConnectionHandler, Listener, Network } from '../../src/ports/network.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { writeBody } from '../../src/wire/body.ts';
+import { SET_BODY_BYTES, writeAbsent, writeDone, writeValue } from '../../src/wire/client-messages.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { ERROR, GET, HELLO, RESULT, RING, SET, STATUS, WELCOME } from '../../src/wire/message-type.ts';
+import { Flusher, Outbox } from '../../src/wire/outbox.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 /** The length of an event-loop turn, so that polling advances the time. */
 const TURN_MS = 0.02;

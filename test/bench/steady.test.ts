@@ -1,5 +1,5 @@
 import t from 'tap';
-import { lateGrowth, type Sample, summarize } from '../../bench/suites/steady/samples.js';
+import { lateGrowth, type Sample, summarize } from '../../bench/suites/steady/samples.ts';
 
 const EMPTY = { entries: 0, tombstones: 0, pages: 0, cachedRecords: 0, pageCacheMib: 0, diskMib: 0 };
 const sample = (rssMib: number, heapMib = 0): Sample => ({ ...EMPTY, rssMib, heapMib });

@@ -1,8 +1,8 @@
 /** Reaches a suite's options, help and report without starting servers. */
-import type { Host } from '../../bench/harness/host.js';
-import type { OptionGroups, Settings } from '../../bench/harness/options.js';
-import { parseOptions } from '../../bench/harness/options.js';
-import type { Command } from '../../bench/harness/suite.js';
+import type { Host } from '../../bench/harness/host.ts';
+import type { OptionGroups, Settings } from '../../bench/harness/options.ts';
+import { parseOptions } from '../../bench/harness/options.ts';
+import type { Command } from '../../bench/harness/suite.ts';
 
 /** Help and usage errors must not start anything, so they need no host. */
 export const NO_HOST = {} as Host;

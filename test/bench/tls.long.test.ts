@@ -1,7 +1,7 @@
 /** The benchmark with TLS on a cluster of its own. */
 import { join } from 'node:path';
 import t from 'tap';
-import { run } from '../process/program.js';
+import { run } from '../process/program.ts';
 
 t.test('--tls starts a node that requires TLS, and measures it', async (t) => {
   const bench = join(import.meta.dirname, '../../bench/main.js') as `/${string}`;

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import t from 'tap';
-import { hotScript, jobs, type Load, newPairs, sum } from '../../bench/suites/transactions/loads.js';
+import { hotScript, jobs, type Load, newPairs, sum } from '../../bench/suites/transactions/loads.ts';
 
 /** Runs two operations and the final check against a server that sends these replies. */
 async function run(load: Load, replies: unknown[], failures = 0): Promise<void> {

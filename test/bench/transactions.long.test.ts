@@ -1,10 +1,10 @@
 /** Runs `npm run bench -- transactions` and `regions` briefly. Delays give lower bounds, which hold on a slow host too. */
 import { readdir } from 'node:fs/promises';
 import t, { type Test } from 'tap';
-import type { regionsSuite } from '../../bench/suites/regions/suite.js';
-import type { transactionsSuite } from '../../bench/suites/transactions/suite.js';
-import { testWith } from '../clients/tools.js';
-import { Run } from './bench-run.js';
+import type { regionsSuite } from '../../bench/suites/regions/suite.ts';
+import type { transactionsSuite } from '../../bench/suites/transactions/suite.ts';
+import { testWith } from '../clients/tools.ts';
+import { Run } from './bench-run.ts';
 
 const ROUND_TRIP_MS = 20;
 

@@ -1,7 +1,7 @@
 /** Runs `npm run bench -- types` briefly. The benchmark itself fails on an error or an absent element. */
 import t from 'tap';
-import { testWith } from '../clients/tools.js';
-import { Run } from './bench-run.js';
+import { testWith } from '../clients/tools.ts';
+import { Run } from './bench-run.ts';
 
 testWith(t, ['redis-server'], 'both stores run every row', async (t) => {
   const run = await Run.start(t, 'types --small --duration 0.03'.split(' '));

@@ -1,9 +1,9 @@
 import t from 'tap';
-import { runScenario } from '../../bench/suites/watch/scenario.js';
-import { watchSuite } from '../../bench/suites/watch/suite.js';
-import { connected } from '../client/on-cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { valuesOf } from './suites.js';
+import { runScenario } from '../../bench/suites/watch/scenario.ts';
+import { watchSuite } from '../../bench/suites/watch/suite.ts';
+import { connected } from '../client/on-cluster.ts';
+import { Cluster } from '../support/cluster.ts';
+import { valuesOf } from './suites.ts';
 
 t.test('the default is 10,000 watchers', async (t) => {
   t.equal(valuesOf(watchSuite).watchers, 10_000);

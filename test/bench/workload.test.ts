@@ -1,6 +1,6 @@
 /** The workloads and their key distributions. */
 import t from 'tap';
-import type { WorkloadName } from '../../bench/load/workload.js';
+import type { WorkloadName } from '../../bench/load/workload.ts';
 import {
   COMPARE_AND_SET,
   INCREMENT,
@@ -8,17 +8,17 @@ import {
   READ,
   Workload,
   WriteEach,
-} from '../../bench/load/workload.js';
-import { scatter } from '../../bench/load/ycsb-hash.js';
+} from '../../bench/load/workload.ts';
+import { scatter } from '../../bench/load/ycsb-hash.ts';
 import {
   ScrambledZipfianKeys,
   UniformKeys,
   ZIPFIAN_THETA,
   ZipfianRanks,
   zeta,
-} from '../../bench/load/zipfian.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { fc } from '../support/fast-check.js';
+} from '../../bench/load/zipfian.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { fc } from '../support/fast-check.ts';
 
 t.test('each workload has its share of reads', async (t) => {
   const cases: [WorkloadName, number][] = [

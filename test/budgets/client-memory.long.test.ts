@@ -1,10 +1,10 @@
 /** Legal requests keep a node within its memory budget, and still get their answers. */
 
 import t, { type Test } from 'tap';
-import { WATCH } from '../../src/wire/message-type.js';
-import { collectGarbage } from '../support/collect-garbage.js';
-import { encodeCommand } from '../support/resp-client.js';
-import { type BudgetRig, budgetRig, LIMIT, times, VALUE, type Words } from './rig.js';
+import { WATCH } from '../../src/wire/message-type.ts';
+import { collectGarbage } from '../support/collect-garbage.ts';
+import { encodeCommand } from '../support/resp-client.ts';
+import { type BudgetRig, budgetRig, LIMIT, times, VALUE, type Words } from './rig.ts';
 
 const KEYS = times(24, (i) => `k${i}`);
 

@@ -5,18 +5,18 @@
  */
 // @ownProcess because V8 counts blocks only in code that is loaded later.
 import t from 'tap';
-import type { CommandContext } from '../../src/gateway/redis/execution/command-context.js';
-import { inFull } from '../support/long.js';
-import { hottestBlock } from './executed-blocks.js';
-import type { Words } from './rig.js';
+import type { CommandContext } from '../../src/gateway/redis/execution/command-context.ts';
+import { inFull } from '../support/long.ts';
+import { hottestBlock } from './executed-blocks.ts';
+import type { Words } from './rig.ts';
 
-const { routesWithoutExample } = await import('../gateway/http/every-route.js');
-const { BY_NAME } = await import('../gateway/redis/every-command.js');
-const { LARGEST_ROUTES, largestCommand, NOT_RUN, SEEDS } = await import('./largest-inputs.js');
-const { budgetRig, LIMIT, times, VALUE } = await import('./rig.js');
+const { routesWithoutExample } = await import('../gateway/http/every-route.ts');
+const { BY_NAME } = await import('../gateway/redis/every-command.ts');
+const { LARGEST_ROUTES, largestCommand, NOT_RUN, SEEDS } = await import('./largest-inputs.ts');
+const { budgetRig, LIMIT, times, VALUE } = await import('./rig.ts');
 
-const { SLOT_COUNT } = await import('../../src/ring/slot.js');
-const { RecordSync } = await import('../../src/service/system/record-sync.js');
+const { SLOT_COUNT } = await import('../../src/ring/slot.ts');
+const { RecordSync } = await import('../../src/service/system/record-sync.ts');
 
 const WORK_LIMITS = { atomicSteps: 4_000_000, turnSteps: 80_000 };
 const METERED = /\/src\/(ops|collections|gateway|service|transactions|base\/glob)|every-entry/;

@@ -1,7 +1,7 @@
 /** The largest input of each Redis command and HTTP route under the scaled limits, derived from its entry and its example. */
-import { EXAMPLES } from '../gateway/http/every-route.js';
-import * as every from '../gateway/redis/every-command.js';
-import { times, VALUE, type Words } from './rig.js';
+import { EXAMPLES } from '../gateway/http/every-route.ts';
+import * as every from '../gateway/redis/every-command.ts';
+import { times, VALUE, type Words } from './rig.ts';
 
 const ELEMENTS = 2000;
 const REPEATS = 200;

@@ -1,11 +1,11 @@
 /** Requests count with the memory of their arguments and copies, and wait until there is room for it. */
 import t from 'tap';
-import { operandsOf } from '../../src/gateway/redis/execution/operands.js';
-import { packedField, UNPACKED_BYTES_MAX } from '../../src/ops/packed-arguments.js';
-import { PROGRAM_BYTES_MAX } from '../../src/transactions/program.js';
-import { RequestArguments } from '../../src/wire/resp/request-arguments.js';
-import { VirtualWorker } from '../support/virtual-worker.js';
-import { budgetRig, LIMIT, times, VALUE } from './rig.js';
+import { operandsOf } from '../../src/gateway/redis/execution/operands.ts';
+import { packedField, UNPACKED_BYTES_MAX } from '../../src/ops/packed-arguments.ts';
+import { PROGRAM_BYTES_MAX } from '../../src/transactions/program.ts';
+import { RequestArguments } from '../../src/wire/resp/request-arguments.ts';
+import { VirtualWorker } from '../support/virtual-worker.ts';
+import { budgetRig, LIMIT, times, VALUE } from './rig.ts';
 
 const rig = await budgetRig(['a'], { workLimits: { loopSteps: 10_000 } });
 const { admin, cluster, memory } = rig;

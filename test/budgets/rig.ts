@@ -1,11 +1,11 @@
 /** A virtual cluster whose budgets are scaled down, and clients that can stop reading. */
 
-import type { NodeOptions } from '../../src/node/options.js';
-import type { BodyListener } from '../../src/ports/http.js';
-import { pause } from '../../src/ports/pause.js';
-import { HttpRig } from '../gateway/http/rig.js';
-import { TestHttpClient } from '../support/http-client.js';
-import { encodeCommand, RespClient } from '../support/resp-client.js';
+import type { NodeOptions } from '../../src/node/options.ts';
+import type { BodyListener } from '../../src/ports/http.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { HttpRig } from '../gateway/http/rig.ts';
+import { TestHttpClient } from '../support/http-client.ts';
+import { encodeCommand, RespClient } from '../support/resp-client.ts';
 
 export const LIMIT = 1024 * 1024;
 /** The same share of the budget as the largest value has on a node with 1 GiB. */

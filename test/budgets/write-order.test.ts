@@ -1,9 +1,9 @@
 /** A native connection's atomic writes to one key stay in order while their results wait for memory. */
 import t from 'tap';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { connected } from '../client/on-cluster.js';
-import { brief } from '../support/frame-client.js';
-import { budgetRig, times, VALUE } from './rig.js';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { connected } from '../client/on-cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { budgetRig, times, VALUE } from './rig.ts';
 
 const { cluster, memory, admin } = await budgetRig(['a']);
 const tailOf = (key: string) => admin.run('GETRANGE', key, String(VALUE.length), '-1');

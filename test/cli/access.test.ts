@@ -1,15 +1,15 @@
 /** kvcli's login and TLS settings from the environment, its errors while it connects, and a restricted user's export. */
 import { existsSync, rmSync } from 'node:fs';
 import t from 'tap';
-import { type AccessFlags, resolveAccess } from '../../cli/access.js';
-import { prepareSecureFiles } from '../../cli/dev/secure-files.js';
-import { startNode } from '../../cli/embed.js';
-import type { World } from '../../cli/kvcli-main.js';
-import { variableWarnings } from '../../cli/variables.js';
-import { connect } from '../../src/client/index.js';
-import { parseUrl } from '../../src/client/options/url.js';
-import { clientOf, closedWith, scratchDirectory } from '../support/embedded.js';
-import { kvcli, send } from './migration/rig.js';
+import { type AccessFlags, resolveAccess } from '../../cli/access.ts';
+import { prepareSecureFiles } from '../../cli/dev/secure-files.ts';
+import { startNode } from '../../cli/embed.ts';
+import type { World } from '../../cli/kvcli-main.ts';
+import { variableWarnings } from '../../cli/variables.ts';
+import { connect } from '../../src/client/index.ts';
+import { parseUrl } from '../../src/client/options/url.ts';
+import { clientOf, closedWith, scratchDirectory } from '../support/embedded.ts';
+import { kvcli, send } from './migration/rig.ts';
 
 const { secret, password, cert, key, ca } = await prepareSecureFiles(scratchDirectory(t), Date.now());
 const MISSING = { QUORAL_PASSWORD_FILE: `${password}.missing`, QUORAL_TLS_CA: `${ca}.missing` };

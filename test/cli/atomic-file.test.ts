@@ -2,7 +2,7 @@
 import { existsSync, fstatSync, readFileSync } from 'node:fs';
 import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { type Test, test } from 'tap';
-import { AtomicFile } from '../../cli/transfer/files.js';
+import { AtomicFile } from '../../cli/transfer/files.ts';
 
 /** Writes and commits a file, calling `onSync` instead of each fsync. */
 async function commit(t: Test, path: string, onSync: (isDirectory: boolean) => void): Promise<void> {

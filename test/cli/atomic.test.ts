@@ -1,12 +1,12 @@
 /** The commands that change a key by what it holds. */
 import { test } from 'tap';
-import { definite, indefinite } from '../../src/base/errors.js';
-import { Cluster } from '../support/cluster.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { FakeRedis } from './fake-redis.js';
-import { kvcli } from './kvcli-run.js';
-import { kvcli as kvcliOn } from './virtual-kvcli.js';
+import { definite, indefinite } from '../../src/base/errors.ts';
+import { Cluster } from '../support/cluster.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { FakeRedis } from './fake-redis.ts';
+import { kvcli } from './kvcli-run.ts';
+import { kvcli as kvcliOn } from './virtual-kvcli.ts';
 
 function withKeys(keys: Record<string, string | Uint8Array>): FakeClient {
   const client = new FakeClient(new AutoClock());

@@ -1,5 +1,5 @@
 /** A virtual clock that jumps to the next timer as soon as the program has nothing else to do. */
-import type { Clock, Timer } from '../../src/ports/clock.js';
+import type { Clock, Timer } from '../../src/ports/clock.ts';
 
 interface Entry extends Timer {
   readonly atMs: number;

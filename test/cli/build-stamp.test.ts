@@ -2,7 +2,7 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { runIfChanged } from '../../cli/build/stamp.js';
+import { runIfChanged } from '../../cli/build/stamp.ts';
 
 t.test('a step runs after any change to its sources, and after a failure', async (t) => {
   const folder = t.testdir({ src: { deep: { 'a.ts': 'a' } } });

@@ -1,11 +1,11 @@
 /** `kvcli cluster` against real nodes, on a virtual clock. */
 import t from 'tap';
-import type { MoveProgress } from '../../src/base/overview.js';
-import { moveProgress } from '../../src/membership/changes/move-progress.js';
-import { progressLine, slotsToCopy } from '../../src/monitoring/progress-text.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { interruptible, kvcli } from './virtual-kvcli.js';
+import type { MoveProgress } from '../../src/base/overview.ts';
+import { moveProgress } from '../../src/membership/changes/move-progress.ts';
+import { progressLine, slotsToCopy } from '../../src/monitoring/progress-text.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { interruptible, kvcli } from './virtual-kvcli.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key-${i}`);
 

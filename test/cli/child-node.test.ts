@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'tap';
-import { type ChildNode, nodeSpawner } from '../../cli/dev/child-node.js';
-import { isPortFree } from '../../cli/dev/ports.js';
+import { type ChildNode, nodeSpawner } from '../../cli/dev/child-node.ts';
+import { isPortFree } from '../../cli/dev/ports.ts';
 
 const entry = join(import.meta.dirname, 'fixtures/stub-node.js');
 

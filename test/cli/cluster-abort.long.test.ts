@@ -1,9 +1,9 @@
 /** What kvcli says about `cluster abort`, against what the abort then does. Real nodes on a virtual clock. */
 import t from 'tap';
-import type { Body } from '../../src/wire/body.js';
-import { Cluster } from '../support/cluster.js';
-import { sampleOf } from '../support/long.js';
-import { interruptible, kvcli } from './virtual-kvcli.js';
+import type { Body } from '../../src/wire/body.ts';
+import { Cluster } from '../support/cluster.ts';
+import { sampleOf } from '../support/long.ts';
+import { interruptible, kvcli } from './virtual-kvcli.ts';
 
 const OFFERS_ABORT = /"kvcli cluster abort" (cancels|undoes)/;
 const PERMANENT = /removing a dead member cannot be aborted/;

@@ -1,10 +1,10 @@
 import { test } from 'tap';
-import { colour } from '../../cli/output/colour.js';
-import { renderTable } from '../../cli/output/table.js';
-import { filterOutput } from '../../cli/output/terminal-filter.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli } from './kvcli-run.js';
+import { colour } from '../../cli/output/colour.ts';
+import { renderTable } from '../../cli/output/table.ts';
+import { filterOutput } from '../../cli/output/terminal-filter.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli } from './kvcli-run.ts';
 
 const MEMBERS = [
   { name: 'n1', address: '127.0.0.1:7400', weight: 1, zone: 'east' },

@@ -1,8 +1,8 @@
 /** The health verdict, on the statuses of simulated nodes and checked against what their slots really have. */
 import t from 'tap';
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import { replicationProblems } from '../../src/monitoring/cluster-health.js';
-import { Cluster } from '../support/cluster.js';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { replicationProblems } from '../../src/monitoring/cluster-health.ts';
+import { Cluster } from '../support/cluster.ts';
 
 async function problemsOf(cluster: Cluster): Promise<string[]> {
   const statuses = (await Promise.all(cluster.names.map((name) => cluster.status(name)))) as ReportedStatus[];

@@ -1,8 +1,8 @@
 /** `kvcli cluster quorum` and the change behind it, against real nodes on a virtual clock. */
 import t from 'tap';
-import { connected, outcome } from '../client/on-cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { interruptible, kvcli } from './virtual-kvcli.js';
+import { connected, outcome } from '../client/on-cluster.ts';
+import { Cluster } from '../support/cluster.ts';
+import { interruptible, kvcli } from './virtual-kvcli.ts';
 
 const quorum = (cluster: Cluster, flags = '') =>
   kvcli(cluster, 'a', 'cluster', 'quorum', ...flags.split(' ').filter((word) => word !== ''));

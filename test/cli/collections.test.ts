@@ -1,12 +1,12 @@
 /** kvcli's commands on keys that hold collections, against real nodes on a virtual network. */
 
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { collectionFromJson } from '../../src/collections/json.js';
-import { connected } from '../client/on-cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { restore } from './restore/rig.js';
-import { kvcli } from './virtual-kvcli.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { collectionFromJson } from '../../src/collections/json.ts';
+import { connected } from '../client/on-cluster.ts';
+import { Cluster } from '../support/cluster.ts';
+import { restore } from './restore/rig.ts';
+import { kvcli } from './virtual-kvcli.ts';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);

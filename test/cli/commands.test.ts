@@ -1,10 +1,10 @@
 import { test } from 'tap';
-import { definite, indefinite } from '../../src/base/errors.js';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli } from './kvcli-run.js';
-import { MemoryOutput } from './memory-output.js';
+import { definite, indefinite } from '../../src/base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli } from './kvcli-run.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 function withKeys(keys: Record<string, string | Uint8Array>): FakeClient {
   const client = new FakeClient(new AutoClock());

@@ -1,11 +1,11 @@
 /** The lines of a prompt or a piped script share one connection's state. */
 import { PassThrough, Readable } from 'node:stream';
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { FakeRedis } from './fake-redis.js';
-import { kvcli as scripted } from './kvcli-run.js';
-import { kvcliWith } from './virtual-kvcli.js';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { FakeRedis } from './fake-redis.ts';
+import { kvcli as scripted } from './kvcli-run.ts';
+import { kvcliWith } from './virtual-kvcli.ts';
 
 const credentials = { clusterSecrets: [Buffer.alloc(32, 's')], passwords: [Buffer.from('root')] };
 const cluster = new Cluster({ nodes: ['a'], credentials });

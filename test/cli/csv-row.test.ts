@@ -2,8 +2,8 @@
 import { deepStrictEqual } from 'node:assert';
 import { parse } from 'csv-parse/sync';
 import t from 'tap';
-import { formatRow } from '../../cli/transfer/csv-row.js';
-import { fc } from '../support/fast-check.js';
+import { formatRow } from '../../cli/transfer/csv-row.ts';
+import { fc } from '../support/fast-check.ts';
 
 t.test('csv-parse reads back any cells', async (t) => {
   const cell = fc.string({ unit: fc.constantFrom(...'aé ",;\t\r\n\\\'') });

@@ -1,7 +1,7 @@
 /** How kvcli chooses its database. */
 import t from 'tap';
-import { FakeRedis } from './fake-redis.js';
-import { kvcli } from './kvcli-run.js';
+import { FakeRedis } from './fake-redis.ts';
+import { kvcli } from './kvcli-run.ts';
 
 t.test('--db overrides the URL, which overrides $QUORAL_DB', async (t) => {
   const env = { QUORAL_DB: '3' };

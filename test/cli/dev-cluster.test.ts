@@ -1,15 +1,15 @@
 import { resolve } from 'node:path';
 import { test } from 'tap';
-import type { ChildExit, ChildListeners, ChildNode } from '../../cli/dev/child-node.js';
-import type { AddResult } from '../../cli/dev/control.js';
-import { type DevOptions, runDevCluster } from '../../cli/dev/dev-cluster.js';
-import { describeExit } from '../../cli/dev/dev-node.js';
-import { readLogLine } from '../../cli/dev/log-line.js';
-import type { FetchStatuses } from '../../cli/dev/replication-wait.js';
-import { shellWord } from '../../cli/text/shell-word.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeProcess } from './fake-process.js';
-import { MemoryOutput } from './memory-output.js';
+import type { ChildExit, ChildListeners, ChildNode } from '../../cli/dev/child-node.ts';
+import type { AddResult } from '../../cli/dev/control.ts';
+import { type DevOptions, runDevCluster } from '../../cli/dev/dev-cluster.ts';
+import { describeExit } from '../../cli/dev/dev-node.ts';
+import { readLogLine } from '../../cli/dev/log-line.ts';
+import type { FetchStatuses } from '../../cli/dev/replication-wait.ts';
+import { shellWord } from '../../cli/text/shell-word.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeProcess } from './fake-process.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 /** A child process as the operating system would have it: it ends only when it is killed or ends by itself. */
 class FakeChild implements ChildNode {

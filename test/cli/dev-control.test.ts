@@ -1,6 +1,6 @@
 /** How `kvcli dev` reaches `kvd dev`, over a real socket. */
 import t from 'tap';
-import { type AddResult, listenForAdd, requestAdd } from '../../cli/dev/control.js';
+import { type AddResult, listenForAdd, requestAdd } from '../../cli/dev/control.ts';
 
 /** Of no cluster: the socket is only named after it. */
 const PORT = 100_000 + process.pid;

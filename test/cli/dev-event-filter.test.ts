@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'tap';
-import { EventFilter, MESSAGES } from '../../cli/dev/event-filter.js';
-import { projectRoot } from '../support/project-root.js';
-import { AutoClock } from './auto-clock.js';
+import { EventFilter, MESSAGES } from '../../cli/dev/event-filter.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { AutoClock } from './auto-clock.ts';
 
 const entry = (level: string, msg: string, fields = {}) => JSON.stringify({ level, msg, ...fields });
 const faulty = (incarnation: number) =>

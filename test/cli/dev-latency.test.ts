@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'tap';
-import { parseLatencyMs } from '../../cli/dev/latency.js';
-import { LIBRARY, OTHER_CLIENT } from '../../cli/dev/proxy/dialler.js';
-import { betweenServers, LinkProxy } from '../../cli/dev/proxy/link-proxy.js';
-import { splitAddress } from '../../src/ports/network.js';
-import { HOST } from '../process/ports.js';
+import { parseLatencyMs } from '../../cli/dev/latency.ts';
+import { LIBRARY, OTHER_CLIENT } from '../../cli/dev/proxy/dialler.ts';
+import { betweenServers, LinkProxy } from '../../cli/dev/proxy/link-proxy.ts';
+import { splitAddress } from '../../src/ports/network.ts';
+import { HOST } from '../process/ports.ts';
 
 test('a latency is a duration within the limit', async (t) => {
   for (const text of ['80', '80ms', ' 80 ms', '80MS', '0.08s', '.08s'])

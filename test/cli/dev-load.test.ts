@@ -1,9 +1,9 @@
 /** The load of `kvd dev --load`, against a fake client on a virtual clock. */
 import { test } from 'tap';
-import { IN_FLIGHT_MAX, type LoadClient, runLoad } from '../../cli/dev/load.js';
-import { nextRequest } from '../../cli/dev/load-mix.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { AutoClock } from './auto-clock.js';
+import { IN_FLIGHT_MAX, type LoadClient, runLoad } from '../../cli/dev/load.ts';
+import { nextRequest } from '../../cli/dev/load-mix.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { AutoClock } from './auto-clock.ts';
 
 interface Conditions {
   readonly seconds: number;

@@ -1,5 +1,5 @@
 import { test } from 'tap';
-import { forwardedArguments } from '../../cli/dev/node-flags.js';
+import { forwardedArguments } from '../../cli/dev/node-flags.ts';
 
 test('values and switches are passed on, but the parent directory is not', async (t) => {
   const args = forwardedArguments(

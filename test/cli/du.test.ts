@@ -1,9 +1,9 @@
 /** `kvcli du` on scripted reports. */
 import t from 'tap';
-import { definite } from '../../src/base/errors.js';
-import type { SpaceReport } from '../../src/wire/requests/space.js';
-import { reportWith } from '../support/space-reports.js';
-import { kvcli } from './kvcli-run.js';
+import { definite } from '../../src/base/errors.ts';
+import type { SpaceReport } from '../../src/wire/requests/space.ts';
+import { reportWith } from '../support/space-reports.ts';
+import { kvcli } from './kvcli-run.ts';
 
 async function du(args: string[], ...reports: SpaceReport[]) {
   const { client } = await kvcli(['--version']);

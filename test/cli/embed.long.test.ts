@@ -4,12 +4,12 @@ import { cpSync, existsSync, readdirSync, rmSync, symlinkSync, writeFileSync } f
 import { connect as dial } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
-import { resolveAccess } from '../../cli/access.js';
-import { prepareSecureFiles } from '../../cli/dev/secure-files.js';
-import { startCluster, startNode } from '../../cli/embed.js';
-import { KvError } from '../../src/client/index.js';
-import { replicationProblems } from '../../src/monitoring/cluster-health.js';
-import { clientOf, closedWith, refusingAddress, scratchDirectory } from '../support/embedded.js';
+import { resolveAccess } from '../../cli/access.ts';
+import { prepareSecureFiles } from '../../cli/dev/secure-files.ts';
+import { startCluster, startNode } from '../../cli/embed.ts';
+import { KvError } from '../../src/client/index.ts';
+import { replicationProblems } from '../../src/monitoring/cluster-health.ts';
+import { clientOf, closedWith, refusingAddress, scratchDirectory } from '../support/embedded.ts';
 
 t.test('two clusters start at once, fully replicated, and are independent', async (t) => {
   const [a, b] = await Promise.all([

@@ -2,16 +2,16 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { planCluster, planNode } from '../../cli/embed/options.js';
+import { planCluster, planNode } from '../../cli/embed/options.ts';
 import {
   type ClusterOptions,
   type LogEntry,
   type NodeOptions,
   startCluster,
   startNode,
-} from '../../cli/embed.js';
-import { resolveNodeOptions } from '../../cli/node/node-options.js';
-import { clientOf, closedWith, scratchDirectory } from '../support/embedded.js';
+} from '../../cli/embed.ts';
+import { resolveNodeOptions } from '../../cli/node/node-options.ts';
+import { clientOf, closedWith, scratchDirectory } from '../support/embedded.ts';
 
 t.test('the defaults are those of kvd, with the documented exceptions', async (t) => {
   const kvd = resolveNodeOptions({ commandLine: { name: 'n1' }, environment: {} });

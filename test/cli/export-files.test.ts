@@ -2,12 +2,12 @@
 import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { test } from 'tap';
-import { definite, indefinite, type KvError } from '../../src/base/errors.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../src/base/limits.js';
-import { ScanEntry, scanPages } from '../../src/client/scan.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli } from './kvcli-run.js';
+import { definite, indefinite, type KvError } from '../../src/base/errors.ts';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../src/base/limits.ts';
+import { ScanEntry, scanPages } from '../../src/client/scan.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli } from './kvcli-run.ts';
 
 const JSONL = '{"key":"a","value":"1"}\n';
 const CSV = '\ufeffkey,value,expiresAt,keyBase64,valueBase64\r\na,1,,,\r\n';

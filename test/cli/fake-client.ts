@@ -13,22 +13,22 @@ import type {
   RunningBackup,
   ScanEntry,
   TypedValue,
-} from '../../cli/client.js';
-import type { EventsReport } from '../../src/base/cluster-event.js';
-import { definite, type KvError, wrongType } from '../../src/base/errors.js';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import type { TopReport } from '../../src/base/load-report.js';
-import type { Entry, ScanOptions, SetOptions } from '../../src/client/index.js';
-import type { OwnersView, RepairView, StatusView } from '../../src/client/requests/views.js';
+} from '../../cli/client.ts';
+import type { EventsReport } from '../../src/base/cluster-event.ts';
+import { definite, type KvError, wrongType } from '../../src/base/errors.ts';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import type { TopReport } from '../../src/base/load-report.ts';
+import type { Entry, ScanOptions, SetOptions } from '../../src/client/index.ts';
+import type { OwnersView, RepairView, StatusView } from '../../src/client/requests/views.ts';
 import {
   type Collection,
   encodeValue,
   isCollection,
   type Value,
   type ValueType,
-} from '../../src/collections/collection.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Version } from '../../src/version/version.js';
+} from '../../src/collections/collection.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Version } from '../../src/version/version.ts';
 
 /** What the next attempt to write meets: nothing, or an error, after it was applied or not. */
 export type Fault = { readonly error: KvError; readonly isApplied: boolean } | undefined;

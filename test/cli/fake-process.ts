@@ -1,6 +1,6 @@
 /** The signals, the exit and the parent of a process, for programs that are tested inside of another one. */
 import { EventEmitter } from 'node:events';
-import type { NodeProcess } from '../../cli/node/run-node.js';
+import type { NodeProcess } from '../../cli/node/run-node.ts';
 
 export class FakeProcess implements NodeProcess {
   readonly exits: number[] = [];

@@ -2,8 +2,8 @@
  * Nodes that speak the Redis protocol as a script says, behind the network port. Replies come in small pieces, and at once:
  * before any timer of an AutoClock.
  */
-import type { Connection, ConnectionHandler, Listener, Network } from '../../src/ports/network.js';
-import { readReplies } from '../wire/resp/reply-reader.js';
+import type { Connection, ConnectionHandler, Listener, Network } from '../../src/ports/network.ts';
+import { readReplies } from '../wire/resp/reply-reader.ts';
 
 /**
  * The bytes of the answer to one command, in latin1: '' for none. `null` ends the connection.

@@ -1,11 +1,11 @@
 /** What scripts wait for, what members do now, and rows as CSV. */
 import { test } from 'tap';
-import { definite } from '../../src/base/errors.js';
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli } from './kvcli-run.js';
-import { MemoryOutput } from './memory-output.js';
+import { definite } from '../../src/base/errors.ts';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli } from './kvcli-run.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 const address = (n: number) => `127.0.0.1:${7399 + n}`;
 

@@ -1,10 +1,10 @@
 /** `kvcli import` refuses dumps of other stores whose keys or values are not what they seem, and says what to do. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { test } from 'tap';
-import { parseRecord } from '../../cli/transfer/record-line.js';
-import { typeOf } from '../../src/collections/collection.js';
-import { skip } from '../support/skip.js';
-import { kvcli } from './kvcli-run.js';
+import { parseRecord } from '../../cli/transfer/record-line.ts';
+import { typeOf } from '../../src/collections/collection.ts';
+import { skip } from '../support/skip.ts';
+import { kvcli } from './kvcli-run.ts';
 
 async function imported(input: string) {
   const { client, output, exitCode } = await kvcli(['import', '-'], { input });

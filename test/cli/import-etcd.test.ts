@@ -1,7 +1,7 @@
 /** `kvcli import` of dumps of etcd. The samples are output of etcd 3.4. */
 import { gzipSync } from 'node:zlib';
 import { test } from 'tap';
-import { kvcli, type RunOptions } from './kvcli-run.js';
+import { kvcli, type RunOptions } from './kvcli-run.ts';
 
 const HEADER =
   '"header":{"cluster_id":7801232528081817440,"member_id":13458989633860879742,"revision":5,"raft_term":2}';

@@ -11,12 +11,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { test } from 'tap';
-import { backoffMs } from '../../cli/transfer/retry.js';
-import { definite, indefinite } from '../../src/base/errors.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli } from './kvcli-run.js';
-import { MemoryOutput } from './memory-output.js';
+import { backoffMs } from '../../cli/transfer/retry.ts';
+import { definite, indefinite } from '../../src/base/errors.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli } from './kvcli-run.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 const LATER = Date.UTC(2031, 0, 1);
 

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { test } from 'tap';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli, type RunResult } from './kvcli-run.js';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli, type RunResult } from './kvcli-run.ts';
 
 const ADA = { 'user:7': 'Ada' };
 const BOTH = { ...ADA, 'user:8': 'Zoë' };

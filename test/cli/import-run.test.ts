@@ -1,11 +1,11 @@
 /** What an import keeps of a file while it reads it. */
 import t from 'tap';
-import { ImportRun } from '../../cli/commands/import-run.js';
-import type { Session } from '../../cli/session.js';
-import type { AtomicFile } from '../../cli/transfer/files.js';
-import { MalformedLine } from '../../cli/transfer/malformed-line.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { MemoryOutput } from './memory-output.js';
+import { ImportRun } from '../../cli/commands/import-run.ts';
+import type { Session } from '../../cli/session.ts';
+import type { AtomicFile } from '../../cli/transfer/files.ts';
+import { MalformedLine } from '../../cli/transfer/malformed-line.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 const LINES = 200;
 const LINE_BYTES = 1024 * 1024;

@@ -1,6 +1,6 @@
 /** How `kvcli import` reads quotes, padding, extra columns and dates. Nothing may be stored differently in silence. */
 import { test } from 'tap';
-import { kvcli } from './kvcli-run.js';
+import { kvcli } from './kvcli-run.ts';
 
 type Case = [what: string, input: string | Uint8Array, stored: object, notes?: RegExp[], ...args: string[]];
 

@@ -2,10 +2,10 @@
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
-import { EXPORT_FORMATS, WRITERS } from '../../cli/transfer/export-format.js';
-import { readItems } from '../../cli/transfer/input/read-items.js';
-import { MalformedLine } from '../../cli/transfer/malformed-line.js';
-import { kvcli } from './kvcli-run.js';
+import { EXPORT_FORMATS, WRITERS } from '../../cli/transfer/export-format.ts';
+import { readItems } from '../../cli/transfer/input/read-items.ts';
+import { MalformedLine } from '../../cli/transfer/malformed-line.ts';
+import { kvcli } from './kvcli-run.ts';
 
 const RECORDS = [
   { key: Buffer.from('a'), value: Buffer.from('1234'), expiresAtMs: Date.UTC(2040, 0) },

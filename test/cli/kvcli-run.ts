@@ -1,11 +1,11 @@
 /** Runs kvcli against a fake cluster, as the shell would. */
 import { PassThrough, Readable } from 'node:stream';
-import { runKvcli, type World } from '../../cli/kvcli-main.js';
-import type { Network } from '../../src/ports/network.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { FakeRedis } from './fake-redis.js';
-import { MemoryOutput } from './memory-output.js';
+import { runKvcli, type World } from '../../cli/kvcli-main.ts';
+import type { Network } from '../../src/ports/network.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { FakeRedis } from './fake-redis.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 export interface RunOptions {
   readonly client?: FakeClient;

@@ -1,10 +1,10 @@
 import { test } from 'tap';
-import { runKvd } from '../../cli/kvd-main.js';
-import type { NodeOptions, RunningNode, Serve } from '../../cli/node/server.js';
-import { definite } from '../../src/base/errors.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeProcess } from './fake-process.js';
-import { MemoryOutput } from './memory-output.js';
+import { runKvd } from '../../cli/kvd-main.ts';
+import type { NodeOptions, RunningNode, Serve } from '../../cli/node/server.ts';
+import { definite } from '../../src/base/errors.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeProcess } from './fake-process.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 /** A node that runs until it is told otherwise. */
 class FakeNode implements RunningNode {

@@ -1,8 +1,8 @@
 import t from 'tap';
-import type { OnBytes } from '../../cli/output/large-values.js';
-import type { Output } from '../../cli/output/output.js';
-import { startProgress } from '../../cli/output/progress.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import type { OnBytes } from '../../cli/output/large-values.ts';
+import type { Output } from '../../cli/output/output.ts';
+import { startProgress } from '../../cli/output/progress.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,16 +1,16 @@
 /** Writes of an import that reach their node long after kvcli has given up on them. */
 import { Readable } from 'node:stream';
 import t from 'tap';
-import type { Session } from '../../cli/session.js';
-import { ClusterStore, DEFAULT_LIMITS } from '../../cli/transfer/migration/cluster-store.js';
-import { assert } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { openClient } from '../../src/client/kv-client.js';
-import { collectionOf } from '../../src/client/requests/given-collection.js';
-import type { Value } from '../../src/collections/collection.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { Cluster } from '../support/cluster.js';
-import { kvcli } from './migration/rig.js';
+import type { Session } from '../../cli/session.ts';
+import { ClusterStore, DEFAULT_LIMITS } from '../../cli/transfer/migration/cluster-store.ts';
+import { assert } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { openClient } from '../../src/client/kv-client.ts';
+import { collectionOf } from '../../src/client/requests/given-collection.ts';
+import type { Value } from '../../src/collections/collection.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { Cluster } from '../support/cluster.ts';
+import { kvcli } from './migration/rig.ts';
 
 const cluster = await Cluster.formed();
 const { clock, network } = cluster;

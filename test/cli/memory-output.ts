@@ -1,7 +1,7 @@
 /** An output that keeps what is written, for a terminal or not. */
-import { colour } from '../../cli/output/colour.js';
-import { type Output, OutputClosed } from '../../cli/output/output.js';
-import { filterOutput } from '../../cli/output/terminal-filter.js';
+import { colour } from '../../cli/output/colour.ts';
+import { type Output, OutputClosed } from '../../cli/output/output.ts';
+import { filterOutput } from '../../cli/output/terminal-filter.ts';
 
 export class MemoryOutput implements Output {
   readonly isTerminal: boolean;

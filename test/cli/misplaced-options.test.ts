@@ -1,9 +1,9 @@
 /** Options of kvcli after a Redis command, where they would be sent to the node as data. */
 import { PassThrough } from 'node:stream';
 import { test } from 'tap';
-import { buildProgram } from '../../cli/kvcli-program.js';
-import { FakeRedis } from './fake-redis.js';
-import { kvcli, type RunOptions } from './kvcli-run.js';
+import { buildProgram } from '../../cli/kvcli-program.ts';
+import { FakeRedis } from './fake-redis.ts';
+import { kvcli, type RunOptions } from './kvcli-run.ts';
 
 const keyboard = (typed = '') => Object.assign(new PassThrough().end(typed), { isTTY: true });
 const terminal = (typed?: string) => ({ isTerminal: true, stream: keyboard(typed) });

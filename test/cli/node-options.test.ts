@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { test } from 'tap';
-import { readConfigFile } from '../../cli/node/config-file.js';
-import { type OptionSources, resolveNodeOptions } from '../../cli/node/node-options.js';
-import { OPTION_SPECS, type OptionKey } from '../../src/options/table.js';
+import { readConfigFile } from '../../cli/node/config-file.ts';
+import { type OptionSources, resolveNodeOptions } from '../../cli/node/node-options.ts';
+import { OPTION_SPECS, type OptionKey } from '../../src/options/table.ts';
 
 function resolve(sources: Partial<OptionSources> & { content?: unknown }) {
   const { content, commandLine = {}, environment = {} } = sources;

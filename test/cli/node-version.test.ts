@@ -1,5 +1,5 @@
 import t from 'tap';
-import { isSupported } from '../../cli/node-version.js';
+import { isSupported } from '../../cli/node-version.ts';
 
 t.test('unsupported Node.js versions are refused', async (t) => {
   for (const version of ['26.0.0', '26.15.1', '27.1.0', '100.0.0']) t.ok(isSupported(version), version);

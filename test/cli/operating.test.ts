@@ -1,9 +1,9 @@
 /** The operator's commands against real nodes, on a virtual clock: what kvcli shows is what is so. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { longTest } from '../support/long-test.js';
-import { kvcli } from './virtual-kvcli.js';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { longTest } from '../support/long-test.ts';
+import { kvcli } from './virtual-kvcli.ts';
 
 const keysOf = (howMany: number) => Array.from({ length: howMany }, (_, i) => `key-${i}`);
 

@@ -1,10 +1,10 @@
 /** What an operator does: watching the members, repairs, log levels. */
 import { test } from 'tap';
-import { definite } from '../../src/base/errors.js';
-import type { RepairView, StatusView } from '../../src/client/requests/views.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli } from './kvcli-run.js';
+import { definite } from '../../src/base/errors.ts';
+import type { RepairView, StatusView } from '../../src/client/requests/views.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli } from './kvcli-run.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const addressOf = (name: string) => `127.0.0.1:740${Number(name.slice(1)) - 1}`;

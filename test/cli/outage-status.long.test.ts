@@ -1,8 +1,8 @@
 /** What kvcli and a refused write say during a long outage, on virtual nodes. */
 import t from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import { Cluster } from '../support/cluster.js';
-import { interruptible, kvcli } from './virtual-kvcli.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { Cluster } from '../support/cluster.ts';
+import { interruptible, kvcli } from './virtual-kvcli.ts';
 
 const MIB = 1024 * 1024;
 

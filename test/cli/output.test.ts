@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { StreamOutput } from '../../cli/output/output.js';
-import { projectRoot } from '../support/project-root.js';
-import { skip } from '../support/skip.js';
+import { StreamOutput } from '../../cli/output/output.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { skip } from '../support/skip.ts';
 
 const KVCLI = join(projectRoot(), 'dist/cli/kvcli.js');
 

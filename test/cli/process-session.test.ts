@@ -4,12 +4,12 @@ import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
-import { ProcessSession } from '../../cli/lock/process-session.js';
-import { psTable, systemTable } from '../../cli/lock/process-table.js';
-import { shellWord } from '../../cli/text/shell-word.js';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { skip } from '../support/skip.js';
-import { AutoClock } from './auto-clock.js';
+import { ProcessSession } from '../../cli/lock/process-session.ts';
+import { psTable, systemTable } from '../../cli/lock/process-table.ts';
+import { shellWord } from '../../cli/text/shell-word.ts';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { skip } from '../support/skip.ts';
+import { AutoClock } from './auto-clock.ts';
 
 const clock = new SystemClock();
 /** Job control gives the child another process group. It ignores SIGTERM, and outlives its parent. */

@@ -1,6 +1,6 @@
 import { realpathSync } from 'node:fs';
 import { test } from 'tap';
-import { programsIn } from '../../cli/dev/programs.js';
+import { programsIn } from '../../cli/dev/programs.ts';
 
 test('kvcli is called by its name where a shell finds this one, else by its path', async (t) => {
   const dir = realpathSync(

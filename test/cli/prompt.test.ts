@@ -1,19 +1,19 @@
 import { readFileSync, statSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { test } from 'tap';
-import { buildProgram } from '../../cli/kvcli-program.js';
-import { complete, type Grammar } from '../../cli/prompt/completer.js';
-import { grammarOf } from '../../cli/prompt/grammar.js';
-import { HISTORY_LINES_MAX, History } from '../../cli/prompt/history.js';
-import { completePath } from '../../cli/prompt/path-completion.js';
-import { runPrompt } from '../../cli/prompt/prompt.js';
-import { tokenize } from '../../cli/prompt/tokenizer.js';
-import { namesTree, redisCommands } from '../../cli/redis/command-docs.js';
-import { DONE, type ExitCode, FAILED } from '../../cli/session.js';
-import { definite } from '../../src/base/errors.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli } from './kvcli-run.js';
+import { buildProgram } from '../../cli/kvcli-program.ts';
+import { complete, type Grammar } from '../../cli/prompt/completer.ts';
+import { grammarOf } from '../../cli/prompt/grammar.ts';
+import { HISTORY_LINES_MAX, History } from '../../cli/prompt/history.ts';
+import { completePath } from '../../cli/prompt/path-completion.ts';
+import { runPrompt } from '../../cli/prompt/prompt.ts';
+import { tokenize } from '../../cli/prompt/tokenizer.ts';
+import { namesTree, redisCommands } from '../../cli/redis/command-docs.ts';
+import { DONE, type ExitCode, FAILED } from '../../cli/session.ts';
+import { definite } from '../../src/base/errors.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli } from './kvcli-run.ts';
 
 test('a line is split as a shell splits it', async (t) => {
   const cases: [string, string[], string?][] = [

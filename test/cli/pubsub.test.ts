@@ -1,9 +1,9 @@
 /** `kvcli redis SUBSCRIBE`, and the channels of `kvcli user add`. */
 import t from 'tap';
-import { type Role, roleOf, rulesOf } from '../../cli/commands/user-roles.js';
-import { FakeRedis } from './fake-redis.js';
-import { kvcli } from './kvcli-run.js';
-import { MemoryOutput } from './memory-output.js';
+import { type Role, roleOf, rulesOf } from '../../cli/commands/user-roles.ts';
+import { FakeRedis } from './fake-redis.ts';
+import { kvcli } from './kvcli-run.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 const stream = (sigil: string) =>
   `${sigil}3\r\n+subscribe\r\n+c\r\n:1\r\n${sigil}3\r\n+message\r\n+c\r\n+hello\r\n`;

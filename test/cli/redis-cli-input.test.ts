@@ -1,9 +1,9 @@
 /** Input in the style of other tools, and binary data. */
 import { test } from 'tap';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { FakeRedis } from './fake-redis.js';
-import { kvcli } from './kvcli-run.js';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { FakeRedis } from './fake-redis.ts';
+import { kvcli } from './kvcli-run.ts';
 
 test('commands in upper case are kvcli’s own, and those that only Redis has go to it', async (t) => {
   const cases: [args: string[], asked: string[] | undefined, answer?: string][] = [

@@ -1,12 +1,12 @@
 /** `kvcli redis FLUSHALL` waits for as long as its node responds. */
 import t, { type Test } from 'tap';
-import { pause } from '../../src/ports/pause.js';
-import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
-import { listerOn, numberedKeys } from '../replication/listing/rig.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { interruptible, kvcli } from './virtual-kvcli.js';
+import { pause } from '../../src/ports/pause.ts';
+import { ClusterReads } from '../../src/service/cluster/cluster-reads.ts';
+import { listerOn, numberedKeys } from '../replication/listing/rig.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { interruptible, kvcli } from './virtual-kvcli.ts';
 
 const SLOW_MS = 40_000;
 

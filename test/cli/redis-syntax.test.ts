@@ -1,10 +1,10 @@
 /** How commands of Redis are written, from their entries in the table. */
 import t from 'tap';
-import { hintOf, namesText, redisCommands } from '../../cli/redis/command-docs.js';
-import { syntaxOf } from '../../cli/redis/syntax.js';
-import type { KnownCommand } from '../../src/gateway/redis/catalog/command.js';
-import { compileCommands } from '../../src/gateway/redis/catalog/compile.js';
-import type { ArgumentDoc } from '../../src/ops/syntax.js';
+import { hintOf, namesText, redisCommands } from '../../cli/redis/command-docs.ts';
+import { syntaxOf } from '../../cli/redis/syntax.ts';
+import type { KnownCommand } from '../../src/gateway/redis/catalog/command.ts';
+import { compileCommands } from '../../src/gateway/redis/catalog/compile.ts';
+import type { ArgumentDoc } from '../../src/ops/syntax.ts';
 
 /** A command with only the fields that matter here. */
 function command(name: string, parts: Partial<KnownCommand> = {}): KnownCommand {

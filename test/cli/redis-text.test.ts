@@ -1,7 +1,7 @@
 /** Replies as they are shown: at a terminal, redirected, and as JSON. */
 import t from 'tap';
-import { replyBytes, replyJson, replyText } from '../../cli/redis/reply-text.js';
-import { type Reply, ReplyReader } from '../../src/wire/resp/reply-reader.js';
+import { replyBytes, replyJson, replyText } from '../../cli/redis/reply-text.ts';
+import { type Reply, ReplyReader } from '../../src/wire/resp/reply-reader.ts';
 
 const reply = (text: string): Reply => new ReplyReader().read(Buffer.from(text, 'latin1'))[0]!;
 const bulk = (text: string) => {

@@ -1,9 +1,9 @@
 /** `kvcli redis`: what is sent, what is shown, and how it ends. */
 import t from 'tap';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { FakeRedis, type Script } from './fake-redis.js';
-import { kvcli, type RunOptions } from './kvcli-run.js';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { FakeRedis, type Script } from './fake-redis.ts';
+import { kvcli, type RunOptions } from './kvcli-run.ts';
 
 /** One run against nodes that answer as the script says. */
 async function run(

@@ -2,8 +2,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'tap';
-import { History } from '../../cli/prompt/history.js';
-import { kvcli } from './kvcli-run.js';
+import { History } from '../../cli/prompt/history.ts';
+import { kvcli } from './kvcli-run.ts';
 
 test('the history file omits lines that may hold a password', async (t) => {
   const secret = [

@@ -1,14 +1,14 @@
 /** What the views make of a status: little while all is well, and a line for whatever is not. */
 import { test } from 'tap';
-import { colour } from '../../cli/output/colour.js';
-import { heightOf, Repaint } from '../../cli/output/repaint.js';
-import { renderStatus } from '../../cli/output/status-view.js';
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import { type ReportedMember, readStatus } from '../../src/base/node-status.js';
-import { conditionsOf } from '../../src/monitoring/conditions/conditions.js';
-import type { NodeReport } from '../../src/monitoring/status-fields.js';
-import { conditionTexts } from '../monitoring/condition-texts.js';
-import { MemoryOutput } from './memory-output.js';
+import { colour } from '../../cli/output/colour.ts';
+import { heightOf, Repaint } from '../../cli/output/repaint.ts';
+import { renderStatus } from '../../cli/output/status-view.ts';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { type ReportedMember, readStatus } from '../../src/base/node-status.ts';
+import { conditionsOf } from '../../src/monitoring/conditions/conditions.ts';
+import type { NodeReport } from '../../src/monitoring/status-fields.ts';
+import { conditionTexts } from '../monitoring/condition-texts.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 const NOW = Date.UTC(2030, 0, 1);
 const PLAIN = colour(false);

@@ -1,7 +1,7 @@
 import { test } from 'tap';
-import { hostsFrom } from '../../cli/hosts.js';
-import { wantsColour } from '../../cli/output/colour.js';
-import { pace } from '../../cli/output/progress.js';
+import { hostsFrom } from '../../cli/hosts.ts';
+import { wantsColour } from '../../cli/output/colour.ts';
+import { pace } from '../../cli/output/progress.ts';
 import {
   decodeArgument,
   fromBase64,
@@ -11,12 +11,12 @@ import {
   showBytes,
   textOf,
   utf8Of,
-} from '../../cli/text/byte-encoding.js';
-import { parseDurationMs } from '../../cli/text/duration.js';
-import { UsageError } from '../../cli/usage-error.js';
-import { formatDuration } from '../../src/base/duration.js';
-import { formatBytes, formatCount, formatShare, plural } from '../../src/base/quantity.js';
-import { fc } from '../support/fast-check.js';
+} from '../../cli/text/byte-encoding.ts';
+import { parseDurationMs } from '../../cli/text/duration.ts';
+import { UsageError } from '../../cli/usage-error.ts';
+import { formatDuration } from '../../src/base/duration.ts';
+import { formatBytes, formatCount, formatShare, plural } from '../../src/base/quantity.ts';
+import { fc } from '../support/fast-check.ts';
 
 test('a duration has a unit, or the default unit of its option', async (t) => {
   const cases: [string, 'ms' | 's', number][] = [

@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { kvcli } from './kvcli-run.js';
+import { kvcli } from './kvcli-run.ts';
 
 t.test('it writes an authority, a certificate for the hosts, and a private key', async (t) => {
   const directory = join(t.testdir(), 'new/tls');

@@ -1,9 +1,9 @@
 /** `kvcli top --by`: its options and its output. */
 import t from 'tap';
-import type { TopReport } from '../../src/base/load-report.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli } from './kvcli-run.js';
+import type { TopReport } from '../../src/base/load-report.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli } from './kvcli-run.ts';
 
 const WHO = { client: '10.0.0.7:5000', clientName: 'billing', user: 'app', node: 'n2' };
 const FIGURES = { requestsPerSecond: 470, share: 0.5, timeShare: 0.25, meanMs: 1.5, maxMs: 30 };

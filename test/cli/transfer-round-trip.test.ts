@@ -2,11 +2,11 @@
 import { deepStrictEqual } from 'node:assert';
 import { gzipSync } from 'node:zlib';
 import { test } from 'tap';
-import { fc } from '../support/fast-check.js';
-import { inLong } from '../support/long.js';
-import { AutoClock } from './auto-clock.js';
-import { FakeClient } from './fake-client.js';
-import { kvcli } from './kvcli-run.js';
+import { fc } from '../support/fast-check.ts';
+import { inLong } from '../support/long.ts';
+import { AutoClock } from './auto-clock.ts';
+import { FakeClient } from './fake-client.ts';
+import { kvcli } from './kvcli-run.ts';
 
 const SPECIAL = [...'"\',;|\t\r\n \0\\/_(=+-@#{[\u00a0\u2028\ufeffà', '\r\n', '""', 'key', 'value'];
 const text = (minLength: number) =>

@@ -1,10 +1,10 @@
 import { test } from 'tap';
-import { InFlight } from '../../cli/transfer/in-flight.js';
-import { type Line, readLines } from '../../cli/transfer/line-reader.js';
-import { formatRecord, parseRecord } from '../../cli/transfer/record-line.js';
-import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { encodeValue } from '../../src/collections/collection.js';
-import { fc } from '../support/fast-check.js';
+import { InFlight } from '../../cli/transfer/in-flight.ts';
+import { type Line, readLines } from '../../cli/transfer/line-reader.ts';
+import { formatRecord, parseRecord } from '../../cli/transfer/record-line.ts';
+import { EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { encodeValue } from '../../src/collections/collection.ts';
+import { fc } from '../support/fast-check.ts';
 
 test('any record round-trips through a line', async () => {
   const bytes = (minLength: number) =>

@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { variableWarnings } from '../../cli/variables.js';
-import { OPTION_SPECS } from '../../src/options/table.js';
-import { projectRoot } from '../support/project-root.js';
-import { kvcli } from './kvcli-run.js';
+import { variableWarnings } from '../../cli/variables.ts';
+import { OPTION_SPECS } from '../../src/options/table.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { kvcli } from './kvcli-run.ts';
 
 const warningsOf = (...names: string[]) =>
   variableWarnings('kvd', Object.fromEntries(names.map((name) => [name, 'secret'])));

@@ -1,11 +1,11 @@
 /** Runs kvcli against real nodes on a virtual network. */
 import { PassThrough, Readable } from 'node:stream';
-import { runKvcli, type World } from '../../cli/kvcli-main.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type KvClient, openClient } from '../../src/client/kv-client.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import type { Cluster } from '../support/cluster.js';
-import { MemoryOutput } from './memory-output.js';
+import { runKvcli, type World } from '../../cli/kvcli-main.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type KvClient, openClient } from '../../src/client/kv-client.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { MemoryOutput } from './memory-output.ts';
 
 /** One run of kvcli on the virtual network. */
 export function kvcli(cluster: Cluster, host: string, ...args: string[]) {

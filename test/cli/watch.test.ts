@@ -1,9 +1,9 @@
 /** `kvcli watch`, against a node on a virtual network. */
 import t from 'tap';
-import { runPipedLines } from '../../cli/prompt/piped-lines.js';
-import { connected } from '../client/on-cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { interruptible, kvcli } from './virtual-kvcli.js';
+import { runPipedLines } from '../../cli/prompt/piped-lines.ts';
+import { connected } from '../client/on-cluster.ts';
+import { Cluster } from '../support/cluster.ts';
+import { interruptible, kvcli } from './virtual-kvcli.ts';
 
 const cluster = await Cluster.formed({ nodes: ['a'] });
 const kv = await connected(cluster);

@@ -1,11 +1,11 @@
 /** The forms of arguments that the library takes or refuses, on real nodes that run on a virtual clock. */
 import { inspect } from 'node:util';
 import t from 'tap';
-import { KvError } from '../../src/base/errors.js';
-import { Cluster } from '../support/cluster.js';
-import { inLong } from '../support/long.js';
-import { methodNames } from './method-names.js';
-import { connected, outcome } from './on-cluster.js';
+import { KvError } from '../../src/base/errors.ts';
+import { Cluster } from '../support/cluster.ts';
+import { inLong } from '../support/long.ts';
+import { methodNames } from './method-names.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const cluster = await Cluster.formed({ nodes: ['a'] });
 const kv = await connected(cluster);

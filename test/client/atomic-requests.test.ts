@@ -1,10 +1,10 @@
 /** What atomic operations of the library look like on the wire, and which of them are sent again. */
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { requestIdSchema } from '../../src/wire/request-id.js';
-import { parse } from '../../src/wire/schema.js';
-import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { requestIdSchema } from '../../src/wire/request-id.ts';
+import { parse } from '../../src/wire/schema.ts';
+import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.ts';
 
 const version = { time: 2 ** 52 + 5, node: 0xfffffffe };
 const onWire = [version.time, version.node];

@@ -1,9 +1,9 @@
 /** Atomic operations of the library, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { Cluster } from '../support/cluster.js';
-import { connected, outcome } from './on-cluster.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 t.test('increment returns a number, and needs a bigint beyond the safe range', async (t) => {
   const cluster = await Cluster.formed();

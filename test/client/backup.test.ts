@@ -1,8 +1,8 @@
 /** The requests of a backup: they all go to the node that began it. */
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { decodeBody } from '../../src/wire/body.js';
-import { ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { decodeBody } from '../../src/wire/body.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 const CUT = { clusterId: 'c1', takenAtMs: 1_800_000_000_000, versionTime: 2 ** 50, pauseMs: 1.5 };
 const PAGE = { records: Uint8Array.of(1), cursor: Uint8Array.of(0, 7), progress: 0.5 };

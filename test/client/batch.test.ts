@@ -1,8 +1,8 @@
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { type KeyFailure, KvBatchError } from '../../src/client/batch.js';
-import { GET, SCAN, SET } from '../../src/wire/message-type.js';
-import { bodyOf, type Received, ScriptedCluster, text } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { type KeyFailure, KvBatchError } from '../../src/client/batch.ts';
+import { GET, SCAN, SET } from '../../src/wire/message-type.ts';
+import { bodyOf, type Received, ScriptedCluster, text } from './scripted-cluster.ts';
 
 const names = (failures: readonly KeyFailure[]) =>
   failures.map(({ key, error }) => `${text(key)} ${error.code}`);

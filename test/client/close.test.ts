@@ -1,6 +1,6 @@
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { type Received, ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { type Received, ScriptedCluster } from './scripted-cluster.ts';
 
 async function holding(options = {}) {
   const cluster = new ScriptedCluster();

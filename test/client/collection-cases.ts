@@ -1,6 +1,6 @@
 /** Calls of every method on collections, with their exact result types, results and effects. */
-import type { CollectionMethods } from '../../src/client/collections/collection-methods.js';
-import type { KvClient, Transaction } from '../../src/client/index.js';
+import type { CollectionMethods } from '../../src/client/collections/collection-methods.ts';
+import type { KvClient, Transaction } from '../../src/client/index.ts';
 
 export type MethodName = keyof CollectionMethods<object, object>;
 export type Methods = Pick<Transaction, MethodName>;

@@ -1,9 +1,9 @@
 /** Unusual and invalid arguments of the methods on collections, alone and in a transaction. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import type { Methods } from './collection-cases.js';
-import { connected, outcome } from './on-cluster.js';
+import { Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import type { Methods } from './collection-cases.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 type Calls = (c: Methods) => Promise<unknown>;
 

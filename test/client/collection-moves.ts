@@ -1,6 +1,6 @@
 /** A workload of transactions that move elements between collections of all types. */
 import type { Test } from 'tap';
-import type { KvClient, Transaction } from '../../src/client/index.js';
+import type { KvClient, Transaction } from '../../src/client/index.ts';
 
 const ELEMENTS = [...'abcdefghijkl'];
 

@@ -1,13 +1,13 @@
 /** The library's hash operations and `command`, on real nodes on a virtual clock. */
 
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import type { CommandArgument, CommandArguments } from '../../src/client/index.js';
-import { READ_COMMANDS, SEVERAL_KEYS } from '../../src/client/requests/command-table.js';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
-import type { Connection, Network } from '../../src/ports/network.js';
-import { Cluster } from '../support/cluster.js';
-import { connected, outcome } from './on-cluster.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import type { CommandArgument, CommandArguments } from '../../src/client/index.ts';
+import { READ_COMMANDS, SEVERAL_KEYS } from '../../src/client/requests/command-table.ts';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
+import type { Connection, Network } from '../../src/ports/network.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);

@@ -1,10 +1,10 @@
 /** Address lists, `await using` and the warning for an expiry in seconds, on real nodes on a virtual clock. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type KvClient, openClient } from '../../src/client/kv-client.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { Cluster } from '../support/cluster.js';
-import { outcome } from './on-cluster.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type KvClient, openClient } from '../../src/client/kv-client.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { Cluster } from '../support/cluster.ts';
+import { outcome } from './on-cluster.ts';
 
 const cluster = await Cluster.formed();
 const hasher = await loadKeyHasher();

@@ -1,15 +1,15 @@
 /** Databases 1 to 15 in the client library, on real nodes with a virtual clock. */
 
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { storedKey } from '../../src/base/databases.js';
-import type { KvBatchError } from '../../src/client/batch.js';
-import type { KvClient } from '../../src/client/kv-client.js';
-import type { ScanOptions } from '../../src/client/options/options.js';
-import { resolveTarget } from '../../src/client/options/target.js';
-import { Cluster } from '../support/cluster.js';
-import { connected, outcome } from './on-cluster.js';
-import { ScriptedCluster } from './scripted-cluster.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { storedKey } from '../../src/base/databases.ts';
+import type { KvBatchError } from '../../src/client/batch.ts';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import type { ScanOptions } from '../../src/client/options/options.ts';
+import { resolveTarget } from '../../src/client/options/target.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected, outcome } from './on-cluster.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 async function listed(kv: KvClient, options: ScanOptions = {}): Promise<string[]> {
   const found: string[] = [];

@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { GET, SET } from '../../src/wire/message-type.js';
-import { ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { GET, SET } from '../../src/wire/message-type.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 const hold = (): boolean => true;
 

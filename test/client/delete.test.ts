@@ -1,9 +1,9 @@
 /** What `delete` reports when the replicas of a key differ, or other calls overlap it, on a virtual cluster. */
 import t from 'tap';
-import type { KvClient } from '../../src/client/kv-client.js';
-import { mayDeleteExactly } from '../../src/service/execution/exact-delete.js';
-import { Cluster } from '../support/cluster.js';
-import { connected } from './on-cluster.js';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import { mayDeleteExactly } from '../../src/service/execution/exact-delete.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected } from './on-cluster.ts';
 
 type Write = (kv: KvClient) => Promise<unknown>;
 

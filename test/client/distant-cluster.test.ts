@@ -1,9 +1,9 @@
 /** The library's waits in a cluster whose members are far apart. */
 import t from 'tap';
-import { defaultTimeoutMs } from '../../src/base/limits.js';
-import { Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { connected, outcome } from './on-cluster.js';
+import { defaultTimeoutMs } from '../../src/base/limits.ts';
+import { Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const ROUND_TRIP_MS = 300;
 const LAN_DELAY_MS = [1, 1] as const;

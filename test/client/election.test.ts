@@ -1,7 +1,7 @@
 /** Elections and self-renewing locks, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { Tenure } from '../../src/client/leases/tenure.js';
-import { endOf, leaseRig, TTL_MS } from './lease-rig.js';
+import { Tenure } from '../../src/client/leases/tenure.ts';
+import { endOf, leaseRig, TTL_MS } from './lease-rig.ts';
 
 const OPTIONS = { ttlMs: TTL_MS };
 

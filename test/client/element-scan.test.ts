@@ -1,7 +1,7 @@
 /** The iterators over hashes, sets and sorted sets. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { connected, outcome } from './on-cluster.js';
+import { Cluster } from '../support/cluster.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const cluster = await Cluster.formed({ options: { pageBytes: 64 } });
 const kv = await connected(cluster, 'library', { db: 2 });

@@ -1,12 +1,12 @@
 /** Calls that wait without a limit outlast outages, and throw once no retry can help. */
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import type { KvError } from '../../src/base/errors.js';
-import type { KvClient } from '../../src/client/index.js';
-import { handshakeError } from '../../src/os/tls/failures.js';
-import { Cluster } from '../support/cluster.js';
-import { connected } from './on-cluster.js';
-import { ScriptedCluster } from './scripted-cluster.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import type { KvError } from '../../src/base/errors.ts';
+import type { KvClient } from '../../src/client/index.ts';
+import { handshakeError } from '../../src/os/tls/failures.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected } from './on-cluster.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 const FOREVER = { waitMs: Number.POSITIVE_INFINITY };
 const HOUR_MS = 3_600_000;

@@ -1,14 +1,14 @@
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { connect, KvError } from '../../src/client/index.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { Connection, ConnectionHandler } from '../../src/ports/network.js';
-import { encodeBody } from '../../src/wire/body.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { HELLO, RESULT, RING, SET, VALUE, WELCOME } from '../../src/wire/message-type.js';
-import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
-import { rawFrame } from '../support/wire.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { connect, KvError } from '../../src/client/index.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { Connection, ConnectionHandler } from '../../src/ports/network.ts';
+import { encodeBody } from '../../src/wire/body.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { HELLO, RESULT, RING, SET, VALUE, WELCOME } from '../../src/wire/message-type.ts';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.ts';
+import { rawFrame } from '../support/wire.ts';
 
 const NONE = new Uint8Array(0);
 const limits = { keyBytesMax: 8192, valueBytesMax: 16711680, frameBytesMax: 16777216 };

@@ -1,8 +1,8 @@
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { SILENCE_MS } from '../../src/client/transport/timeouts.js';
-import { CHANGE, GET, SET } from '../../src/wire/message-type.js';
-import { type Received, ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { SILENCE_MS } from '../../src/client/transport/timeouts.ts';
+import { CHANGE, GET, SET } from '../../src/wire/message-type.ts';
+import { type Received, ScriptedCluster } from './scripted-cluster.ts';
 
 /** Three nodes, all connected, and a key with its owners in order. */
 async function warmed(options = {}) {

@@ -1,14 +1,14 @@
 /** What ends the ownership of a leased key, and what other clients see of it. */
 import t from 'tap';
-import { applyOperation } from '../../src/ops/table.js';
-import { Request } from '../../src/replication/coordinator/request.js';
-import { Snapshot } from '../../src/transactions/snapshot.js';
-import { Transactions } from '../../src/transactions/transactions.js';
-import { TRANSACT } from '../../src/wire/message-type.js';
-import { longTest } from '../support/long-test.js';
-import { RespClient } from '../support/resp-client.js';
-import { endOf, leaseRig, TTL_MS } from './lease-rig.js';
-import { Follower } from './watch-rig.js';
+import { applyOperation } from '../../src/ops/table.ts';
+import { Request } from '../../src/replication/coordinator/request.ts';
+import { Snapshot } from '../../src/transactions/snapshot.ts';
+import { Transactions } from '../../src/transactions/transactions.ts';
+import { TRANSACT } from '../../src/wire/message-type.ts';
+import { longTest } from '../support/long-test.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { endOf, leaseRig, TTL_MS } from './lease-rig.ts';
+import { Follower } from './watch-rig.ts';
 
 t.test('a lease neither renews nor deletes a key that another client has written', async (t) => {
   const { cluster, kv, other, see } = await leaseRig();

@@ -1,8 +1,8 @@
 /** A virtual cluster with the holder of some leased keys, and another client. */
-import type { KvError } from '../../src/base/errors.js';
-import type { ConnectOptions } from '../../src/client/index.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { connected } from './on-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import type { ConnectOptions } from '../../src/client/index.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { connected } from './on-cluster.ts';
 
 export const TTL_MS = 3000;
 

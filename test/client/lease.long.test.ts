@@ -1,8 +1,8 @@
 /** The signal that leases, elections and self-renewing locks share, and the methods of a lease. */
 import { once } from 'node:events';
 import t from 'tap';
-import type { KvClient, LeaseOptions } from '../../src/client/index.js';
-import { endOf, leaseRig, TTL_MS } from './lease-rig.js';
+import type { KvClient, LeaseOptions } from '../../src/client/index.ts';
+import { endOf, leaseRig, TTL_MS } from './lease-rig.ts';
 
 const HOLDERS: Record<string, (kv: KvClient) => Promise<{ signal: AbortSignal } & AsyncDisposable>> = {
   async lease(kv) {

@@ -1,12 +1,12 @@
 /** `list` and `count`, on real nodes with a virtual clock. */
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import type { KvClient, ListOptions } from '../../src/client/index.js';
-import { ServiceSession } from '../../src/service/session.js';
-import { LIST } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { connected, outcome } from './on-cluster.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import type { KvClient, ListOptions } from '../../src/client/index.ts';
+import { ServiceSession } from '../../src/service/session.ts';
+import { LIST } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 /** One character per byte, in order. */
 const KEYS = ['\0', 'a', 'a\0', 'a/', 'a//b', 'a\xff', 'b', '\xc3\xa9', '\xff', '\xff\xff'];

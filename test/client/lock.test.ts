@@ -1,12 +1,12 @@
 /** Locks of the library, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import type { KvClient } from '../../src/client/kv-client.js';
-import type { LockOptions } from '../../src/client/options/options.js';
-import type { Lock } from '../../src/client/recipes/lock.js';
-import { GET } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { connected } from './on-cluster.js';
-import { bodyOf, ScriptedCluster } from './scripted-cluster.js';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import type { LockOptions } from '../../src/client/options/options.ts';
+import type { Lock } from '../../src/client/recipes/lock.ts';
+import { GET } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected } from './on-cluster.ts';
+import { bodyOf, ScriptedCluster } from './scripted-cluster.ts';
 
 t.test('a lock has one holder at a time, and fencing tokens grow', async (t) => {
   const cluster = await Cluster.formed();

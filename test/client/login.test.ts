@@ -1,12 +1,12 @@
 /** Logins of the client library, against real nodes on a virtual clock. */
 import { inspect } from 'node:util';
 import t from 'tap';
-import { openRedis } from '../../cli/redis/connection.js';
-import { toBytes } from '../../src/base/bytes.js';
-import type { KvClient } from '../../src/client/kv-client.js';
-import { Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { connected, outcome } from './on-cluster.js';
+import { openRedis } from '../../cli/redis/connection.ts';
+import { toBytes } from '../../src/base/bytes.ts';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import { Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const KEYS = Array.from({ length: 30 }, (_, i) => `key ${i}`);
 /** Far less than any timeout. */

@@ -1,6 +1,6 @@
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { encodeBody } from '../../src/wire/body.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { encodeBody } from '../../src/wire/body.ts';
 import {
   ABSENT,
   DONE,
@@ -11,11 +11,11 @@ import {
   SCAN,
   VALUE,
   WELCOME,
-} from '../../src/wire/message-type.js';
-import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
-import { inLong } from '../support/long.js';
-import { rawFrame } from '../support/wire.js';
-import { type Received, ScriptedCluster } from './scripted-cluster.js';
+} from '../../src/wire/message-type.ts';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.ts';
+import { inLong } from '../support/long.ts';
+import { rawFrame } from '../support/wire.ts';
+import { type Received, ScriptedCluster } from './scripted-cluster.ts';
 
 const NONE = new Uint8Array(0);
 

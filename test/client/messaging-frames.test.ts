@@ -1,12 +1,12 @@
 /** The frames of pub/sub and scripts: what the library sends and resends, and how both sides treat malformed ones. */
 import t from 'tap';
-import type { KvClient, KvError } from '../../src/client/index.js';
-import type { Body } from '../../src/wire/body.js';
-import { EVAL, EVENT, MESSAGE, POST, SUBSCRIBE, typeName, WATCH } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
-import { listen } from './subscription-rig.js';
+import type { KvClient, KvError } from '../../src/client/index.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { EVAL, EVENT, MESSAGE, POST, SUBSCRIBE, typeName, WATCH } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.ts';
+import { listen } from './subscription-rig.ts';
 
 const sha = 'a'.repeat(40);
 const reply = Buffer.from(':1\r\n');

@@ -1,10 +1,10 @@
 /** Where the library sends its requests when the nodes are in several zones or regions. */
 import t from 'tap';
-import type { KvClient } from '../../src/client/kv-client.js';
-import { Cluster } from '../support/cluster.js';
-import { countTraffic, dispersedCluster } from '../support/distances.js';
-import { longTest } from '../support/long-test.js';
-import { connected } from './on-cluster.js';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import { Cluster } from '../support/cluster.ts';
+import { countTraffic, dispersedCluster } from '../support/distances.ts';
+import { longTest } from '../support/long-test.ts';
+import { connected } from './on-cluster.ts';
 
 const NODES = ['ap1', 'eu1', 'us1'];
 const APPS = ['ap-app', 'eu-app', 'us-app'];

@@ -1,11 +1,11 @@
 /** Clients of the library for real nodes that run on a virtual clock. */
-import { KvError } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type KvClient, openClient } from '../../src/client/kv-client.js';
-import type { ConnectOptions } from '../../src/client/options/options.js';
-import type { Network } from '../../src/ports/network.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import type { Cluster } from '../support/cluster.js';
+import { KvError } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type KvClient, openClient } from '../../src/client/kv-client.ts';
+import type { ConnectOptions } from '../../src/client/options/options.ts';
+import type { Network } from '../../src/ports/network.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import type { Cluster } from '../support/cluster.ts';
 
 /** A client on a host of its own, which knows all nodes. */
 export async function connected(

@@ -1,9 +1,9 @@
 /** The calls that act on one node: they go to that node only, and a repair is never sent twice. */
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { decodeBody } from '../../src/wire/body.js';
-import { LOG_LEVEL, REPAIR, STATUS } from '../../src/wire/message-type.js';
-import { ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { decodeBody } from '../../src/wire/body.ts';
+import { LOG_LEVEL, REPAIR, STATUS } from '../../src/wire/message-type.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 const RESULT = {
   slots: 1,

@@ -1,8 +1,8 @@
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { DELETE, GET, OWNERS, SET, STATUS } from '../../src/wire/message-type.js';
-import { ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { DELETE, GET, OWNERS, SET, STATUS } from '../../src/wire/message-type.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 t.test('set, get, exists and delete', async (t) => {
   const cluster = new ScriptedCluster();

@@ -1,12 +1,12 @@
 /** The compiler checks this file: it rejects calls that are certain to fail, and accepts every form that may work. */
-import type { BytesLike } from '../../src/base/bytes.js';
+import type { BytesLike } from '../../src/base/bytes.ts';
 import type {
   ExpireOptions,
   KvClient,
   ListOptions,
   ScanOptions,
   SetOptions,
-} from '../../src/client/index.js';
+} from '../../src/client/index.ts';
 
 export async function rejected(kv: KvClient, text: string) {
   // @ts-expect-error a string is no list of keys

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { KvError } from '../../src/base/errors.js';
+import { KvError } from '../../src/base/errors.ts';
 import {
   type ConnectOptions,
   expiryOf,
@@ -8,8 +8,8 @@ import {
   resolveAddresses,
   type SetOptions,
   timeoutOr,
-} from '../../src/client/options/options.js';
-import { resolveSettings } from '../../src/client/transport/settings.js';
+} from '../../src/client/options/options.ts';
+import { resolveSettings } from '../../src/client/transport/settings.ts';
 
 /** What `make` gives, or the error's code and message. */
 function outcome(make: () => unknown): unknown {

@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { GET, SET } from '../../src/wire/message-type.js';
-import { type Received, ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { GET, SET } from '../../src/wire/message-type.ts';
+import { type Received, ScriptedCluster } from './scripted-cluster.ts';
 
 /** A cluster of one node that answers only when told. */
 async function holding(options = {}, seed = 1) {

@@ -1,11 +1,11 @@
 /** The library's pub/sub, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { SUBSCRIBER_BYTES_MAX } from '../../src/service/pubsub/topics.js';
-import { SUBSCRIBE } from '../../src/wire/message-type.js';
-import { AccessRig, PASSWORD } from '../service/access/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { connected, outcome } from './on-cluster.js';
-import { listen } from './subscription-rig.js';
+import { SUBSCRIBER_BYTES_MAX } from '../../src/service/pubsub/topics.ts';
+import { SUBSCRIBE } from '../../src/wire/message-type.ts';
+import { AccessRig, PASSWORD } from '../service/access/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected, outcome } from './on-cluster.ts';
+import { listen } from './subscription-rig.ts';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);

@@ -1,8 +1,8 @@
 /** Self-renewing keys outlast the failure of a node, whatever else their client is doing. */
 import t from 'tap';
-import type { KvClient } from '../../src/client/index.js';
-import type { Cluster } from '../support/cluster.js';
-import { endOf, leaseRig } from './lease-rig.js';
+import type { KvClient } from '../../src/client/index.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { endOf, leaseRig } from './lease-rig.ts';
 
 const HOLDERS = 21;
 

@@ -1,7 +1,7 @@
 /** When a renewal is sent to a further node. */
 import t from 'tap';
-import { endOf } from './lease-rig.js';
-import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
+import { endOf } from './lease-rig.ts';
+import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.ts';
 
 /** A lease of 3 s, whose keys have the same first replica. Its first renewals are due in a second. */
 async function leased(

@@ -1,8 +1,8 @@
 /** A client stays with its cluster, even if it connects to a node before that node has one. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { connected, outcome } from './on-cluster.js';
-import { ScriptedCluster } from './scripted-cluster.js';
+import { Cluster } from '../support/cluster.ts';
+import { connected, outcome } from './on-cluster.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 t.test('a write does not reach a cluster that has replaced the original', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b'] });

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { Request } from '../../src/client/transport/request.js';
-import { RequestTable } from '../../src/client/transport/request-table.js';
-import { GET } from '../../src/wire/message-type.js';
+import { Request } from '../../src/client/transport/request.ts';
+import { RequestTable } from '../../src/client/transport/request-table.ts';
+import { GET } from '../../src/wire/message-type.ts';
 
 const request = () => new Request(GET, undefined, () => undefined, 1000);
 

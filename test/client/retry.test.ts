@@ -1,6 +1,6 @@
 import t from 'tap';
-import type { ErrorCode } from '../../src/base/errors.js';
-import { knownCode, mayRetry, reconnectDelayMs, retryDelayMs } from '../../src/client/transport/retry.js';
+import type { ErrorCode } from '../../src/base/errors.ts';
+import { knownCode, mayRetry, reconnectDelayMs, retryDelayMs } from '../../src/client/transport/retry.ts';
 
 /** For each code: whether a read, a write after a definite error, and a write after an indefinite one go again. */
 const TABLE: Readonly<Record<ErrorCode, 'never' | 'elsewhere' | 'soon'>> = {

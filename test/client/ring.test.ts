@@ -1,10 +1,10 @@
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { encodeBody } from '../../src/wire/body.js';
-import { GET, WELCOME } from '../../src/wire/message-type.js';
-import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
-import { rawFrame } from '../support/wire.js';
-import { ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { encodeBody } from '../../src/wire/body.ts';
+import { GET, WELCOME } from '../../src/wire/message-type.ts';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.ts';
+import { rawFrame } from '../support/wire.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
 
 const asked = (cluster: ScriptedCluster) => cluster.nodes.reduce((sum, node) => sum + node.ringRequests, 0);
 

@@ -4,7 +4,7 @@ import {
   type NodeHealth,
   ownerToOpen,
   type RouteNode,
-} from '../../src/client/transport/routing.js';
+} from '../../src/client/transport/routing.ts';
 
 interface TestNode extends RouteNode {
   readonly name: string;

@@ -4,23 +4,23 @@
  * one millisecond.
  */
 
-import { toBytes } from '../../src/base/bytes.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type KvClient, openClient } from '../../src/client/kv-client.js';
-import type { ConnectOptions } from '../../src/client/options/options.js';
-import type { ClusterConfig } from '../../src/membership/config/cluster-config.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type KvClient, openClient } from '../../src/client/kv-client.ts';
+import type { ConnectOptions } from '../../src/client/options/options.ts';
+import type { ClusterConfig } from '../../src/membership/config/cluster-config.ts';
 import type {
   ConnectBounds,
   Connection,
   ConnectionHandler,
   Listener,
   Network,
-} from '../../src/ports/network.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { buildRing } from '../../src/ring/ring.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { decodeBody, encodeBody } from '../../src/wire/body.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
+} from '../../src/ports/network.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { buildRing } from '../../src/ring/ring.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
 import {
   ABSENT,
   DELETE,
@@ -35,10 +35,10 @@ import {
   SET,
   VALUE,
   WELCOME,
-} from '../../src/wire/message-type.js';
-import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { FrameLog, rawFrame, type SeenFrame } from '../support/wire.js';
+} from '../../src/wire/message-type.ts';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { FrameLog, rawFrame, type SeenFrame } from '../support/wire.ts';
 
 const WAY_MS = 1;
 const NONE = new Uint8Array(0);

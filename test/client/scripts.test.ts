@@ -1,9 +1,9 @@
 /** The library's Lua scripts, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { AccessRig } from '../service/access/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { connected, outcome } from './on-cluster.js';
+import { AccessRig } from '../service/access/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);

@@ -1,11 +1,11 @@
 /** The methods on streams, alone and in transactions. */
 import t from 'tap';
-import { StreamMethods } from '../../src/client/collections/stream-methods.js';
-import { pause } from '../../src/ports/pause.js';
-import { codeBlocks, readPage } from '../docs/pages.js';
-import { Cluster } from '../support/cluster.js';
-import type { Methods } from './collection-cases.js';
-import { connected, outcome } from './on-cluster.js';
+import { StreamMethods } from '../../src/client/collections/stream-methods.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { codeBlocks, readPage } from '../docs/pages.ts';
+import { Cluster } from '../support/cluster.ts';
+import type { Methods } from './collection-cases.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 type Call = (c: Methods) => Promise<unknown>;
 

@@ -1,5 +1,5 @@
 /** A consumer of the library's subscriptions. */
-import type { KvClient, KvError, SubscribeOptions, SubscribeTarget } from '../../src/client/index.js';
+import type { KvClient, KvError, SubscribeOptions, SubscribeTarget } from '../../src/client/index.ts';
 
 /** Reads a subscription in the background. `seen` gets `channel=value`, `pattern>channel=value`, each gap's reason, and the end. */
 export async function listen(kv: KvClient, target: SubscribeTarget, options: SubscribeOptions = {}) {

@@ -1,8 +1,8 @@
 /** URLs, and the options `username`, `password` and `tls`. */
 import { inspect } from 'node:util';
 import t from 'tap';
-import { type ConnectOptions, connect } from '../../src/client/index.js';
-import { resolveTarget } from '../../src/client/options/target.js';
+import { type ConnectOptions, connect } from '../../src/client/index.ts';
+import { resolveTarget } from '../../src/client/options/target.ts';
 
 function parsed(url: string | string[], given?: ConnectOptions): unknown[] {
   const { addresses, options } = resolveTarget(url, given);

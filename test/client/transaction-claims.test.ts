@@ -1,14 +1,14 @@
 /** `transaction` beside continuous plain writes, and the bounds of the claims that hold those back. */
 import t from 'tap';
-import { CLAIMED_KEYS_MAX } from '../../src/base/limits.js';
-import type { Transaction } from '../../src/client/recipes/transaction.js';
-import { pause } from '../../src/ports/pause.js';
-import { HELLO, TRANSACT } from '../../src/wire/message-type.js';
-import { SecuredRig } from '../gateway/redis/secured-rig.js';
-import { Cluster } from '../support/cluster.js';
-import { sampleOf } from '../support/long.js';
-import { add, bytes, type Session, sessionOn } from '../transactions/rig.js';
-import { connected, outcome } from './on-cluster.js';
+import { CLAIMED_KEYS_MAX } from '../../src/base/limits.ts';
+import type { Transaction } from '../../src/client/recipes/transaction.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { HELLO, TRANSACT } from '../../src/wire/message-type.ts';
+import { SecuredRig } from '../gateway/redis/secured-rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { sampleOf } from '../support/long.ts';
+import { add, bytes, type Session, sessionOn } from '../transactions/rig.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const HOT = bytes('hot');
 

@@ -1,13 +1,13 @@
 /** Collections in the library's transactions, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { Dispatcher } from '../../src/client/dispatcher.js';
-import type { Transaction } from '../../src/client/index.js';
-import { pause } from '../../src/ports/pause.js';
-import { AccessRig } from '../service/access/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { hostPrograms } from '../support/programs.js';
-import { moveConcurrently } from './collection-moves.js';
-import { connected, outcome } from './on-cluster.js';
+import { Dispatcher } from '../../src/client/dispatcher.ts';
+import type { Transaction } from '../../src/client/index.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { AccessRig } from '../service/access/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { hostPrograms } from '../support/programs.ts';
+import { moveConcurrently } from './collection-moves.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 type Callback = (tx: Transaction) => unknown;
 

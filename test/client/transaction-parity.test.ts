@@ -1,11 +1,11 @@
 /** A transaction has the client's methods, and they do the same. On real nodes that run on a virtual clock. */
 import t from 'tap';
-import type { KvClient, Transaction, Version } from '../../src/client/index.js';
-import { pause } from '../../src/ports/pause.js';
-import { Cluster } from '../support/cluster.js';
-import { inLong } from '../support/long.js';
-import { methodNames } from './method-names.js';
-import { connected, outcome } from './on-cluster.js';
+import type { KvClient, Transaction, Version } from '../../src/client/index.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { Cluster } from '../support/cluster.ts';
+import { inLong } from '../support/long.ts';
+import { methodNames } from './method-names.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 type Call = (c: Transaction, key: string, version: Version) => unknown;
 

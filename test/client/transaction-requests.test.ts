@@ -1,10 +1,10 @@
 /** What `transaction` sends, and what it sends again, against scripted nodes. */
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import type { Transaction } from '../../src/client/recipes/transaction.js';
-import { pause } from '../../src/ports/pause.js';
-import { GET, TRANSACT } from '../../src/wire/message-type.js';
-import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import type { Transaction } from '../../src/client/recipes/transaction.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { GET, TRANSACT } from '../../src/wire/message-type.ts';
+import { bodyOf, type Received, ScriptedCluster } from './scripted-cluster.ts';
 
 /** The nodes answer the n-th TRANSACT with the n-th script. */
 async function scripted(...scripts: ((request: Received) => void)[]) {

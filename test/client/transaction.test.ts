@@ -1,8 +1,8 @@
 /** `transaction` of the library, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import type { Transaction } from '../../src/client/recipes/transaction.js';
-import { Cluster } from '../support/cluster.js';
-import { connected, outcome } from './on-cluster.js';
+import type { Transaction } from '../../src/client/recipes/transaction.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);

@@ -1,8 +1,8 @@
 /** `update` of the library, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import type { KvClient } from '../../src/client/kv-client.js';
-import { Cluster } from '../support/cluster.js';
-import { connected, outcome } from './on-cluster.js';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 t.test('update: nothing is lost between clients that change the same value', async (t) => {
   const cluster = await Cluster.formed();

@@ -1,10 +1,10 @@
 /** The library's calls that wait, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { waitArgumentOf } from '../../src/collections/wait-argument.js';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
-import { BLOCK } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { connected, outcome } from './on-cluster.js';
+import { waitArgumentOf } from '../../src/collections/wait-argument.ts';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
+import { BLOCK } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster, 'library', { db: 3, inFlightMax: 2 });

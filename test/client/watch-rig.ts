@@ -1,9 +1,9 @@
 /** Consumers of the library's watches. */
 
-import type { KvError } from '../../src/base/errors.js';
-import { FROM_HTTP } from '../../src/base/origin.js';
-import type { Watch, WatchEvent } from '../../src/client/index.js';
-import type { Cluster } from '../support/cluster.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { FROM_HTTP } from '../../src/base/origin.ts';
+import type { Watch, WatchEvent } from '../../src/client/index.ts';
+import type { Cluster } from '../support/cluster.ts';
 
 /** Reads a watch in the background. */
 export class Follower {

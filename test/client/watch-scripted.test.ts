@@ -1,16 +1,16 @@
 /** The library's watches against scripted nodes: what the client sends, and how it treats each sequence of events. */
 
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import type { WatchOptions } from '../../src/client/index.js';
-import { handshakeError } from '../../src/os/tls/failures.js';
-import { encodeBody } from '../../src/wire/body.js';
-import { CHANGE, ERROR, EVENT, UNWATCH, WATCH, WELCOME } from '../../src/wire/message-type.js';
-import { CLIENT_FEATURES } from '../../src/wire/previous-release.js';
-import { stateBody } from '../../src/wire/watch-event.js';
-import { rawFrame } from '../support/wire.js';
-import { bodyOf, type Received, ScriptedCluster, type ScriptedNode } from './scripted-cluster.js';
-import { Follower } from './watch-rig.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import type { WatchOptions } from '../../src/client/index.ts';
+import { handshakeError } from '../../src/os/tls/failures.ts';
+import { encodeBody } from '../../src/wire/body.ts';
+import { CHANGE, ERROR, EVENT, UNWATCH, WATCH, WELCOME } from '../../src/wire/message-type.ts';
+import { CLIENT_FEATURES } from '../../src/wire/previous-release.ts';
+import { stateBody } from '../../src/wire/watch-event.ts';
+import { rawFrame } from '../support/wire.ts';
+import { bodyOf, type Received, ScriptedCluster, type ScriptedNode } from './scripted-cluster.ts';
+import { Follower } from './watch-rig.ts';
 
 async function scripted() {
   const cluster = new ScriptedCluster();

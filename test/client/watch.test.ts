@@ -1,9 +1,9 @@
 /** The library's watches, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { AccessRig } from '../service/access/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { connected } from './on-cluster.js';
-import { Follower, watchesOn } from './watch-rig.js';
+import { AccessRig } from '../service/access/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { connected } from './on-cluster.ts';
+import { Follower, watchesOn } from './watch-rig.ts';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);

@@ -1,10 +1,10 @@
 /** Reading, storing and scanning whole collections with the library, on real nodes on a virtual clock. */
 import t from 'tap';
-import type { CollectionJson } from '../../src/client/index.js';
-import type { ScanOptions } from '../../src/client/options/options.js';
-import { Cluster } from '../support/cluster.js';
-import { EMPTY_STREAM, sampleStream } from '../support/stream-samples.js';
-import { connected, outcome } from './on-cluster.js';
+import type { CollectionJson } from '../../src/client/index.ts';
+import type { ScanOptions } from '../../src/client/options/options.ts';
+import { Cluster } from '../support/cluster.ts';
+import { EMPTY_STREAM, sampleStream } from '../support/stream-samples.ts';
+import { connected, outcome } from './on-cluster.ts';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);

@@ -3,7 +3,7 @@
  * keys of its own, and writes rising numbers into them. A write that failed may have happened or not.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { until } from '../process/program.js';
+import { until } from '../process/program.ts';
 
 const WRITERS = 8;
 const KEYS_EACH = 5;

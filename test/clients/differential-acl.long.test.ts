@@ -5,19 +5,19 @@
 
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { COMMANDS } from '../../src/gateway/redis/commands/all.js';
-import type { Random } from '../../src/ports/random.js';
-import { CATEGORIES } from '../../src/service/access/permission.js';
-import { inFull } from '../support/long.js';
-import { inWordsOfRedis70 } from './differential/later-wordings.js';
-import { randomCommand } from './differential/random-commands.js';
-import { oneIn, pick } from './differential/random-words.js';
-import { RespClient, type Word } from './resp-client.js';
-import { type Reply, show } from './resp-reply.js';
-import { PASSWORD, startSecuredNodes } from './secured-nodes.js';
-import { startRedis } from './servers.js';
-import { testWith } from './tools.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { COMMANDS } from '../../src/gateway/redis/commands/all.ts';
+import type { Random } from '../../src/ports/random.ts';
+import { CATEGORIES } from '../../src/service/access/permission.ts';
+import { inFull } from '../support/long.ts';
+import { inWordsOfRedis70 } from './differential/later-wordings.ts';
+import { randomCommand } from './differential/random-commands.ts';
+import { oneIn, pick } from './differential/random-words.ts';
+import { RespClient, type Word } from './resp-client.ts';
+import { type Reply, show } from './resp-reply.ts';
+import { PASSWORD, startSecuredNodes } from './secured-nodes.ts';
+import { startRedis } from './servers.ts';
+import { testWith } from './tools.ts';
 
 const SEED = Number(process.env.QUORAL_DIFFERENTIAL_SEED ?? 1);
 const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inFull(300, 60));

@@ -1,12 +1,12 @@
 /** Commands that wait get the same replies from Redis and from Quoral. */
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { Pair, wordsOf } from './differential/collections/pair.js';
-import { encodeCommand, type RespClient } from './resp-client.js';
-import { show } from './resp-reply.js';
-import { startRedis } from './servers.js';
-import { openAs, PROTOCOLS, textOf } from './suite/tables.js';
-import { testWith } from './tools.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { Pair, wordsOf } from './differential/collections/pair.ts';
+import { encodeCommand, type RespClient } from './resp-client.ts';
+import { show } from './resp-reply.ts';
+import { startRedis } from './servers.ts';
+import { openAs, PROTOCOLS, textOf } from './suite/tables.ts';
+import { testWith } from './tools.ts';
 
 const lines = (text: string): string[] => text.trim().split(/ *[,\n] */);
 

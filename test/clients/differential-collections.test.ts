@@ -3,9 +3,9 @@
  * `differential/collections/differences.ts` lists. QUORAL_DIFFERENTIAL_SEED replaces the fixed seeds.
  */
 import t, { type Test } from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { REDIS_7_EXAMPLES } from '../support/collection-examples.js';
-import { RealCluster } from '../support/real-cluster.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { REDIS_7_EXAMPLES } from '../support/collection-examples.ts';
+import { RealCluster } from '../support/real-cluster.ts';
 import {
   ARITY_CASES,
   EXAMPLE_CASES,
@@ -13,15 +13,15 @@ import {
   INTEGER_SETS,
   OPTION_CASES,
   TYPE_CASES,
-} from './differential/collections/cases.js';
-import { Pair, wordsOf } from './differential/collections/pair.js';
+} from './differential/collections/cases.ts';
+import { Pair, wordsOf } from './differential/collections/pair.ts';
 import {
   ALL_KEYS,
   fillingCommands,
   geoCommands,
   randomCommand,
   randomSmallCommand,
-} from './differential/collections/random-commands.js';
+} from './differential/collections/random-commands.ts';
 import {
   compareCases,
   dumpOf,
@@ -29,13 +29,13 @@ import {
   nameOf,
   SEEDS,
   startWithTinyPages,
-} from './differential/collections/run.js';
-import { pick } from './differential/random-words.js';
-import { RespClient } from './resp-client.js';
-import { type Reply, show } from './resp-reply.js';
-import { startRedis, startServers } from './servers.js';
-import { fieldsOf, itemsOf, PROTOCOLS, type Protocol, textOf } from './suite/tables.js';
-import { testWith } from './tools.js';
+} from './differential/collections/run.ts';
+import { pick } from './differential/random-words.ts';
+import { RespClient } from './resp-client.ts';
+import { type Reply, show } from './resp-reply.ts';
+import { startRedis, startServers } from './servers.ts';
+import { fieldsOf, itemsOf, PROTOCOLS, type Protocol, textOf } from './suite/tables.ts';
+import { testWith } from './tools.ts';
 
 const GROUPS_PER_SEED = 400;
 const NAMES = REDIS_7_EXAMPLES.map(({ command }) => command.name);

@@ -4,15 +4,15 @@
  * differences, and Redis against Redis as it is.
  */
 import t from 'tap';
-import { compare, render } from './differential/compare.js';
-import { exchangeWith, type Outcome } from './differential/exchange.js';
-import { isNeverSent } from './differential/intended-differences.js';
-import { makeRound, type Round, type Sent } from './differential/round.js';
-import { runRounds } from './differential/run.js';
-import { encodeCommand } from './resp-client.js';
-import { parseReplies } from './resp-reply.js';
-import { startRedis } from './servers.js';
-import { testWith } from './tools.js';
+import { compare, render } from './differential/compare.ts';
+import { exchangeWith, type Outcome } from './differential/exchange.ts';
+import { isNeverSent } from './differential/intended-differences.ts';
+import { makeRound, type Round, type Sent } from './differential/round.ts';
+import { runRounds } from './differential/run.ts';
+import { encodeCommand } from './resp-client.ts';
+import { parseReplies } from './resp-reply.ts';
+import { startRedis } from './servers.ts';
+import { testWith } from './tools.ts';
 
 const SEED = 7;
 const ROUNDS = 150;

@@ -1,15 +1,15 @@
 /** HyperLogLogs, geospatial searches, SORT and LCS get the same replies from Redis and from Quoral, and leave the same keys. */
 import t, { type Test } from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { cases } from './differential/collections/cases.js';
-import { Pair, type Words, wordsOf } from './differential/collections/pair.js';
-import { expand, type Placeholders } from './differential/collections/random-commands.js';
-import { compareCases, dumpOf, SEEDS, startWithTinyPages } from './differential/collections/run.js';
-import { oneIn, pick } from './differential/random-words.js';
-import { show } from './resp-reply.js';
-import { startRedis } from './servers.js';
-import { itemsOf, textOf } from './suite/tables.js';
-import { testWith } from './tools.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { cases } from './differential/collections/cases.ts';
+import { Pair, type Words, wordsOf } from './differential/collections/pair.ts';
+import { expand, type Placeholders } from './differential/collections/random-commands.ts';
+import { compareCases, dumpOf, SEEDS, startWithTinyPages } from './differential/collections/run.ts';
+import { oneIn, pick } from './differential/random-words.ts';
+import { show } from './resp-reply.ts';
+import { startRedis } from './servers.ts';
+import { itemsOf, textOf } from './suite/tables.ts';
+import { testWith } from './tools.ts';
 
 // Redis sorts texts by its locale, and Quoral by their bytes.
 process.env.LC_ALL = 'C';

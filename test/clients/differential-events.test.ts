@@ -1,15 +1,15 @@
 /** The same commands cause the same keyspace notifications, in the same order, on Redis and on Quoral. */
 import t from 'tap';
-import { EVENTS_BY_CLASS } from '../../src/ops/key-events.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { cases, EXAMPLE_CASES, OPTION_CASES } from './differential/collections/cases.js';
-import { Pair, wordsOf } from './differential/collections/pair.js';
-import { compareCases, NODE_OPTIONS } from './differential/collections/run.js';
-import { STREAM_CASES } from './differential/collections/stream-cases.js';
-import type { RespClient } from './resp-client.js';
-import { startRedis } from './servers.js';
-import { itemsOf, textOf } from './suite/tables.js';
-import { testWith } from './tools.js';
+import { EVENTS_BY_CLASS } from '../../src/ops/key-events.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { cases, EXAMPLE_CASES, OPTION_CASES } from './differential/collections/cases.ts';
+import { Pair, wordsOf } from './differential/collections/pair.ts';
+import { compareCases, NODE_OPTIONS } from './differential/collections/run.ts';
+import { STREAM_CASES } from './differential/collections/stream-cases.ts';
+import type { RespClient } from './resp-client.ts';
+import { startRedis } from './servers.ts';
+import { itemsOf, textOf } from './suite/tables.ts';
+import { testWith } from './tools.ts';
 
 const KEY_CASES = cases(`
   pfadd @k a; pfadd @k a; pfadd @k b; pfmerge @k2 @k; pfmerge @k2, sort @l alpha store @k; sort @absent store @k; sort @absent store @k

@@ -1,11 +1,11 @@
 /** The same pub/sub conversation with Redis, and with a virtual cluster in which the two clients use different nodes. */
 import t from 'tap';
-import { formCluster } from '../gateway/redis/pubsub-rig.js';
-import { RespClient as VirtualClient } from '../support/resp-client.js';
-import { encodeCommand, RespClient } from './resp-client.js';
-import { show } from './resp-reply.js';
-import { startRedis } from './servers.js';
-import { testWith } from './tools.js';
+import { formCluster } from '../gateway/redis/pubsub-rig.ts';
+import { RespClient as VirtualClient } from '../support/resp-client.ts';
+import { encodeCommand, RespClient } from './resp-client.ts';
+import { show } from './resp-reply.ts';
+import { startRedis } from './servers.ts';
+import { testWith } from './tools.ts';
 
 type Step = readonly [client: 0 | 1, words: readonly string[]];
 

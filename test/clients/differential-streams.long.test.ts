@@ -1,11 +1,11 @@
 /** Extends `differential-collections.test.ts`, which sends each command once, by the options and the histories of streams. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { cases } from './differential/collections/cases.js';
-import { Pair } from './differential/collections/pair.js';
-import { randomStreamCommands, STREAM_KEYS } from './differential/collections/random-streams.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { cases } from './differential/collections/cases.ts';
+import { Pair } from './differential/collections/pair.ts';
+import { randomStreamCommands, STREAM_KEYS } from './differential/collections/random-streams.ts';
 import {
   compareCases,
   dumpOf,
@@ -13,11 +13,11 @@ import {
   nameOf,
   SEEDS,
   startWithTinyPages,
-} from './differential/collections/run.js';
-import { STREAM_ARGUMENT_CASES, STREAM_CASES } from './differential/collections/stream-cases.js';
-import { pick } from './differential/random-words.js';
-import { startRedis } from './servers.js';
-import { testWith } from './tools.js';
+} from './differential/collections/run.ts';
+import { STREAM_ARGUMENT_CASES, STREAM_CASES } from './differential/collections/stream-cases.ts';
+import { pick } from './differential/random-words.ts';
+import { startRedis } from './servers.ts';
+import { testWith } from './tools.ts';
 
 const GROUPS = 200;
 const CASES_PER_DUMP = 300;

@@ -3,12 +3,12 @@
  * the order of a reply and its invalidations is not compared: Quoral invalidates before the reply to a client's own write.
  */
 import t from 'tap';
-import { formCluster } from '../gateway/redis/pubsub-rig.js';
-import { RespClient as VirtualClient } from '../support/resp-client.js';
-import { RespClient } from './resp-client.js';
-import { show } from './resp-reply.js';
-import { startRedis } from './servers.js';
-import { testWith } from './tools.js';
+import { formCluster } from '../gateway/redis/pubsub-rig.ts';
+import { RespClient as VirtualClient } from '../support/resp-client.ts';
+import { RespClient } from './resp-client.ts';
+import { show } from './resp-reply.ts';
+import { startRedis } from './servers.ts';
+import { testWith } from './tools.ts';
 
 const by = (client: number) => (lines: string) => lines.split(', ').map((line) => [client, line] as const);
 const [cache, writer, listener] = [by(0), by(1), by(2)];

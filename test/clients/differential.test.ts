@@ -5,16 +5,16 @@
  */
 
 import t from 'tap';
-import { inFull, inLong } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
-import { startWithTinyPages } from './differential/collections/run.js';
-import { withoutUnknownNames } from './differential/intended-differences.js';
-import { runRounds } from './differential/run.js';
-import { SCRIPT_CASES } from './differential/script-cases.js';
-import { encodeCommand, RespClient } from './resp-client.js';
-import { show } from './resp-reply.js';
-import { startRedis, startServers } from './servers.js';
-import { testWith } from './tools.js';
+import { inFull, inLong } from '../support/long.ts';
+import { fixedSeeds } from '../support/seeds.ts';
+import { startWithTinyPages } from './differential/collections/run.ts';
+import { withoutUnknownNames } from './differential/intended-differences.ts';
+import { runRounds } from './differential/run.ts';
+import { SCRIPT_CASES } from './differential/script-cases.ts';
+import { encodeCommand, RespClient } from './resp-client.ts';
+import { show } from './resp-reply.ts';
+import { startRedis, startServers } from './servers.ts';
+import { testWith } from './tools.ts';
 
 const ROUNDS = Number(process.env.QUORAL_DIFFERENTIAL_ROUNDS ?? inFull(500, inLong(100, 15)));
 const { QUORAL_DIFFERENTIAL_SEED: GIVEN } = process.env;

@@ -5,11 +5,11 @@
 
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { until } from '../process/program.js';
-import { AcknowledgedWrites, writeAround } from './acknowledged.js';
-import { randomBytes } from './differential/random-words.js';
-import { IS_AGAINST_REDIS, startServers } from './servers.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { until } from '../process/program.ts';
+import { AcknowledgedWrites, writeAround } from './acknowledged.ts';
+import { randomBytes } from './differential/random-words.ts';
+import { IS_AGAINST_REDIS, startServers } from './servers.ts';
 
 /** The options of the library that are used here. */
 interface Options {

@@ -1,7 +1,7 @@
 /** Long scripts on real nodes, where a run takes time. On a virtual clock it takes none. */
 import { Redis } from 'ioredis';
 import t from 'tap';
-import { startServers } from './servers.js';
+import { startServers } from './servers.ts';
 
 t.test('a long script that only reads is answered after an INCR of its key', async (t) => {
   const { addresses } = await startServers(t);

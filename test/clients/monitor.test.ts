@@ -2,7 +2,7 @@
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import t from 'tap';
-import { startServers } from './servers.js';
+import { startServers } from './servers.ts';
 
 t.test('MONITOR in ioredis and node-redis', async (t) => {
   const { addresses } = await startServers(t);

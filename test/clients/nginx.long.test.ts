@@ -3,11 +3,11 @@ import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { formHttpCluster } from '../process/http-cluster.js';
-import { freePorts, HOST } from '../process/ports.js';
-import { BOUND_MS, until } from '../process/program.js';
-import { Tool, testWith } from './tools.js';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { formHttpCluster } from '../process/http-cluster.ts';
+import { freePorts, HOST } from '../process/ports.ts';
+import { BOUND_MS, until } from '../process/program.ts';
+import { Tool, testWith } from './tools.ts';
 
 const NOBODY = 65_534;
 

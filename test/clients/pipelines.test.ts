@@ -1,8 +1,8 @@
 /** Pipelines of ioredis and `POST /redis/pipeline` against real nodes, while other clients use the same keys. */
 import { Redis } from 'ioredis';
 import t from 'tap';
-import { formHttpCluster } from '../process/http-cluster.js';
-import { freePorts, HOST } from '../process/ports.js';
+import { formHttpCluster } from '../process/http-cluster.ts';
+import { freePorts, HOST } from '../process/ports.ts';
 
 type Pipeline = (...commands: string[]) => Promise<unknown[]>;
 

@@ -11,9 +11,9 @@ import { Keyv } from 'keyv';
 import { RateLimiterRedis, RateLimiterRedisNonAtomic, type RateLimiterRes } from 'rate-limiter-flexible';
 import { createClient } from 'redis';
 import t, { type Test } from 'tap';
-import { HOST } from '../process/ports.js';
-import { until } from '../process/program.js';
-import { startServers } from './servers.js';
+import { HOST } from '../process/ports.ts';
+import { until } from '../process/program.ts';
+import { startServers } from './servers.ts';
 
 t.test('popular libraries', async (t) => {
   const { addresses } = await startServers(t);

@@ -1,8 +1,8 @@
 /** Python libraries that need collections, with their default settings. Each uses two nodes. */
 import t from 'tap';
-import { installPythonLibrary } from './python.js';
-import { startServers } from './servers.js';
-import { runTool, testWith } from './tools.js';
+import { installPythonLibrary } from './python.ts';
+import { startServers } from './servers.ts';
+import { runTool, testWith } from './tools.ts';
 
 const PACKAGES = ['arq==0.28.0', 'limits==5.8.0', 'python-redis-lock==4.0.1', 'redis==5.3.1'];
 const RUN_MS_MAX = 120_000;

@@ -3,8 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { skip } from '../support/skip.js';
-import { runTool } from './tools.js';
+import { skip } from '../support/skip.ts';
+import { runTool } from './tools.ts';
 
 const INSTALL_MS_MAX = 180_000;
 

@@ -10,8 +10,8 @@ import Fastify from 'fastify';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import t, { type Test } from 'tap';
-import { formHttpCluster } from '../process/http-cluster.js';
-import { HOST } from '../process/ports.js';
+import { formHttpCluster } from '../process/http-cluster.ts';
+import { HOST } from '../process/ports.ts';
 
 const LIMIT = 3;
 const WINDOW_MS = 15 * 60_000;

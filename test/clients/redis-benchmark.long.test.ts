@@ -1,9 +1,9 @@
 /** Redis' own load generator against a cluster: every request is answered without an error, and what it wrote is there. */
 import t, { type Test } from 'tap';
-import { RespClient } from './resp-client.js';
-import { show } from './resp-reply.js';
-import { startServers } from './servers.js';
-import { runTool, testWith } from './tools.js';
+import { RespClient } from './resp-client.ts';
+import { show } from './resp-reply.ts';
+import { startServers } from './servers.ts';
+import { runTool, testWith } from './tools.ts';
 
 const BOUND_MS = 120_000;
 const KEYS = 50;

@@ -3,10 +3,10 @@
  * space or load it. Each test has a key space of its own by a prefix, or empties it first.
  */
 import t, { type Test } from 'tap';
-import { encodeCommand, RespClient } from './resp-client.js';
-import { show } from './resp-reply.js';
-import { IS_AGAINST_REDIS, startServers } from './servers.js';
-import { runTool, Tool, type ToolRun, testWith } from './tools.js';
+import { encodeCommand, RespClient } from './resp-client.ts';
+import { show } from './resp-reply.ts';
+import { IS_AGAINST_REDIS, startServers } from './servers.ts';
+import { runTool, Tool, type ToolRun, testWith } from './tools.ts';
 
 const PIPED_KEYS = 5000;
 

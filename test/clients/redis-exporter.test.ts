@@ -1,10 +1,10 @@
 /** The exporter for Redis' metrics, which reads INFO, CONFIG, SLOWLOG, LATENCY and CLIENT LIST, finds in a node what it looks for. */
 import t from 'tap';
-import { freePorts, HOST } from '../process/ports.js';
-import { until } from '../process/program.js';
-import { RespClient } from './resp-client.js';
-import { startServers } from './servers.js';
-import { Tool, testWith } from './tools.js';
+import { freePorts, HOST } from '../process/ports.ts';
+import { until } from '../process/program.ts';
+import { RespClient } from './resp-client.ts';
+import { startServers } from './servers.ts';
+import { Tool, testWith } from './tools.ts';
 
 const EXPORTER = 'prometheus-redis-exporter';
 

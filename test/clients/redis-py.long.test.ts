@@ -1,8 +1,8 @@
 /** The Python library redis-py with its default settings: pipelines, which are transactions, WATCH, and locks. */
 import t from 'tap';
-import { installPythonLibrary } from './python.js';
-import { startServers } from './servers.js';
-import { runTool, testWith } from './tools.js';
+import { installPythonLibrary } from './python.ts';
+import { startServers } from './servers.ts';
+import { runTool, testWith } from './tools.ts';
 
 const PACKAGE = 'redis==8.2.1';
 const RUN_MS_MAX = 120_000;

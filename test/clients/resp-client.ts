@@ -5,9 +5,9 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { Test } from 'tap';
-import { BOUND_MS } from '../process/program.js';
-import { encodeCommand, type Word } from './resp-command.js';
-import { parseReply, type Reply } from './resp-reply.js';
+import { BOUND_MS } from '../process/program.ts';
+import { encodeCommand, type Word } from './resp-command.ts';
+import { parseReply, type Reply } from './resp-reply.ts';
 
 export { encodeCommand, type Word };
 

@@ -4,10 +4,10 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import type { Test } from 'tap';
-import { makeTrialCertificates } from '../../cli/tls/certificates.js';
-import { freePorts, HOST } from '../process/ports.js';
-import { until } from '../process/program.js';
-import { RealCluster } from '../support/real-cluster.js';
+import { makeTrialCertificates } from '../../cli/tls/certificates.ts';
+import { freePorts, HOST } from '../process/ports.ts';
+import { until } from '../process/program.ts';
+import { RealCluster } from '../support/real-cluster.ts';
 
 export const PASSWORD = 'password-of-default';
 

@@ -4,10 +4,10 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import t from 'tap';
-import { HOST } from '../process/ports.js';
-import { projectRoot } from '../support/project-root.js';
-import { hostAndPort, PASSWORD, startSecuredNodes } from './secured-nodes.js';
-import { runTool, testWith } from './tools.js';
+import { HOST } from '../process/ports.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { hostAndPort, PASSWORD, startSecuredNodes } from './secured-nodes.ts';
+import { runTool, testWith } from './tools.ts';
 
 const { addresses, httpPorts, ca, caFile, admin } = await startSecuredNodes(t, 2, true);
 await admin.call('ACL', 'SETUSER', 'app', 'on', '>app-password', '~app:*', '+@all', '-@admin');

@@ -6,12 +6,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import root, { type Test } from 'tap';
-import { freePorts, HOST } from '../process/ports.js';
-import { until } from '../process/program.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { RespClient } from './resp-client.js';
-import { show } from './resp-reply.js';
-import { Tool } from './tools.js';
+import { freePorts, HOST } from '../process/ports.ts';
+import { until } from '../process/program.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { RespClient } from './resp-client.ts';
+import { show } from './resp-reply.ts';
+import { Tool } from './tools.ts';
 
 /** Some servers that hold one key space, and can be killed and started again on their data. */
 export interface Servers {

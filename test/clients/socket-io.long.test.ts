@@ -7,8 +7,8 @@ import { createClient } from 'redis';
 import { Server } from 'socket.io';
 import { io as connect, type Socket } from 'socket.io-client';
 import t, { type Test } from 'tap';
-import { HOST } from '../process/ports.js';
-import { startServers } from './servers.js';
+import { HOST } from '../process/ports.ts';
+import { startServers } from './servers.ts';
 
 const REQUEST_MS_MAX = 60_000;
 

@@ -5,7 +5,7 @@
 import { type ChildProcessWithoutNullStreams, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import type { Test } from 'tap';
-import { BOUND_MS, until } from '../process/program.js';
+import { BOUND_MS, until } from '../process/program.ts';
 
 export type ToolName =
   | 'redis-cli'

@@ -2,9 +2,9 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import t from 'tap';
-import { until } from '../process/program.js';
-import { startServers } from './servers.js';
-import { runTool, testWith } from './tools.js';
+import { until } from '../process/program.ts';
+import { startServers } from './servers.ts';
+import { runTool, testWith } from './tools.ts';
 
 const PACKAGES = ['unstorage@1.17.1', 'ioredis@5.9.2'];
 

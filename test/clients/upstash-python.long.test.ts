@@ -1,8 +1,8 @@
 /** The Python library upstash-redis against a cluster. The test installs it from PyPI into a virtual environment. */
 import t from 'tap';
-import { formHttpCluster } from '../process/http-cluster.js';
-import { installPythonLibrary } from './python.js';
-import { runTool, testWith } from './tools.js';
+import { formHttpCluster } from '../process/http-cluster.ts';
+import { installPythonLibrary } from './python.ts';
+import { runTool, testWith } from './tools.ts';
 
 const PACKAGE = 'upstash-redis==1.8.0';
 

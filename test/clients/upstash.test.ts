@@ -1,7 +1,7 @@
 /** The library @upstash/redis, which reaches Redis commands over HTTP, against a cluster. */
 import { Redis } from '@upstash/redis';
 import t from 'tap';
-import { formHttpCluster } from '../process/http-cluster.js';
+import { formHttpCluster } from '../process/http-cluster.ts';
 
 t.test('@upstash/redis', async (t) => {
   const { cluster, urls } = await formHttpCluster(t);

@@ -1,11 +1,11 @@
 /** Runs commands on collections without a node, with a shelf of pages for each key. */
-import { latin1 } from '../../src/base/bytes.js';
-import { requireKvError } from '../../src/base/errors.js';
-import type { Collection } from '../../src/collections/collection.js';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
-import { requireArity, runCommand } from '../../src/ops/collections/operations.js';
-import { Workspace } from '../../src/ops/collections/workspace.js';
-import { loading, PageShelf } from './page-shelf.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { requireKvError } from '../../src/base/errors.ts';
+import type { Collection } from '../../src/collections/collection.ts';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
+import { requireArity, runCommand } from '../../src/ops/collections/operations.ts';
+import { Workspace } from '../../src/ops/collections/workspace.ts';
+import { loading, PageShelf } from './page-shelf.ts';
 
 export class CommandRunner {
   nowMs = 1000;

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { childOf, Inner } from '../../src/collections/tree/inner.js';
-import { differingRefs } from '../../src/collections/tree/refs.js';
-import { fc } from '../support/fast-check.js';
+import { childOf, Inner } from '../../src/collections/tree/inner.ts';
+import { differingRefs } from '../../src/collections/tree/refs.ts';
+import { fc } from '../support/fast-check.ts';
 
 const nameOf = (id: number) => `${id}`.padStart(12, '0');
 

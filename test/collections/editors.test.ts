@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { Collection } from '../../src/collections/collection.js';
-import type { Editor } from '../../src/collections/editor.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { Collection } from '../../src/collections/collection.ts';
+import type { Editor } from '../../src/collections/editor.ts';
 import {
   HashEditor,
   ListEditor,
   type Scored,
   SetEditor,
   SortedSetEditor,
-} from '../../src/collections/editors.js';
-import { parseCollection } from '../../src/collections/parse.js';
-import { FUZZ_SEED } from '../support/seeds.js';
+} from '../../src/collections/editors.ts';
+import { parseCollection } from '../../src/collections/parse.ts';
+import { FUZZ_SEED } from '../support/seeds.ts';
 
 const VERSIONS = 60;
 const SCORES = [Number.NEGATIVE_INFINITY, -1e300, -1.5, -5e-324, 0, 5e-324, 1, 2, Number.POSITIVE_INFINITY];

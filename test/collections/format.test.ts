@@ -1,25 +1,25 @@
 /** The encoding of collections: its documented example, its rules, the cost of a lookup, and the JSON form. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { KvError } from '../../src/base/errors.js';
-import { Collection, type CollectionType } from '../../src/collections/collection.js';
+import { KvError } from '../../src/base/errors.ts';
+import { Collection, type CollectionType } from '../../src/collections/collection.ts';
 import {
   EDITORS,
   HashEditor,
   ListEditor,
   SetEditor,
   SortedSetEditor,
-} from '../../src/collections/editors.js';
-import { collectionFromJson, collectionToJson } from '../../src/collections/json.js';
-import { StoredPage } from '../../src/collections/page.js';
-import { parseCollection } from '../../src/collections/parse.js';
-import { scoreIn, scoreKey } from '../../src/collections/score-key.js';
-import { applyOperation, parseOperation } from '../../src/ops/table.js';
-import { NO_VERSION } from '../../src/version/version.js';
-import { codeBlocks, readPage } from '../docs/pages.js';
-import { COLLECTION_EXAMPLES } from '../support/collection-examples.js';
-import { fc } from '../support/fast-check.js';
-import { longTest } from '../support/long-test.js';
+} from '../../src/collections/editors.ts';
+import { collectionFromJson, collectionToJson } from '../../src/collections/json.ts';
+import { StoredPage } from '../../src/collections/page.ts';
+import { parseCollection } from '../../src/collections/parse.ts';
+import { scoreIn, scoreKey } from '../../src/collections/score-key.ts';
+import { applyOperation, parseOperation } from '../../src/ops/table.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
+import { codeBlocks, readPage } from '../docs/pages.ts';
+import { COLLECTION_EXAMPLES } from '../support/collection-examples.ts';
+import { fc } from '../support/fast-check.ts';
+import { longTest } from '../support/long-test.ts';
 
 const TYPES = ['hash', 'set', 'zset', 'list'] as const;
 const fromHex = (hex: string): Uint8Array => Uint8Array.from(Buffer.from(hex.replace(/\s/g, ''), 'hex'));

@@ -1,6 +1,6 @@
 /** The steps and the memory of long commands, at one size and at ten times that. */
 import t from 'tap';
-import { longCommands, Store, storeOf } from './long-commands.js';
+import { longCommands, Store, storeOf } from './long-commands.ts';
 
 const N = 2000;
 const MIB = 2 ** 20;

@@ -1,19 +1,19 @@
 /** Long commands at any size, and what they cost on a transaction's view with the worker's pages, which start cold. */
 import assert from 'node:assert/strict';
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { definite } from '../../src/base/errors.js';
-import { WorkMeter } from '../../src/base/work-meter.js';
-import type { Collection } from '../../src/collections/collection.js';
-import type { PageRef } from '../../src/collections/tree/page-source.js';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
-import { runCommand } from '../../src/ops/collections/operations.js';
-import { Workspace } from '../../src/ops/collections/workspace.js';
-import { ABSENT, type FoundKey } from '../../src/ops/key-view.js';
-import { bytesOfPages } from '../../src/replication/pages/batches.js';
-import { BlockingPages } from '../../src/transactions/long/blocking-pages.js';
-import { TransactionView } from '../../src/transactions/view.js';
-import { NO_VERSION } from '../../src/version/version.js';
-import { HASH_LO, PageShelf } from './page-shelf.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import { definite } from '../../src/base/errors.ts';
+import { WorkMeter } from '../../src/base/work-meter.ts';
+import type { Collection } from '../../src/collections/collection.ts';
+import type { PageRef } from '../../src/collections/tree/page-source.ts';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
+import { runCommand } from '../../src/ops/collections/operations.ts';
+import { Workspace } from '../../src/ops/collections/workspace.ts';
+import { ABSENT, type FoundKey } from '../../src/ops/key-view.ts';
+import { bytesOfPages } from '../../src/replication/pages/batches.ts';
+import { BlockingPages } from '../../src/transactions/long/blocking-pages.ts';
+import { TransactionView } from '../../src/transactions/view.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
+import { HASH_LO, PageShelf } from './page-shelf.ts';
 
 type Words = readonly string[];
 

@@ -1,18 +1,18 @@
 /** Replies in pieces, compared with those of the same commands on flat collections. */
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { definite } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { WorkMeter } from '../../src/base/work-meter.js';
-import { type CommandResult, READ_COLLECTION } from '../../src/ops/collections/operations.js';
-import { encodeReply, type Reply, spendOnStrings } from '../../src/ops/collections/reply.js';
-import type { FoundKey } from '../../src/ops/key-view.js';
-import { checkAtMost } from '../support/cost-bounds.js';
-import { inLong } from '../support/long.js';
-import { longTest } from '../support/long-test.js';
-import { CommandRunner } from './command-runner.js';
-import { HashRunner } from './hash/rig.js';
-import { loading } from './page-shelf.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import { definite } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { WorkMeter } from '../../src/base/work-meter.ts';
+import { type CommandResult, READ_COLLECTION } from '../../src/ops/collections/operations.ts';
+import { encodeReply, type Reply, spendOnStrings } from '../../src/ops/collections/reply.ts';
+import type { FoundKey } from '../../src/ops/key-view.ts';
+import { checkAtMost } from '../support/cost-bounds.ts';
+import { inLong } from '../support/long.ts';
+import { longTest } from '../support/long-test.ts';
+import { CommandRunner } from './command-runner.ts';
+import { HashRunner } from './hash/rig.ts';
+import { loading } from './page-shelf.ts';
 
 const FLAT = 2 ** 20;
 

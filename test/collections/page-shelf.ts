@@ -1,14 +1,14 @@
 /** The pages of one key in a map, with a cache that a test can empty. */
 import assert from 'node:assert/strict';
-import { Collection } from '../../src/collections/collection.js';
+import { Collection } from '../../src/collections/collection.ts';
 import {
   type NamedPage,
   type PageName,
   type PageRef,
   type PageSource,
   PagesMissing,
-} from '../../src/collections/tree/page-source.js';
-import { checkPage, childRefs, pageName, rootRefs } from '../../src/collections/tree/refs.js';
+} from '../../src/collections/tree/page-source.ts';
+import { checkPage, childRefs, pageName, rootRefs } from '../../src/collections/tree/refs.ts';
 
 export const HASH_LO = 0x9abcdef0;
 

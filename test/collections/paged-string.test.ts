@@ -1,17 +1,17 @@
 /** The string operations on a tree: their results equal those on the plain bytes, and a small one reads and writes few pages. */
 import { deepStrictEqual } from 'node:assert';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { Collection, type Value } from '../../src/collections/collection.js';
-import { pageString, unpaged } from '../../src/collections/paged-string.js';
-import { parseCollection } from '../../src/collections/parse.js';
-import { evaluate } from '../../src/ops/evaluate.js';
-import { parseOperation } from '../../src/ops/table.js';
-import { NO_VERSION } from '../../src/version/version.js';
-import type { Body } from '../../src/wire/body.js';
-import { inLong } from '../support/long.js';
-import { FUZZ_SEED } from '../support/seeds.js';
-import { loading, PageShelf } from './page-shelf.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { Collection, type Value } from '../../src/collections/collection.ts';
+import { pageString, unpaged } from '../../src/collections/paged-string.ts';
+import { parseCollection } from '../../src/collections/parse.ts';
+import { evaluate } from '../../src/ops/evaluate.ts';
+import { parseOperation } from '../../src/ops/table.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { inLong } from '../support/long.ts';
+import { FUZZ_SEED } from '../support/seeds.ts';
+import { loading, PageShelf } from './page-shelf.ts';
 
 const run = (operation: Body, value: Value) =>
   loading(() =>

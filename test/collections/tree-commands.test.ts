@@ -1,18 +1,18 @@
 /** Commands on trees with cold pages: their replies, the pages that they read and write, and their limits. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { ENTRY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
+import { ENTRY_BYTES_MAX, VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
 import {
   fillingCommands,
   geoCommands,
   randomCommand,
-} from '../clients/differential/collections/random-commands.js';
-import { COLLECTION_EXAMPLES } from '../support/collection-examples.js';
-import { longTest } from '../support/long-test.js';
-import { CommandRunner } from './command-runner.js';
-import { loading } from './page-shelf.js';
+} from '../clients/differential/collections/random-commands.ts';
+import { COLLECTION_EXAMPLES } from '../support/collection-examples.ts';
+import { longTest } from '../support/long-test.ts';
+import { CommandRunner } from './command-runner.ts';
+import { loading } from './page-shelf.ts';
 
 const MB = 'x'.repeat(2 ** 20);
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => String(i));

@@ -1,13 +1,13 @@
 /** The work and the rounds of loading that long commands and sequences take on trees. */
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { definite } from '../../src/base/errors.js';
-import { WorkMeter } from '../../src/base/work-meter.js';
-import { evaluate } from '../../src/ops/evaluate.js';
-import { NO_VERSION } from '../../src/version/version.js';
-import { longTest } from '../support/long-test.js';
-import { CommandRunner } from './command-runner.js';
-import { loading } from './page-shelf.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import { definite } from '../../src/base/errors.ts';
+import { WorkMeter } from '../../src/base/work-meter.ts';
+import { evaluate } from '../../src/ops/evaluate.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
+import { longTest } from '../support/long-test.ts';
+import { CommandRunner } from './command-runner.ts';
+import { loading } from './page-shelf.ts';
 
 const NAMES = Array.from({ length: 4000 }, (_, i) => String(1_000_000 + i));
 

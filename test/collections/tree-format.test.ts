@@ -1,18 +1,18 @@
 /** Roots, pages and parts, and the conversions between flat and paged collections. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { definite, requireKvError } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { WorkMeter } from '../../src/base/work-meter.js';
-import { Collection, type CollectionType, WIDTHS } from '../../src/collections/collection.js';
-import { ListEditor } from '../../src/collections/editors.js';
-import { collectionFromJson, collectionToJson } from '../../src/collections/json.js';
-import { parseCollection } from '../../src/collections/parse.js';
-import { encodePart, PART_HEADER_BYTES, readPart } from '../../src/collections/parts.js';
-import { scoreKey } from '../../src/collections/score-key.js';
-import { checkPage, pageName, rootRefs } from '../../src/collections/tree/refs.js';
-import { TreeBuilder } from '../../src/collections/tree-builder.js';
-import { loading, PageShelf } from './page-shelf.js';
+import { definite, requireKvError } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { WorkMeter } from '../../src/base/work-meter.ts';
+import { Collection, type CollectionType, WIDTHS } from '../../src/collections/collection.ts';
+import { ListEditor } from '../../src/collections/editors.ts';
+import { collectionFromJson, collectionToJson } from '../../src/collections/json.ts';
+import { parseCollection } from '../../src/collections/parse.ts';
+import { encodePart, PART_HEADER_BYTES, readPart } from '../../src/collections/parts.ts';
+import { scoreKey } from '../../src/collections/score-key.ts';
+import { checkPage, pageName, rootRefs } from '../../src/collections/tree/refs.ts';
+import { TreeBuilder } from '../../src/collections/tree-builder.ts';
+import { loading, PageShelf } from './page-shelf.ts';
 
 const jsonOf = (collection: Collection) => loading(() => collectionToJson(collection));
 

@@ -1,15 +1,15 @@
 /** Random edits of trees with tiny and cold pages, against an array. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { Collection } from '../../src/collections/collection.js';
-import { EMPTY_SECTION } from '../../src/collections/entries.js';
-import { parseCollection } from '../../src/collections/parse.js';
-import type { Entry, SectionEditor } from '../../src/collections/section-editor.js';
-import { bytesOf } from '../../src/collections/strings.js';
-import { treeBytes } from '../../src/collections/tree/refs.js';
-import { SEPARATOR_BYTES_MAX } from '../../src/collections/tree/shape.js';
-import { loading, PageShelf } from './page-shelf.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { Collection } from '../../src/collections/collection.ts';
+import { EMPTY_SECTION } from '../../src/collections/entries.ts';
+import { parseCollection } from '../../src/collections/parse.ts';
+import type { Entry, SectionEditor } from '../../src/collections/section-editor.ts';
+import { bytesOf } from '../../src/collections/strings.ts';
+import { treeBytes } from '../../src/collections/tree/refs.ts';
+import { SEPARATOR_BYTES_MAX } from '../../src/collections/tree/shape.ts';
+import { loading, PageShelf } from './page-shelf.ts';
 
 const SEEDS = 18;
 const STEPS = 150;

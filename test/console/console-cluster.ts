@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { freePorts, HOST } from '../process/ports.js';
-import { until } from '../process/program.js';
-import { RealCluster, type RealNode } from '../support/real-cluster.js';
+import { freePorts, HOST } from '../process/ports.ts';
+import { until } from '../process/program.ts';
+import { RealCluster, type RealNode } from '../support/real-cluster.ts';
 
 /** Of the default user, on a secure cluster. */
 export const PASSWORD = 'the-password-of-the-console-tests';

@@ -1,13 +1,13 @@
 /** The console's tables of collections: what users type, slices, and the errors of Redis commands. */
 import t from 'tap';
-import { responseError } from '../../cli/console/api/api-error.js';
-import { elementsOfSlice } from '../../cli/console/views/keys/elements/element.js';
+import { responseError } from '../../cli/console/api/api-error.ts';
+import { elementsOfSlice } from '../../cli/console/views/keys/elements/element.ts';
 import {
   parseRank,
   parseScore,
   parseStreamBound,
   timeOfId,
-} from '../../cli/console/views/keys/elements/inputs.js';
+} from '../../cli/console/views/keys/elements/inputs.ts';
 
 t.test('ranks and scores are checked', async (t) => {
   t.strictSame(['-1', ' 12,000 '].map(parseRank), [{ value: -1 }, { value: 12_000 }]);

@@ -2,9 +2,9 @@
 import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
-import { until } from '../process/program.js';
-import { consoleTest } from './harness.js';
-import { KeysPage, put } from './keys-page.js';
+import { until } from '../process/program.ts';
+import { consoleTest } from './harness.ts';
+import { KeysPage, put } from './keys-page.ts';
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 const base64 = (latin1: string) => Buffer.from(latin1, 'latin1').toString('base64');

@@ -1,11 +1,11 @@
 /** The timeline of events and the marks on the charts, on three real nodes and on a long history. */
 import type { Page } from 'playwright-core';
 import t from 'tap';
-import type { ClusterEvent, EventsReport } from '../../src/base/cluster-event.js';
-import type { Overview } from '../../src/base/overview.js';
-import { until } from '../process/program.js';
-import { consoleTest, PHONE } from './harness.js';
-import { fakeOverview } from './large-overview.js';
+import type { ClusterEvent, EventsReport } from '../../src/base/cluster-event.ts';
+import type { Overview } from '../../src/base/overview.ts';
+import { until } from '../process/program.ts';
+import { consoleTest, PHONE } from './harness.ts';
+import { fakeOverview } from './large-overview.ts';
 
 const rowsOf = (page: Page, name = 'Events') =>
   page.getByRole('list', { name, exact: true }).getByRole('listitem');

@@ -7,10 +7,10 @@ import { createRequire } from 'node:module';
 import { delimiter, join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import type { Test } from 'tap';
-import { testWith } from '../clients/tools.js';
-import { HOST } from '../process/ports.js';
-import { BOUND_MS } from '../process/program.js';
-import { ConsoleCluster, type ConsoleClusterOptions, PASSWORD } from './console-cluster.js';
+import { testWith } from '../clients/tools.ts';
+import { HOST } from '../process/ports.ts';
+import { BOUND_MS } from '../process/program.ts';
+import { ConsoleCluster, type ConsoleClusterOptions, PASSWORD } from './console-cluster.ts';
 
 export { PASSWORD };
 

@@ -1,7 +1,7 @@
 /** The Keys view in a browser: creating, editing and deleting keys. */
 import t from 'tap';
-import { consoleTest } from './harness.js';
-import { KeysPage, put, stored } from './keys-page.js';
+import { consoleTest } from './harness.ts';
+import { KeysPage, put, stored } from './keys-page.ts';
 
 await consoleTest(t, 'changing keys', { count: 1 }, async (t, rig) => {
   const keys = new KeysPage(await rig.open('keys'));

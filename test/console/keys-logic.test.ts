@@ -1,8 +1,8 @@
 /** The logic of the Keys view: escapes, drafts, value formats, TTL choices and the bounded search. */
 import { test } from 'tap';
-import { bytesOfDraft, convertDraft, draftOf } from '../../cli/console/views/keys/draft.js';
-import { escapeKey, parseKey, valueSegments } from '../../cli/console/views/keys/escapes.js';
-import { crumbsOf, nameWithin } from '../../cli/console/views/keys/folders.js';
+import { bytesOfDraft, convertDraft, draftOf } from '../../cli/console/views/keys/draft.ts';
+import { escapeKey, parseKey, valueSegments } from '../../cli/console/views/keys/escapes.ts';
+import { crumbsOf, nameWithin } from '../../cli/console/views/keys/folders.ts';
 import {
   emptyPage,
   type KeyPage,
@@ -10,12 +10,12 @@ import {
   SEARCH_REQUESTS_MAX,
   search,
   searchedShare,
-} from '../../cli/console/views/keys/key-search.js';
-import { expiryQueryOf } from '../../cli/console/views/keys/ttl-choice.js';
-import { hexDump, indentJson, jsonTextOf, startOf } from '../../cli/console/views/keys/value-formats.js';
-import type { Slot } from '../../src/ring/slot.js';
-import { engineKey } from '../../src/storage/keyspace.js';
-import { fc } from '../support/fast-check.js';
+} from '../../cli/console/views/keys/key-search.ts';
+import { expiryQueryOf } from '../../cli/console/views/keys/ttl-choice.ts';
+import { hexDump, indentJson, jsonTextOf, startOf } from '../../cli/console/views/keys/value-formats.ts';
+import type { Slot } from '../../src/ring/slot.ts';
+import { engineKey } from '../../src/storage/keyspace.ts';
+import { fc } from '../support/fast-check.ts';
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const raw = (text: string) => Uint8Array.from(Buffer.from(text, 'latin1'));

@@ -1,6 +1,6 @@
 /** What the browser tests of the Keys view share: the view's controls, and direct access to the stored keys. */
 import type { Locator, Page } from 'playwright-core';
-import type { ConsoleRig } from './harness.js';
+import type { ConsoleRig } from './harness.ts';
 
 type Bytes = string | Uint8Array;
 

@@ -1,9 +1,9 @@
 /** The Keys view in a browser: listing and reading keys, the reports that link to them, and users with few permissions. */
 import { readFile } from 'node:fs/promises';
 import t from 'tap';
-import { PAGE_KEYS } from '../../cli/console/views/keys/key-search.js';
-import { consoleTest } from './harness.js';
-import { KeysPage, put, putMany, stored } from './keys-page.js';
+import { PAGE_KEYS } from '../../cli/console/views/keys/key-search.ts';
+import { consoleTest } from './harness.ts';
+import { KeysPage, put, putMany, stored } from './keys-page.ts';
 
 const TAG = '<img src=x onerror=alert(1)>';
 

@@ -1,6 +1,6 @@
 /** The responses of a cluster of 100 members, which is too large to run in a test. */
 import type { Page } from 'playwright-core';
-import type { Overview, OverviewLinks, OverviewMember, TrafficSeries } from '../../src/base/overview.js';
+import type { Overview, OverviewLinks, OverviewMember, TrafficSeries } from '../../src/base/overview.ts';
 
 const NAMES = Array.from({ length: 100 }, (_, i) => `n${i + 1}`);
 const DOWN = ['n17', 'n42', 'n43', 'n58', 'n71', 'n96'];

@@ -1,7 +1,7 @@
 /** The logic of the Load view: which hot keys share a row. */
 import t from 'tap';
-import { groupKeys } from '../../cli/console/views/load/key-groups.js';
-import type { Attribution, LoadRow } from '../../src/base/load-report.js';
+import { groupKeys } from '../../cli/console/views/load/key-groups.ts';
+import type { Attribution, LoadRow } from '../../src/base/load-report.ts';
 
 /** The keys are `k0`, `k1` and so on, at falling rates. */
 function rowsOf(...examples: (Attribution | undefined)[]): LoadRow[] {

@@ -1,7 +1,7 @@
 /** The Load view in a browser: its addresses, its permissions, and the keys of scripts. */
 import t from 'tap';
-import { consoleTest } from './harness.js';
-import { KeysPage, put } from './keys-page.js';
+import { consoleTest } from './harness.ts';
+import { KeysPage, put } from './keys-page.ts';
 
 await consoleTest(t, 'the Load view', { count: 1, isSecure: true }, async (t, rig) => {
   const load = new KeysPage(await rig.open('keys?tab=slow'));

@@ -1,8 +1,8 @@
 /** The logic of the Operations view: when a reviewed plan is stale, and which rates it accepts. */
 import t from 'tap';
-import { type Change, throttleOf } from '../../cli/console/views/operations/operation.js';
-import { type ChangeApi, commitReviewed, review } from '../../cli/console/views/operations/review.js';
-import type { OverviewCluster } from '../../src/base/overview.js';
+import { type Change, throttleOf } from '../../cli/console/views/operations/operation.ts';
+import { type ChangeApi, commitReviewed, review } from '../../cli/console/views/operations/review.ts';
+import type { OverviewCluster } from '../../src/base/overview.ts';
 
 const member = (name: string, more: object = {}) => ({ name, weight: 1, zone: '', ...more });
 const joining = member('c', { weight: 0, goal: { weight: 1, zone: '' } });

@@ -1,8 +1,8 @@
 /** The Operations view in a browser: each operation through its plan, on a cluster with logins. */
 import t from 'tap';
-import type { OverviewCluster } from '../../src/base/overview.js';
-import { until } from '../process/program.js';
-import { consoleTest } from './harness.js';
+import type { OverviewCluster } from '../../src/base/overview.ts';
+import { until } from '../process/program.ts';
+import { consoleTest } from './harness.ts';
 
 await consoleTest(t, 'the Operations view', { count: 5, isSecure: true }, async (t, rig) => {
   const { nodes } = rig;

@@ -1,8 +1,8 @@
 /** The node that serves the console dies, or loses its quorum. */
 import t from 'tap';
-import { until } from '../process/program.js';
-import { consoleTest, PASSWORD, signIn } from './harness.js';
-import { KeysPage, put } from './keys-page.js';
+import { until } from '../process/program.ts';
+import { consoleTest, PASSWORD, signIn } from './harness.ts';
+import { KeysPage, put } from './keys-page.ts';
 
 await consoleTest(t, 'the page says so, recovers, and offers the other members', {}, async (t, rig) => {
   const { nodes } = rig;

@@ -1,12 +1,12 @@
 /** The parts of the views Overview and Members that need no browser. */
 import t from 'tap';
-import { EventParser } from '../../cli/console/live/event-parser.js';
-import { formatLatency, formatRate } from '../../cli/console/live/figures.js';
-import { matrixOf } from '../../cli/console/views/members/link-matrix.js';
-import { marksOf } from '../../cli/console/views/overview/marks.js';
-import { adviceLinks, toleranceSentence } from '../../cli/console/views/overview/summary.js';
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import { conditionsOf } from '../../src/monitoring/conditions/conditions.js';
+import { EventParser } from '../../cli/console/live/event-parser.ts';
+import { formatLatency, formatRate } from '../../cli/console/live/figures.ts';
+import { matrixOf } from '../../cli/console/views/members/link-matrix.ts';
+import { marksOf } from '../../cli/console/views/overview/marks.ts';
+import { adviceLinks, toleranceSentence } from '../../cli/console/views/overview/summary.ts';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { conditionsOf } from '../../src/monitoring/conditions/conditions.ts';
 
 t.test('events are found wherever the stream is split', async (t) => {
   const text = 'event: overview\ndata: {"a":"data: \u2028"}\n\n:\n\nevent: overview\ndata: 2\n\ndata: 3';

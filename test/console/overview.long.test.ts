@@ -1,10 +1,10 @@
 /** The views Overview and Members, on three real nodes and on the responses of 100. */
 import type { Page } from 'playwright-core';
 import t from 'tap';
-import type { Overview } from '../../src/base/overview.js';
-import { until } from '../process/program.js';
-import { consoleTest } from './harness.js';
-import { fakeOverview, largeLinks, largeOverview } from './large-overview.js';
+import type { Overview } from '../../src/base/overview.ts';
+import { until } from '../process/program.ts';
+import { consoleTest } from './harness.ts';
+import { fakeOverview, largeLinks, largeOverview } from './large-overview.ts';
 
 const STREAM = '**/v1/overview/events';
 

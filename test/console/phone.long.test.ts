@@ -1,7 +1,7 @@
 /** The console at the width of a phone: every number is whole. */
 import t from 'tap';
-import { consoleTest, PHONE } from './harness.js';
-import { put } from './keys-page.js';
+import { consoleTest, PHONE } from './harness.ts';
+import { put } from './keys-page.ts';
 
 /** After the next layout, lists the numbers that span two lines, or reach beyond the side of a box that clips them. */
 const CUT_NUMBERS = String.raw`new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))).then(() => {

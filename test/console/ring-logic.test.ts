@@ -1,13 +1,13 @@
 /** The logic of the Ring view: colourings, the words for a slot, the cursor, when to reload, and the progress of background work. */
 import t from 'tap';
-import { activitiesOf } from '../../cli/console/activity/activities.js';
-import { Pace } from '../../cli/console/activity/pace.js';
-import { COLOURINGS, classify, MEMBER_COLOURS, memberPaint } from '../../cli/console/views/ring/colouring.js';
-import { slotAfterKey, slotAt } from '../../cli/console/views/ring/slot-grid.js';
-import { SlotIndex } from '../../cli/console/views/ring/slot-index.js';
-import { slotMapVersion } from '../../cli/console/views/ring/slot-map-version.js';
-import type { Overview, OverviewMember } from '../../src/base/overview.js';
-import { ALL_SLOTS } from '../../src/ring/slot.js';
+import { activitiesOf } from '../../cli/console/activity/activities.ts';
+import { Pace } from '../../cli/console/activity/pace.ts';
+import { COLOURINGS, classify, MEMBER_COLOURS, memberPaint } from '../../cli/console/views/ring/colouring.ts';
+import { slotAfterKey, slotAt } from '../../cli/console/views/ring/slot-grid.ts';
+import { SlotIndex } from '../../cli/console/views/ring/slot-index.ts';
+import { slotMapVersion } from '../../cli/console/views/ring/slot-map-version.ts';
+import type { Overview, OverviewMember } from '../../src/base/overview.ts';
+import { ALL_SLOTS } from '../../src/ring/slot.ts';
 
 /** `a` stores the slots 0 to 9. */
 const index = new SlotIndex({

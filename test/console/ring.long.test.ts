@@ -1,14 +1,14 @@
 /** The Ring view in a browser: key lookup, inspecting slots, and a join from start to end. */
 import type { Page } from 'playwright-core';
 import t from 'tap';
-import type { Overview } from '../../src/base/overview.js';
-import type { SlotMap } from '../../src/base/slot-map.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { buildRing } from '../../src/ring/ring.js';
-import { ALL_SLOTS } from '../../src/ring/slot.js';
-import { until } from '../process/program.js';
-import { consoleTest } from './harness.js';
-import { fakeOverview, largeOverview } from './large-overview.js';
+import type { Overview } from '../../src/base/overview.ts';
+import type { SlotMap } from '../../src/base/slot-map.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { buildRing } from '../../src/ring/ring.ts';
+import { ALL_SLOTS } from '../../src/ring/slot.ts';
+import { until } from '../process/program.ts';
+import { consoleTest } from './harness.ts';
+import { fakeOverview, largeOverview } from './large-overview.ts';
 
 const detailsOf = (page: Page) => page.getByRole('region', { name: 'Inspected slot' });
 const slotShown = (page: Page, slot: number) =>

@@ -1,8 +1,8 @@
 /** The pure parts of the console's shell. */
 import t from 'tap';
-import { responseError, sentenceOf } from '../../cli/console/api/api-error.js';
-import { consoleUrl } from '../../cli/console/console-url.js';
-import { escapeText } from '../../cli/console/format.js';
+import { responseError, sentenceOf } from '../../cli/console/api/api-error.ts';
+import { consoleUrl } from '../../cli/console/console-url.ts';
+import { escapeText } from '../../cli/console/format.ts';
 
 t.test('only a plain, reachable host and port becomes a link', async (t) => {
   const page = { protocol: 'http:', hostname: 'db1' };

@@ -4,9 +4,9 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Page } from 'playwright-core';
 import t from 'tap';
-import { HOST } from '../process/ports.js';
-import { until } from '../process/program.js';
-import { consoleTest } from './harness.js';
+import { HOST } from '../process/ports.ts';
+import { until } from '../process/program.ts';
+import { consoleTest } from './harness.ts';
 
 const hasFocus = (page: Page, text: string) =>
   until(

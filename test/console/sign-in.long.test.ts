@@ -1,8 +1,8 @@
 /** Signing in and out, and what users with few permissions see. */
 import type { Page } from 'playwright-core';
 import t from 'tap';
-import { until } from '../process/program.js';
-import { consoleTest, PASSWORD, signIn } from './harness.js';
+import { until } from '../process/program.ts';
+import { consoleTest, PASSWORD, signIn } from './harness.ts';
 
 const heading = (page: Page, name: string) => page.getByRole('heading', { level: 1, name }).waitFor();
 const stored = (page: Page) =>

@@ -1,6 +1,6 @@
 /** The console loads in a browser. The long tests beside this one cover what it does. */
 import t from 'tap';
-import { consoleTest } from './harness.js';
+import { consoleTest } from './harness.ts';
 
 await consoleTest(t, 'a node serves a console that names it', { count: 1 }, async (t, rig) => {
   const page = await rig.open();

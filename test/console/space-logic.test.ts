@@ -1,8 +1,8 @@
 /** The tiles of the Space view, and their layout. */
 import t from 'tap';
-import { tilesOf } from '../../cli/console/views/space/parts.js';
-import { layOut } from '../../cli/console/views/space/treemap-layout.js';
-import { reportWith } from '../support/space-reports.js';
+import { tilesOf } from '../../cli/console/views/space/parts.ts';
+import { layOut } from '../../cli/console/views/space/treemap-layout.ts';
+import { reportWith } from '../support/space-reports.ts';
 
 t.test('tiles fill the frame in proportion to their sizes', async (t) => {
   const boxes = layOut([6, 6, 4, 3, 2, 2, 1], { left: 0, top: 0, width: 600, height: 400 });

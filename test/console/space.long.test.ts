@@ -1,7 +1,7 @@
 /** The Space view in a browser. */
 import t from 'tap';
-import { consoleTest } from './harness.js';
-import { KeysPage, put } from './keys-page.js';
+import { consoleTest } from './harness.ts';
+import { KeysPage, put } from './keys-page.ts';
 
 await consoleTest(t, 'the keyboard leads from the picture to a large key', { count: 1 }, async (t, rig) => {
   await put(rig, 'cache:a', 'v'.repeat(3000), '&ttl=1d');

@@ -1,6 +1,6 @@
 /** What every network must do, as tests over a factory: run on TCP, and on the simulator's network. */
 import type { Test } from 'tap';
-import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
+import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.ts';
 
 export interface NetworkUnderTest {
   readonly network: Network;

@@ -2,10 +2,10 @@
  * What the storage engine must do, as tests over a factory, so that they run on each kind of directory.
  */
 import type { Test } from 'tap';
-import { compareBytes } from '../../src/base/bytes.js';
-import { KvError } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { EngineEntry, EngineRange, StorageEngine } from '../../src/ports/storage-engine.js';
+import { compareBytes } from '../../src/base/bytes.ts';
+import { KvError } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { EngineEntry, EngineRange, StorageEngine } from '../../src/ports/storage-engine.ts';
 
 export interface EngineUnderTest {
   /** Not yet open, and empty. The suite opens and closes it. */

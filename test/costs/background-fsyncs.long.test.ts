@@ -4,15 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import type { Timer } from '../../src/ports/clock.js';
-import { ALL_SLOTS, SLOT_COUNT } from '../../src/ring/slot.js';
-import { mapField } from '../../src/wire/body.js';
-import { show } from '../clients/resp-reply.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { checkAtMost } from '../support/cost-bounds.js';
-import { RespClient } from '../support/resp-client.js';
-import { disksOf, FSYNC_MS } from './meter.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import type { Timer } from '../../src/ports/clock.ts';
+import { ALL_SLOTS, SLOT_COUNT } from '../../src/ring/slot.ts';
+import { mapField } from '../../src/wire/body.ts';
+import { show } from '../clients/resp-reply.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { checkAtMost } from '../support/cost-bounds.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { disksOf, FSYNC_MS } from './meter.ts';
 
 const KEYS = 4000;
 const PAGED_KEYS = 300;

@@ -1,9 +1,9 @@
 /** While the files are cold, no request reads them on the main thread. */
 import t from 'tap';
-import { show } from '../clients/resp-reply.js';
-import { ColdCluster, VALUE } from '../support/cold-cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { disksOf } from './meter.js';
+import { show } from '../clients/resp-reply.ts';
+import { ColdCluster, VALUE } from '../support/cold-cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { disksOf } from './meter.ts';
 
 const cold = await ColdCluster.start({ pageBytes: 256 });
 const { cluster } = cold;

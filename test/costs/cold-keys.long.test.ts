@@ -1,8 +1,8 @@
 /** The file reads of requests for keys that no cache holds. Node a coordinates them. */
 import t from 'tap';
-import { ColdCluster, VALUE } from '../support/cold-cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { costsOf, disksOf } from './meter.js';
+import { ColdCluster, VALUE } from '../support/cold-cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { costsOf, disksOf } from './meter.ts';
 
 const KEYS = Array.from({ length: 16 }, (_, i) => `key${i}`);
 const NO_READS = [0, 0, 0];

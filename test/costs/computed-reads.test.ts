@@ -1,10 +1,10 @@
 /** Bounds the steps of reads that compute a short reply from much data. */
 import t from 'tap';
-import { definite } from '../../src/base/errors.js';
-import { WorkMeter } from '../../src/base/work-meter.js';
-import { Sketch } from '../../src/ops/hyperloglog/sketch.js';
-import { Store } from '../collections/long-commands.js';
-import { checkAtMost } from '../support/cost-bounds.js';
+import { definite } from '../../src/base/errors.ts';
+import { WorkMeter } from '../../src/base/work-meter.ts';
+import { Sketch } from '../../src/ops/hyperloglog/sketch.ts';
+import { Store } from '../collections/long-commands.ts';
+import { checkAtMost } from '../support/cost-bounds.ts';
 
 t.test('a union of 720 dense HyperLogLogs fits into one run on the event loop', async (t) => {
   const value = new Uint8Array(12_304);

@@ -1,12 +1,12 @@
 /** What three nodes send and log for a round of evictions, beside the sets of the same keys. */
 import t from 'tap';
-import { denseKeys } from '../../bench/suites/large/dense-keys.js';
-import { indexedBytesOf } from '../../src/service/eviction/footprints.js';
-import { LogBatch } from '../../src/storage/log/log-batch.js';
-import { count, keysOf } from '../simulation/scenario.js';
-import { chooseVictims } from '../support/evictor.js';
-import { RespClient } from '../support/resp-client.js';
-import { costsOf, steadyCluster } from './meter.js';
+import { denseKeys } from '../../bench/suites/large/dense-keys.ts';
+import { indexedBytesOf } from '../../src/service/eviction/footprints.ts';
+import { LogBatch } from '../../src/storage/log/log-batch.ts';
+import { count, keysOf } from '../simulation/scenario.ts';
+import { chooseVictims } from '../support/evictor.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { costsOf, steadyCluster } from './meter.ts';
 
 const KEYS = 128;
 const cluster = await steadyCluster();

@@ -1,11 +1,11 @@
 /** The frames between nodes for one BullMQ job at concurrency 1: the script that adds it, and the one that completes it. */
 import t from 'tap';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { typeName } from '../../src/wire/message-type.js';
-import { ScriptedQueue } from '../support/bullmq-scripts.js';
-import { checkAtMost } from '../support/cost-bounds.js';
-import { RespClient } from '../support/resp-client.js';
-import { startMeter, steadyCluster } from './meter.js';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { typeName } from '../../src/wire/message-type.ts';
+import { ScriptedQueue } from '../support/bullmq-scripts.ts';
+import { checkAtMost } from '../support/cost-bounds.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { startMeter, steadyCluster } from './meter.ts';
 
 /** Replica requests and their replies, but not heartbeats and other background traffic. */
 const COUNTED = /^(REPLICA_|READ_|APPLIED|STALE|UNSURE|COMPARED|LOOKED_UP)/;

@@ -1,14 +1,14 @@
 /** What a command on 300 keys costs. */
 import t from 'tap';
-import { latin1 } from '../../src/base/bytes.js';
-import { BatchedReads } from '../../src/replication/coordinator/batched-reads.js';
-import { Coordinator } from '../../src/replication/coordinator.js';
-import type { KeyRef } from '../../src/ring/key-ref.js';
-import { patch, undoAll } from '../simulation/planted/planted-bug.js';
-import { checkAtMost } from '../support/cost-bounds.js';
-import { RespClient } from '../support/resp-client.js';
-import { countersOn } from '../transactions/rig.js';
-import { steadyCluster } from './meter.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { BatchedReads } from '../../src/replication/coordinator/batched-reads.ts';
+import { Coordinator } from '../../src/replication/coordinator.ts';
+import type { KeyRef } from '../../src/ring/key-ref.ts';
+import { patch, undoAll } from '../simulation/planted/planted-bug.ts';
+import { checkAtMost } from '../support/cost-bounds.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { countersOn } from '../transactions/rig.ts';
+import { steadyCluster } from './meter.ts';
 
 const IDS = Array.from({ length: 300 }, (_, i) => String(i));
 const STRINGS = IDS.map((id) => `k:string${id}`);

@@ -1,9 +1,9 @@
 /** Counts what the nodes of a virtual cluster send and write for some requests. */
-import { median } from '../../bench/harness/statistics.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { Cluster } from '../support/cluster.js';
-import type { LogDisk } from '../support/log-disk.js';
-import { FrameLog } from '../support/wire.js';
+import { median } from '../../bench/harness/statistics.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { Cluster } from '../support/cluster.ts';
+import type { LogDisk } from '../support/log-disk.ts';
+import { FrameLog } from '../support/wire.ts';
 
 const NO_COSTS = {
   peerMessages: 0,

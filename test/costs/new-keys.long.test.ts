@@ -1,9 +1,9 @@
 /** What the ordered index writes for a new key, in a small store and in one of four times the size. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { leafKey } from '../../src/storage/keyspace.js';
-import { openRig, type Rig } from '../storage/ordered/rig.js';
-import { checkAtMost } from '../support/cost-bounds.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { leafKey } from '../../src/storage/keyspace.ts';
+import { openRig, type Rig } from '../storage/ordered/rig.ts';
+import { checkAtMost } from '../support/cost-bounds.ts';
 
 const KEYS_PER_BATCH = 100;
 const LEAF_TAG = leafKey(0)[0];

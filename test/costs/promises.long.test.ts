@@ -1,7 +1,7 @@
 /** What the replies to a prepare request carry. */
 import t from 'tap';
-import { RespClient } from '../support/resp-client.js';
-import { costsOf, steadyCluster } from './meter.js';
+import { RespClient } from '../support/resp-client.ts';
+import { costsOf, steadyCluster } from './meter.ts';
 
 const MEMBERS = Array.from({ length: 70 }, (_, i) => `${i}`.padEnd(100, 'm'));
 

@@ -4,11 +4,11 @@
  * @ownProcess
  */
 import t, { type Test } from 'tap';
-import { BufferedExchange } from '../../src/gateway/redis/execution/buffered-exchange.js';
-import { ScriptCalls } from '../../src/gateway/redis/execution/script-calls.js';
-import { checkAtMost } from '../support/cost-bounds.js';
-import { bytesAllocatedBy, HEAP_TOLERANCE, IS_HEAP_COMPARABLE } from './allocations.js';
-import { CONCURRENCY, QueueJobs } from './queue-jobs.js';
+import { BufferedExchange } from '../../src/gateway/redis/execution/buffered-exchange.ts';
+import { ScriptCalls } from '../../src/gateway/redis/execution/script-calls.ts';
+import { checkAtMost } from '../support/cost-bounds.ts';
+import { bytesAllocatedBy, HEAP_TOLERANCE, IS_HEAP_COMPARABLE } from './allocations.ts';
+import { CONCURRENCY, QueueJobs } from './queue-jobs.ts';
 
 const HEAP_BYTES_PER_JOB = 150_000;
 /** After these, the completed jobs are a tree, like the events. */

@@ -7,12 +7,12 @@
  * Virtual time stands still during a run. On real nodes, a script whose run and locks take over 250 ms runs once more, with a new time.
  */
 import t from 'tap';
-import { LuaEngine } from '../../src/scripting/lua-engine.js';
-import { RunPages } from '../../src/transactions/pages/run-pages.js';
-import { ScriptedQueue } from '../support/bullmq-scripts.js';
-import { Cluster } from '../support/cluster.js';
-import { checkAtMost } from '../support/cost-bounds.js';
-import { RespClient } from '../support/resp-client.js';
+import { LuaEngine } from '../../src/scripting/lua-engine.ts';
+import { RunPages } from '../../src/transactions/pages/run-pages.ts';
+import { ScriptedQueue } from '../support/bullmq-scripts.ts';
+import { Cluster } from '../support/cluster.ts';
+import { checkAtMost } from '../support/cost-bounds.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const JOBS = 1000;
 const BACKLOG = 20;

@@ -1,10 +1,10 @@
 /** The command lines and environments of the deployment files, as real processes, through what an orchestrator does to them. */
 import t, { type Test } from 'tap';
-import { testWith } from '../clients/tools.js';
-import { until } from '../process/program.js';
-import { inFull } from '../support/long.js';
-import { DeployedCluster } from './deployed-cluster.js';
-import { composeLaunches, kubernetesLaunches, printed, unitLaunch } from './printed.js';
+import { testWith } from '../clients/tools.ts';
+import { until } from '../process/program.ts';
+import { inFull } from '../support/long.ts';
+import { DeployedCluster } from './deployed-cluster.ts';
+import { composeLaunches, kubernetesLaunches, printed, unitLaunch } from './printed.ts';
 
 const NODES = [0, 1, 2];
 const KEYS = Array.from({ length: 20 }, (_, i) => `key:${i}`);

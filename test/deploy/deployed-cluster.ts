@@ -8,12 +8,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Test } from 'tap';
-import { shellWord } from '../../cli/text/shell-word.js';
-import { connect } from '../../src/client/index.js';
-import { runTool } from '../clients/tools.js';
-import { freeBasePort, HOST } from '../process/ports.js';
-import { type Program, run, startProgram } from '../process/program.js';
-import { type Launch, setupScript } from './printed.js';
+import { shellWord } from '../../cli/text/shell-word.ts';
+import { connect } from '../../src/client/index.ts';
+import { runTool } from '../clients/tools.ts';
+import { freeBasePort, HOST } from '../process/ports.ts';
+import { type Program, run, startProgram } from '../process/program.ts';
+import { type Launch, setupScript } from './printed.ts';
 
 const KVCLI = [process.execPath, join(import.meta.dirname, '../../cli/kvcli.js')].map(shellWord).join(' ');
 /** The programs that would act on this machine or others do nothing. */

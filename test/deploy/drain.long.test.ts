@@ -3,9 +3,9 @@
  * write through the ready pods. Each scenario also runs with plain `/readyz`, to show that it can fail writes.
  */
 import t from 'tap';
-import { answerOf, HttpRig } from '../gateway/http/rig.js';
-import type { Cluster } from '../support/cluster.js';
-import { printed, statefulSetOf } from './printed.js';
+import { answerOf, HttpRig } from '../gateway/http/rig.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { printed, statefulSetOf } from './printed.ts';
 
 const PROBE = statefulSetOf(await printed('kubernetes')).spec.template.spec.containers[0]!.readinessProbe;
 const STEP_MS = 250;

@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import t from 'tap';
 import { parse } from 'yaml';
-import { credentials } from '../../cli/deploy/node-setup.js';
-import { OPTION_SPECS } from '../../src/options/table.js';
-import { kvcli } from '../cli/kvcli-run.js';
+import { credentials } from '../../cli/deploy/node-setup.ts';
+import { OPTION_SPECS } from '../../src/options/table.ts';
+import { kvcli } from '../cli/kvcli-run.ts';
 import {
   composeLaunches,
   imageEnvironment,
@@ -14,7 +14,7 @@ import {
   setupScript,
   statefulSetOf,
   unitValues,
-} from './printed.js';
+} from './printed.ts';
 
 const HOSTS = ['--hosts', 'db1,db2,db3'];
 const dockerfile = await printed('docker');

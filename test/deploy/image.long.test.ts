@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { freePorts, HOST } from '../process/ports.js';
-import { startProgram } from '../process/program.js';
-import { writeLevel } from '../support/level-store.js';
-import { projectRoot } from '../support/project-root.js';
-import { dockerSteps, imageEnvironment, printed } from './printed.js';
+import { freePorts, HOST } from '../process/ports.ts';
+import { startProgram } from '../process/program.ts';
+import { writeLevel } from '../support/level-store.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { dockerSteps, imageEnvironment, printed } from './printed.ts';
 
 const execute = promisify(execFile);
 const BUILD_MS_MAX = 900_000;

@@ -1,8 +1,8 @@
 /** The alerts and the dashboard of `kvcli deploy`, checked against the table of metrics. */
 import t from 'tap';
-import { METRICS } from '../../src/gateway/http/metrics/all.js';
-import { fullName } from '../../src/gateway/http/metrics/exposition.js';
-import { panelsOf, printed, rulesOf } from './printed.js';
+import { METRICS } from '../../src/gateway/http/metrics/all.ts';
+import { fullName } from '../../src/gateway/http/metrics/exposition.ts';
+import { panelsOf, printed, rulesOf } from './printed.ts';
 
 const rules = rulesOf(await printed('prometheus'));
 const panels = panelsOf(await printed('grafana'));

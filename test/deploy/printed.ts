@@ -1,6 +1,6 @@
 /** Prints the files of `kvcli deploy`, and reads them as their own programs would. */
 import { parse, parseAllDocuments } from 'yaml';
-import { kvcli } from '../cli/kvcli-run.js';
+import { kvcli } from '../cli/kvcli-run.ts';
 
 export type Environment = Record<string, string>;
 

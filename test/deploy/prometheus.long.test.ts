@@ -1,8 +1,8 @@
 /** promtool accepts the alerts and the dashboard's queries, and each alert fires when it should. */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { runTool, testWith } from '../clients/tools.js';
-import { panelsOf, printed, rulesOf } from './printed.js';
+import { runTool, testWith } from '../clients/tools.ts';
+import { panelsOf, printed, rulesOf } from './printed.ts';
 
 const rulesFile = await printed('prometheus', '--job', 'shop');
 const rules = rulesOf(rulesFile);

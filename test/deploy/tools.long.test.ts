@@ -3,9 +3,9 @@ import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { parse } from 'yaml';
-import { credentials } from '../../cli/deploy/node-setup.js';
-import { runTool, testWith } from '../clients/tools.js';
-import { printed } from './printed.js';
+import { credentials } from '../../cli/deploy/node-setup.ts';
+import { runTool, testWith } from '../clients/tools.ts';
+import { printed } from './printed.ts';
 
 const OPTIONS = ['--tls', '--memory', '2GiB'];
 const BOUND = { boundMs: 180_000 };

@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
-import { projectRoot } from '../support/project-root.js';
-import { codeBlocks, pagesIn, readPage } from './pages.js';
+import { projectRoot } from '../support/project-root.ts';
+import { codeBlocks, pagesIn, readPage } from './pages.ts';
 
 /** kvcli accepts these for users of redis-cli, and leaves them out of its help. */
 const HIDDEN = ['keys', 'ping', 'unlink'];

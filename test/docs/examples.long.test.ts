@@ -4,12 +4,12 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { freeBasePort, HOST } from '../process/ports.js';
-import { startProgram } from '../process/program.js';
-import { inLong } from '../support/long.js';
-import { projectRoot } from '../support/project-root.js';
-import { codeBlocks, pagesIn, readPage } from './pages.js';
-import { matchesPage, runOnTerminal, stepsOf } from './transcript.js';
+import { freeBasePort, HOST } from '../process/ports.ts';
+import { startProgram } from '../process/program.ts';
+import { inLong } from '../support/long.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { codeBlocks, pagesIn, readPage } from './pages.ts';
+import { matchesPage, runOnTerminal, stepsOf } from './transcript.ts';
 
 /** The tests of the gateways run the examples of these pages. */
 const TESTED_ELSEWHERE = [

@@ -2,8 +2,8 @@
 import { readdirSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import t from 'tap';
-import { projectRoot } from '../support/project-root.js';
-import { brokenLinks, pagesIn, readPage } from './pages.js';
+import { projectRoot } from '../support/project-root.ts';
+import { brokenLinks, pagesIn, readPage } from './pages.ts';
 
 t.test('a missing file and a missing heading are reported as broken links', async (t) => {
   const root = t.testdir({

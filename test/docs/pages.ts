@@ -1,7 +1,7 @@
 /** Finds the Markdown pages of a checkout or an unpacked package, and reads their links and code blocks. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { projectRoot } from '../support/project-root.js';
+import { projectRoot } from '../support/project-root.ts';
 
 const FOLDERS = ['.github', 'src', 'cli', 'bench', 'test'];
 const CODE_BLOCK = /^( *)```(\w*)[^\n]*\n(.*?)^ *```$/gms;

@@ -1,7 +1,7 @@
 /** The Sentinel settings that the programs print are those of the manual. */
 import t from 'tap';
-import { sentinelSnippets } from '../../cli/text/sentinel-settings.js';
-import { codeBlocks, readPage } from './pages.js';
+import { sentinelSnippets } from '../../cli/text/sentinel-settings.ts';
+import { codeBlocks, readPage } from './pages.ts';
 
 t.test('the printed settings equal the snippets of the manual', async (t) => {
   const page = readPage('cli/docs/failover.md');

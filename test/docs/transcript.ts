@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import type { Test } from 'tap';
-import { codeBlocks } from './pages.js';
+import { codeBlocks } from './pages.ts';
 
 const CURSOR_TO_LINE_START = '\x1b[1G';
 

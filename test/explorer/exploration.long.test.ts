@@ -1,9 +1,9 @@
 /** What the explorer itself must be able to do: repeat itself, and make a schedule short that shows a bug. */
 import t from 'tap';
-import { ORDER_BUGS } from '../simulation/planted/order-bugs.js';
-import { explore, type GivenPlan, ORDER_ONLY, planOf, replay } from './exploration.js';
-import { failureText } from './report.js';
-import { World } from './world.js';
+import { ORDER_BUGS } from '../simulation/planted/order-bugs.ts';
+import { explore, type GivenPlan, ORDER_ONLY, planOf, replay } from './exploration.ts';
+import { failureText } from './report.ts';
+import { World } from './world.ts';
 
 /** The bug that is told is found by fewer, of such as are soon made short. */
 const SEEDS_MAX = 200;

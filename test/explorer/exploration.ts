@@ -3,16 +3,16 @@
  * after the last one all faults end, every node is asked for every key, and some order must explain all answers.
  * A schedule that was taken can be taken again, whole or in part.
  */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { FsyncPolicy } from '../../src/storage/commit/group-committer.js';
-import { findScanProblems } from '../simulation/checkers/scans.js';
-import { pickWeighted } from '../simulation/weighted.js';
-import { findViolation } from '../support/linearizability.js';
-import { STEPS, takeStep } from './steps/all.js';
-import type { Offer } from './steps/step-kind.js';
-import { type Bias, BRIEF_GRACE_MS, STRATEGIES, type Strategy } from './strategies.js';
-import { awaitRest, checkTreesLast, findTransactionProblems, readAllLast } from './transaction-checks.js';
-import { World, type WorldOptions } from './world.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { FsyncPolicy } from '../../src/storage/commit/group-committer.ts';
+import { findScanProblems } from '../simulation/checkers/scans.ts';
+import { pickWeighted } from '../simulation/weighted.ts';
+import { findViolation } from '../support/linearizability.ts';
+import { STEPS, takeStep } from './steps/all.ts';
+import type { Offer } from './steps/step-kind.ts';
+import { type Bias, BRIEF_GRACE_MS, STRATEGIES, type Strategy } from './strategies.ts';
+import { awaitRest, checkTreesLast, findTransactionProblems, readAllLast } from './transaction-checks.ts';
+import { World, type WorldOptions } from './world.ts';
 
 export interface Plan {
   readonly world: WorldOptions;

@@ -2,12 +2,12 @@
  * One client of an exploration: asks one thing at a time, over a connection of its own to each node. What it sends and what
  * it is answered arrive at once: how long that takes changes nothing for the cluster.
  */
-import type { Connection, ConnectionHandler } from '../../src/ports/network.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import type { Outbox } from '../../src/wire/outbox.js';
-import { type Answer, answerOf } from '../support/frame-client.js';
-import { written } from '../support/wire.js';
-import type { ExploredNetwork } from './explored-network.js';
+import type { Connection, ConnectionHandler } from '../../src/ports/network.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import type { Outbox } from '../../src/wire/outbox.ts';
+import { type Answer, answerOf } from '../support/frame-client.ts';
+import { written } from '../support/wire.ts';
+import type { ExploredNetwork } from './explored-network.ts';
 
 const LOST: Answer = { kind: 'error', code: 'CONNECTION_LOST', message: 'the node is gone', definite: false };
 

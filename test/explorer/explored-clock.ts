@@ -2,8 +2,8 @@
  * Time in an exploration. Nothing happens by itself: a timer runs when the exploration chooses it, at the earliest when
  * it is due, and all nodes share one monotonic time, which only that moves. Within one node timers run in order.
  */
-import type { Clock, Timer } from '../../src/ports/clock.js';
-import { VIRTUAL_START_MS } from '../support/virtual-clock.js';
+import type { Clock, Timer } from '../../src/ports/clock.ts';
+import { VIRTUAL_START_MS } from '../support/virtual-clock.ts';
 
 /** The time of all nodes together, in milliseconds. */
 export interface SharedTime {

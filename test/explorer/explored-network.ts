@@ -5,9 +5,9 @@
  *
  * Clients are not explored: what they and their node say to each other arrives at once.
  */
-import { definite } from '../../src/base/errors.js';
-import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
-import { LENGTH_BYTES } from '../../src/wire/frame.js';
+import { definite } from '../../src/base/errors.ts';
+import type { Address, Connection, ConnectionHandler, Network } from '../../src/ports/network.ts';
+import { LENGTH_BYTES } from '../../src/wire/frame.ts';
 
 /** What travels: the bytes of one frame, or news of the connection itself. */
 export interface Travelling {

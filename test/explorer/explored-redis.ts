@@ -2,14 +2,14 @@
  * Redis clients in an exploration. They only append, each on a connection of its own: a node forwards such commands to the key's first
  * replica when the key is contended, and retries them itself when that replica is slow.
  */
-import { parseReplies, type Reply } from '../clients/resp-reply.js';
-import { markOf } from '../support/appends.js';
-import type { Answer } from '../support/frame-client.js';
-import { encodeCommand } from '../support/resp-client.js';
-import { answerText } from './frame-text.js';
-import type { Effect } from './requests.js';
-import type { Site } from './site.js';
-import type { World } from './world.js';
+import { parseReplies, type Reply } from '../clients/resp-reply.ts';
+import { markOf } from '../support/appends.ts';
+import type { Answer } from '../support/frame-client.ts';
+import { encodeCommand } from '../support/resp-client.ts';
+import { answerText } from './frame-text.ts';
+import type { Effect } from './requests.ts';
+import type { Site } from './site.ts';
+import type { World } from './world.ts';
 
 export class ExploredRedis {
   /** The commands that have no reply yet, and the nodes that have them. */

@@ -1,11 +1,11 @@
 /** Redis clients that run transactions in an exploration, each on a connection of its own. */
-import { parseReplies, type Reply } from '../clients/resp-reply.js';
-import { commandOf, type Exchange, type RedisForm, runOverRedis } from '../support/redis-program.js';
-import { encodeCommand } from '../support/resp-client.js';
-import { describeTransaction } from '../support/transaction-history.js';
-import { ACCOUNT, type Program } from '../support/transaction-program.js';
-import type { Site } from './site.js';
-import type { World } from './world.js';
+import { parseReplies, type Reply } from '../clients/resp-reply.ts';
+import { commandOf, type Exchange, type RedisForm, runOverRedis } from '../support/redis-program.ts';
+import { encodeCommand } from '../support/resp-client.ts';
+import { describeTransaction } from '../support/transaction-history.ts';
+import { ACCOUNT, type Program } from '../support/transaction-program.ts';
+import type { Site } from './site.ts';
+import type { World } from './world.ts';
 
 /** The keys of bank transfers. Other transactions use the keys of the plain requests. */
 export const ACCOUNTS = [0, 1, 2].map((i) => `${ACCOUNT}${i}`);

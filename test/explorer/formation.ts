@@ -2,9 +2,9 @@
  * What the disks of a cluster hold right after it was formed. Forming one takes longer than most explorations, and explores
  * nothing, so each size of cluster is formed once.
  */
-import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
-import { Cluster } from '../support/cluster.js';
-import type { LogDisk } from '../support/log-disk.js';
+import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.ts';
+import { Cluster } from '../support/cluster.ts';
+import type { LogDisk } from '../support/log-disk.ts';
 
 export interface Formation {
   readonly names: readonly string[];

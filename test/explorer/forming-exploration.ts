@@ -5,17 +5,17 @@
  * After each step, the disks must hold at most one cluster, in which every founder owns data. After the run, without
  * faults, all nodes must serve in that cluster and acknowledge a write.
  */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type ClusterConfig, memberNamed, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
-import { decodeBody, mapField } from '../../src/wire/body.js';
-import { ExploredClient } from './explored-client.js';
-import type { SharedTime } from './explored-clock.js';
-import { type ConnectionEnd, ExploredNetwork } from './explored-network.js';
-import { hasher } from './formation.js';
-import { requestNamed } from './requests.js';
-import { Site } from './site.js';
-import { addressOf, nodeOptions } from './world.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type ClusterConfig, memberNamed, parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { CLUSTER_KEY } from '../../src/storage/keyspace.ts';
+import { decodeBody, mapField } from '../../src/wire/body.ts';
+import { ExploredClient } from './explored-client.ts';
+import type { SharedTime } from './explored-clock.ts';
+import { type ConnectionEnd, ExploredNetwork } from './explored-network.ts';
+import { hasher } from './formation.ts';
+import { requestNamed } from './requests.ts';
+import { Site } from './site.ts';
+import { addressOf, nodeOptions } from './world.ts';
 
 const FOUNDERS = ['a', 'b', 'c'];
 /** In every fourth run, a node that is not listed starts with the same options. */

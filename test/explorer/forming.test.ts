@@ -1,7 +1,7 @@
 /** `--bootstrap-expect` forms exactly one cluster, whatever the order of starts, messages, log writes and faults. */
 import t from 'tap';
-import { inLong } from '../support/long.js';
-import { exploreForming } from './forming-exploration.js';
+import { inLong } from '../support/long.ts';
+import { exploreForming } from './forming-exploration.ts';
 
 for (let seed = 1; seed <= inLong(40, 1); seed++) {
   t.test(`seed ${seed}`, async (t) => {

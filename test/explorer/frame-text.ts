@@ -1,13 +1,13 @@
 /** What frames say, in words. Versions are named by the values that they brought. */
 
-import { readU64 } from '../../src/base/bytes.js';
-import { isSystemKey } from '../../src/base/system-keys.js';
-import { decodeValue } from '../../src/collections/collection.js';
-import { holdsCollection, holdsRoot, isProvisional } from '../../src/version/record.js';
-import { EXPIRED_BIT, VERSION_BYTES } from '../../src/version/version.js';
-import { isSame, readReplicaCompare, VersionList } from '../../src/wire/comparison-messages.js';
-import { readError } from '../../src/wire/error-message.js';
-import type { Frame } from '../../src/wire/frame.js';
+import { readU64 } from '../../src/base/bytes.ts';
+import { isSystemKey } from '../../src/base/system-keys.ts';
+import { decodeValue } from '../../src/collections/collection.ts';
+import { holdsCollection, holdsRoot, isProvisional } from '../../src/version/record.ts';
+import { EXPIRED_BIT, VERSION_BYTES } from '../../src/version/version.ts';
+import { isSame, readReplicaCompare, VersionList } from '../../src/wire/comparison-messages.ts';
+import { readError } from '../../src/wire/error-message.ts';
+import type { Frame } from '../../src/wire/frame.ts';
 import {
   AnswerList,
   KeyList,
@@ -15,7 +15,7 @@ import {
   NOT_IN_MEMORY,
   readLookedUp,
   readReplicaLookup,
-} from '../../src/wire/lookup-messages.js';
+} from '../../src/wire/lookup-messages.ts';
 import {
   APPLIED,
   COMPARED,
@@ -36,7 +36,7 @@ import {
   STALE,
   typeName,
   UNSURE,
-} from '../../src/wire/message-type.js';
+} from '../../src/wire/message-type.ts';
 import {
   REPLICA_PREFIX_BYTES,
   REPLICA_PROMISE_BYTES,
@@ -47,11 +47,11 @@ import {
   readHaveTimeField,
   readReplyNodeField,
   readReplyTimeField,
-} from '../../src/wire/replica-messages.js';
-import { decodeRecord } from '../support/decoded-record.js';
-import type { Answer } from '../support/frame-client.js';
-import { valueText } from '../support/watch-recorder.js';
-import { withFrame } from '../support/wire.js';
+} from '../../src/wire/replica-messages.ts';
+import { decodeRecord } from '../support/decoded-record.ts';
+import type { Answer } from '../support/frame-client.ts';
+import { valueText } from '../support/watch-recorder.ts';
+import { withFrame } from '../support/wire.ts';
 
 export class FrameText {
   readonly #names = new Map<string, string>();

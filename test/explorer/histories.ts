@@ -1,10 +1,10 @@
 /** What clients did and saw of each key, for the checker. An operation without a reply is indeterminate. */
-import { arrayField } from '../../src/wire/body.js';
-import type { Scan } from '../simulation/checkers/scans.js';
-import type { Answer } from '../support/frame-client.js';
-import type { Operation } from '../support/linearizability.js';
-import { RecordedTransaction } from '../support/recorded-transaction.js';
-import type { Effect, RequestKind } from './requests.js';
+import { arrayField } from '../../src/wire/body.ts';
+import type { Scan } from '../simulation/checkers/scans.ts';
+import type { Answer } from '../support/frame-client.ts';
+import type { Operation } from '../support/linearizability.ts';
+import { RecordedTransaction } from '../support/recorded-transaction.ts';
+import type { Effect, RequestKind } from './requests.ts';
 
 export class Histories {
   readonly byKey: ReadonlyMap<string, Set<Operation>>;

@@ -4,18 +4,18 @@
  * no vote, because they have lost their disks, count for neither side: no majority of the others may be without it. Nor does a damaged
  * record: until something else is in its place, what it was counts as held.
  */
-import { equalBytes } from '../../src/base/bytes.js';
-import { majority } from '../../src/membership/config/cluster-config.js';
-import { type Slot, slotOf } from '../../src/ring/slot.js';
-import { engineKey } from '../../src/storage/keyspace.js';
-import { checkRecord, isProvisional } from '../../src/version/record.js';
-import { compareVersions, NO_VERSION, type Version } from '../../src/version/version.js';
-import { decodeRecord } from '../support/decoded-record.js';
-import type { Answer } from '../support/frame-client.js';
-import { hasher } from './formation.js';
-import { Ownership } from './ownership.js';
-import type { Effect } from './requests.js';
-import type { Site } from './site.js';
+import { equalBytes } from '../../src/base/bytes.ts';
+import { majority } from '../../src/membership/config/cluster-config.ts';
+import { type Slot, slotOf } from '../../src/ring/slot.ts';
+import { engineKey } from '../../src/storage/keyspace.ts';
+import { checkRecord, isProvisional } from '../../src/version/record.ts';
+import { compareVersions, NO_VERSION, type Version } from '../../src/version/version.ts';
+import { decodeRecord } from '../support/decoded-record.ts';
+import type { Answer } from '../support/frame-client.ts';
+import { hasher } from './formation.ts';
+import { Ownership } from './ownership.ts';
+import type { Effect } from './requests.ts';
+import type { Site } from './site.ts';
 
 interface Held {
   readonly bytes: Uint8Array;

@@ -3,7 +3,7 @@
  * in flight any more rests on this: a reply that comes after the longest budget counts no more.
  */
 import t, { type Test } from 'tap';
-import { ORDER_ONLY, planOf, replay } from './exploration.js';
+import { ORDER_ONLY, planOf, replay } from './exploration.ts';
 
 const PLAN = planOf(1, {
   nodes: 5,

@@ -1,8 +1,8 @@
 /** Plots of writes that meet the moment in which their key gets a new owner. */
-import { markOf } from '../support/appends.js';
-import { keySlot } from './holdings.js';
-import { calmed, FAILED_MS, HEDGED_MS, type Plot } from './plots.js';
-import type { World } from './world.js';
+import { markOf } from '../support/appends.ts';
+import { keySlot } from './holdings.ts';
+import { calmed, FAILED_MS, HEDGED_MS, type Plot } from './plots.ts';
+import type { World } from './world.ts';
 
 /** Until a node has deleted what it must not delete yet; too short for a held link to time out. */
 const PURGED_MS = 1200;

@@ -2,16 +2,16 @@
  * Who owns each slot, as the newest configuration on any disk has it, and which owners have their votes. Moves are read from the disks too:
  * a new owner votes from when it has noted that, at the latest from when the configuration says that all do.
  */
-import { equalBytes } from '../../src/base/bytes.js';
-import { isUnfinished } from '../../src/membership/changes/rebalancing.js';
-import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { isDead } from '../../src/membership/config/config-changes.js';
-import { partOf } from '../../src/membership/config/move.js';
-import { SlotOwners } from '../../src/membership/config/slot-owners.js';
-import { CLUSTER_KEY, VOTES_KEY } from '../../src/storage/keyspace.js';
-import { countsField, decodeBody, mapField } from '../../src/wire/body.js';
-import { hasher } from './formation.js';
-import type { Site } from './site.js';
+import { equalBytes } from '../../src/base/bytes.ts';
+import { isUnfinished } from '../../src/membership/changes/rebalancing.ts';
+import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { isDead } from '../../src/membership/config/config-changes.ts';
+import { partOf } from '../../src/membership/config/move.ts';
+import { SlotOwners } from '../../src/membership/config/slot-owners.ts';
+import { CLUSTER_KEY, VOTES_KEY } from '../../src/storage/keyspace.ts';
+import { countsField, decodeBody, mapField } from '../../src/wire/body.ts';
+import { hasher } from './formation.ts';
+import type { Site } from './site.ts';
 
 /** Explorations of clusters of one size have the same ones again and again. */
 const known = new Map<string, SlotOwners>();

@@ -1,12 +1,12 @@
 /** The plan of an exploration of pages: a plan of transactions whose keys hold trees (`../support/spelled-values.ts`). */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { pick } from '../simulation/fault.js';
-import { SPELLING_TYPES, spellingKey } from '../support/spelled-values.js';
-import type { GivenPlan, Plan } from './exploration.js';
-import { deadDelete, growing, laggingReplica } from './page-plots.js';
-import { transactStep } from './steps/transactions.js';
-import { playing, type Strategy, UNSCRIPTED } from './strategies.js';
-import { TRANSACTION_PLAYING, transactionPlanOf } from './transaction-plan.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { pick } from '../simulation/fault.ts';
+import { SPELLING_TYPES, spellingKey } from '../support/spelled-values.ts';
+import type { GivenPlan, Plan } from './exploration.ts';
+import { deadDelete, growing, laggingReplica } from './page-plots.ts';
+import { transactStep } from './steps/transactions.ts';
+import { playing, type Strategy, UNSCRIPTED } from './strategies.ts';
+import { TRANSACTION_PLAYING, transactionPlanOf } from './transaction-plan.ts';
 
 /** Keeps these choices independent of those of the underlying plans. */
 const SEED_OFFSET = 3;

@@ -1,11 +1,11 @@
 /** Plots in which a replica is offered a root whose pages it lacks, or is about to sweep. */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { pick, shuffled } from '../simulation/fault.js';
-import { markOf } from '../support/appends.js';
-import type { Instruction } from '../support/transaction-program.js';
-import { calmed, type Plot } from './plots.js';
-import { transactStep } from './steps/transactions.js';
-import type { World } from './world.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { pick, shuffled } from '../simulation/fault.ts';
+import { markOf } from '../support/appends.ts';
+import type { Instruction } from '../support/transaction-program.ts';
+import { calmed, type Plot } from './plots.ts';
+import { transactStep } from './steps/transactions.ts';
+import type { World } from './world.ts';
 
 /** Until a sweep has deleted the pages of a replaced root. */
 const SWEPT_MS = 9000;

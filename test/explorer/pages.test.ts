@@ -1,10 +1,10 @@
 /** The explorations of `test/seeds/explorer-pages.txt`; in the short form, the first. */
 import t from 'tap';
-import { coveringSeeds } from '../support/covering-seeds.js';
-import { inLong } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
-import { explore } from './exploration.js';
-import { pagePlanOf } from './page-plan.js';
+import { coveringSeeds } from '../support/covering-seeds.ts';
+import { inLong } from '../support/long.ts';
+import { fixedSeeds } from '../support/seeds.ts';
+import { explore } from './exploration.ts';
+import { pagePlanOf } from './page-plan.ts';
 
 const REQUIRED = inLong(['harm', 'point lagging-replica', 'point dead-delete'], []);
 

@@ -4,12 +4,12 @@
  */
 
 import t from 'tap';
-import { collectGarbage } from '../support/collect-garbage.js';
-import { explore, type GivenPlan, ORDER_ONLY, planOf, replay } from './exploration.js';
-import { STEPS } from './steps/all.js';
-import { harm } from './steps/failures.js';
-import { TRANSACTION_STEPS } from './steps/transactions.js';
-import { PLAYING } from './strategies.js';
+import { collectGarbage } from '../support/collect-garbage.ts';
+import { explore, type GivenPlan, ORDER_ONLY, planOf, replay } from './exploration.ts';
+import { STEPS } from './steps/all.ts';
+import { harm } from './steps/failures.ts';
+import { TRANSACTION_STEPS } from './steps/transactions.ts';
+import { PLAYING } from './strategies.ts';
 
 const RUNS_MAX = 8;
 /** A plot's runs end at the first that reaches its point, so a high limit costs nothing. */

@@ -2,9 +2,9 @@
  * Plots: schedules that chance rarely produces, in which a node loses data at the worst time. Each is a list of steps for a
  * moment at which enough clients are idle; what comes before and after is explored as always.
  */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { majority } from '../../src/membership/config/cluster-config.js';
-import type { World } from './world.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { majority } from '../../src/membership/config/cluster-config.ts';
+import type { World } from './world.ts';
 
 /** @returns the steps, of which those are left out that cannot be done; none when there are too few idle clients. */
 export type Plot = (world: World, random: SeededRandom) => readonly string[];

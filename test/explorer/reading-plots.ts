@@ -1,6 +1,6 @@
 /** Reads that would be answered because another replica holds the same version: one whose word does not count. */
 
-import { calmed, FAILED_MS, HEDGED_MS, type Plot } from './plots.js';
+import { calmed, FAILED_MS, HEDGED_MS, type Plot } from './plots.ts';
 
 /** Until a replica that has lost its disk has got back what one other has, and the other one is taken for silent. */
 const SYNCED_MS = 1500;

@@ -1,10 +1,10 @@
 /** A replica that recovers lost data votes only after its disk records the recovery, so a crash cannot take the vote back. */
 import t from 'tap';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { planOf } from './exploration.js';
-import type { Site } from './site.js';
-import { takeStep } from './steps/all.js';
-import { World } from './world.js';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { planOf } from './exploration.ts';
+import type { Site } from './site.ts';
+import { takeStep } from './steps/all.ts';
+import { World } from './world.ts';
 
 const nonVoting = (site: Site): number => site.node?.gauges()?.slotsWithoutVote ?? SLOT_COUNT;
 

@@ -1,5 +1,5 @@
 /** Plots of a call that waits at one node while its client has sent it to another one, too, and those who knew of that are gone. */
-import { calmed, type Plot } from './plots.js';
+import { calmed, type Plot } from './plots.ts';
 
 /** Until a node that was started again is linked with the others. */
 const LINKED_MS = 600;

@@ -1,10 +1,10 @@
 /** What explorations came to, for people: a count now and then, and for each that fails a short schedule that reads like a story. */
 
-import { collectGarbage } from '../support/collect-garbage.js';
-import { explore, type GivenPlan, type Plan, planOf, replay } from './exploration.js';
-import { pagePlanOf } from './page-plan.js';
-import { shrink } from './shrink.js';
-import { transactionPlanOf } from './transaction-plan.js';
+import { collectGarbage } from '../support/collect-garbage.ts';
+import { explore, type GivenPlan, type Plan, planOf, replay } from './exploration.ts';
+import { pagePlanOf } from './page-plan.ts';
+import { shrink } from './shrink.ts';
+import { transactionPlanOf } from './transaction-plan.ts';
 
 /** Lines between two counts. */
 const COUNT_EVERY = 1000;

@@ -2,15 +2,15 @@
  * What clients of an exploration ask for. A kind of request says how it is written into a schedule, what its frame is, and
  * what its answer means for the history of its key. To explore another one, add it to {@link REQUESTS}.
  */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import type { Version } from '../../src/version/version.js';
-import { mapField, writeBody } from '../../src/wire/body.js';
-import { writeDelete, writeGet, writeSet } from '../../src/wire/client-messages.js';
-import { CHANGE } from '../../src/wire/message-type.js';
-import type { Outbox } from '../../src/wire/outbox.js';
-import { markOf } from '../support/appends.js';
-import type { Answer } from '../support/frame-client.js';
-import type { Operation } from '../support/linearizability.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { Version } from '../../src/version/version.ts';
+import { mapField, writeBody } from '../../src/wire/body.ts';
+import { writeDelete, writeGet, writeSet } from '../../src/wire/client-messages.ts';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import type { Outbox } from '../../src/wire/outbox.ts';
+import { markOf } from '../support/appends.ts';
+import type { Answer } from '../support/frame-client.ts';
+import type { Operation } from '../support/linearizability.ts';
 
 /** What a request did to its key, or saw of it. */
 export type Effect = Pick<Operation, 'kind' | 'value' | 'before' | 'length' | 'mayExpire'>;

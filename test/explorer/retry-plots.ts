@@ -2,9 +2,9 @@
  * Plots in which one attempt of a library operation arrives long after another one has taken effect, or has been answered. In between
  * the cluster gets every chance to forget the operation.
  */
-import { HEDGED_MS, type Plot } from './plots.js';
-import { type Script, scripted } from './retry-script.js';
-import type { World } from './world.js';
+import { HEDGED_MS, type Plot } from './plots.ts';
+import { type Script, scripted } from './retry-script.ts';
+import type { World } from './world.ts';
 
 /** Rounds of appends through all replicas at once, after which they forward to the first one. */
 const CONTENDED_ROUNDS = 6;

@@ -1,10 +1,10 @@
 /** The parts from which the plots of `retry-plots.ts` are put together. */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { pickWeighted } from '../simulation/weighted.js';
-import { markOf } from '../support/appends.js';
-import { LIBRARY_OPERATIONS } from './library/operations.js';
-import { COLLECTED_MS, calmed, FAILED_MS, type Plot } from './plots.js';
-import type { World } from './world.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { pickWeighted } from '../simulation/weighted.ts';
+import { markOf } from '../support/appends.ts';
+import { LIBRARY_OPERATIONS } from './library/operations.ts';
+import { COLLECTED_MS, calmed, FAILED_MS, type Plot } from './plots.ts';
+import type { World } from './world.ts';
 
 /** Longer than nodes remember anything about a request in memory. */
 const FORGOTTEN_MS = 12_000;

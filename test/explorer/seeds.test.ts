@@ -1,8 +1,8 @@
 /** The explorations of `test/seeds/explorer.txt`; in the short form, the first few. */
 import t from 'tap';
-import { inLong } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
-import { exploreSeeds } from './report.js';
+import { inLong } from '../support/long.ts';
+import { fixedSeeds } from '../support/seeds.ts';
+import { exploreSeeds } from './report.ts';
 
 const SEEDS = fixedSeeds('explorer').slice(0, inLong(undefined, 1));
 

@@ -3,24 +3,24 @@
  * to its log gets there when the exploration chooses it.
  */
 
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { QuoralNode } from '../../src/node/node.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { installedLuaBinary } from '../../src/os/lua-binary.js';
-import { systemCrypto } from '../../src/os/system-crypto.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { StorageEngine } from '../../src/ports/storage-engine.js';
-import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
-import type { KeyHasher } from '../../src/ring/hash.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { UNSYNCED_KEY } from '../../src/storage/keyspace.js';
-import type { Audit } from '../support/audit/audit.js';
-import { LogDisk } from '../support/log-disk.js';
-import { believeOwnClock } from '../support/own-clock.js';
-import { VirtualMemory } from '../support/virtual-memory.js';
-import { VirtualWorker } from '../support/virtual-worker.js';
-import { ExploredClock, type SharedTime } from './explored-clock.js';
-import type { ExploredNetwork } from './explored-network.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { QuoralNode } from '../../src/node/node.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { installedLuaBinary } from '../../src/os/lua-binary.ts';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { StorageEngine } from '../../src/ports/storage-engine.ts';
+import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.ts';
+import type { KeyHasher } from '../../src/ring/hash.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { UNSYNCED_KEY } from '../../src/storage/keyspace.ts';
+import type { Audit } from '../support/audit/audit.ts';
+import { LogDisk } from '../support/log-disk.ts';
+import { believeOwnClock } from '../support/own-clock.ts';
+import { VirtualMemory } from '../support/virtual-memory.ts';
+import { VirtualWorker } from '../support/virtual-worker.ts';
+import { ExploredClock, type SharedTime } from './explored-clock.ts';
+import type { ExploredNetwork } from './explored-network.ts';
 
 export interface SiteOptions {
   readonly time: SharedTime;

@@ -2,7 +2,7 @@
  * How an exploration chooses among the steps that are possible. Chance alone finds what many orders show; these make a few
  * things come in the worst order, each in its way. Each run has one of them.
  */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
 import {
   fewerAfterWrite,
   givenUpAndBack,
@@ -12,7 +12,7 @@ import {
   movedAroundWrite,
   movedDuringWrite,
   movedWithAnAppendOpen,
-} from './moving-plots.js';
+} from './moving-plots.ts';
 import {
   collectedDuringWrite,
   forgottenWriteBack,
@@ -20,12 +20,12 @@ import {
   type Plot,
   replacedDuringRead,
   replacedDuringWrite,
-} from './plots.js';
-import { comparedWithForgetful } from './reading-plots.js';
-import { forgottenCall, movedCall } from './repeating-plots.js';
-import * as retries from './retry-plots.js';
-import type { Offer } from './steps/step-kind.js';
-import type { World, WorldOptions } from './world.js';
+} from './plots.ts';
+import { comparedWithForgetful } from './reading-plots.ts';
+import { forgottenCall, movedCall } from './repeating-plots.ts';
+import * as retries from './retry-plots.ts';
+import type { Offer } from './steps/step-kind.ts';
+import type { World, WorldOptions } from './world.ts';
 
 /** By how much more, or less, than usual a step is to be chosen now. */
 export type Bias = (offer: Offer) => number;

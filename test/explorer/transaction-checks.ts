@@ -1,19 +1,19 @@
 /** The checks at the end of an exploration of transactions: nothing is left of them, and the history is strictly serializable. */
-import { latin1 } from '../../src/base/bytes.js';
-import { messageOf } from '../../src/base/errors.js';
-import { keyOfEngineKey, slotRange } from '../../src/storage/keyspace.js';
-import { isRecordKey } from '../../src/transactions/protocol/transaction-record.js';
-import { isProvisional } from '../../src/version/record.js';
-import { findScanProblems } from '../simulation/checkers/scans.js';
-import { historiesByKey } from '../simulation/checkers/transactions.js';
-import type { Operation } from '../support/linearizability.js';
-import { findSerializabilityProblem } from '../support/serializability.js';
-import type { Access, Transaction } from '../support/transaction-history.js';
-import { snapshotOf } from '../support/transaction-program.js';
-import { ACCOUNTS, startTransaction } from './explored-transactions.js';
-import type { Histories } from './histories.js';
-import type { Site } from './site.js';
-import type { World } from './world.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { messageOf } from '../../src/base/errors.ts';
+import { keyOfEngineKey, slotRange } from '../../src/storage/keyspace.ts';
+import { isRecordKey } from '../../src/transactions/protocol/transaction-record.ts';
+import { isProvisional } from '../../src/version/record.ts';
+import { findScanProblems } from '../simulation/checkers/scans.ts';
+import { historiesByKey } from '../simulation/checkers/transactions.ts';
+import type { Operation } from '../support/linearizability.ts';
+import { findSerializabilityProblem } from '../support/serializability.ts';
+import type { Access, Transaction } from '../support/transaction-history.ts';
+import { snapshotOf } from '../support/transaction-program.ts';
+import { ACCOUNTS, startTransaction } from './explored-transactions.ts';
+import type { Histories } from './histories.ts';
+import type { Site } from './site.ts';
+import type { World } from './world.ts';
 
 const LOOK_EVERY_MS = 500;
 /** Enough for several attempts of the sweeper. */

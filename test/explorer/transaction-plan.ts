@@ -1,8 +1,8 @@
 /** The plan of an exploration of transactions: an ordinary plan with more keys, fewer plain requests, and strategies of its own. */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type GivenPlan, type Plan, planOf } from './exploration.js';
-import { playing, type Strategy, UNSCRIPTED } from './strategies.js';
-import * as plots from './transaction-plots.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type GivenPlan, type Plan, planOf } from './exploration.ts';
+import { playing, type Strategy, UNSCRIPTED } from './strategies.ts';
+import * as plots from './transaction-plots.ts';
 
 const KEYS = 3;
 /** Most steps of plots, and `advance`, stand for many messages. */

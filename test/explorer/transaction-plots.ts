@@ -2,21 +2,21 @@
  * Plots in which a transaction is interrupted while other clients use its keys. Half of the interruptions come when the validation
  * begins, which is the last moment for an abort. The others come some calm steps after the first intent, and so in any phase.
  */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { majority } from '../../src/membership/config/cluster-config.js';
-import { markOf } from '../support/appends.js';
-import { drawRedisForm } from '../support/redis-program.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { majority } from '../../src/membership/config/cluster-config.ts';
+import { markOf } from '../support/appends.ts';
+import { drawRedisForm } from '../support/redis-program.ts';
 import {
   drawTransfer,
   drawUpdate,
   drawWrite,
   type Program,
   snapshotOf,
-} from '../support/transaction-program.js';
-import { ACCOUNTS } from './explored-transactions.js';
-import { calmed, FAILED_MS, type Plot } from './plots.js';
-import { transactStep } from './steps/transactions.js';
-import type { World } from './world.js';
+} from '../support/transaction-program.ts';
+import { ACCOUNTS } from './explored-transactions.ts';
+import { calmed, FAILED_MS, type Plot } from './plots.ts';
+import { transactStep } from './steps/transactions.ts';
+import type { World } from './world.ts';
 
 /** Calm steps from the first intent to the end of the cleanup. */
 const PHASE_STEPS = 14;

@@ -1,8 +1,8 @@
 /** The plots of transactions reach their points, and the explorer notices an intent that is left behind. */
 import t from 'tap';
-import { ONE_PLOT, transactionBug } from '../simulation/planted/explored-transaction-bugs.js';
-import { explore, type Outcome, replay } from './exploration.js';
-import { TRANSACTION_PLAYING, transactionPlanOf } from './transaction-plan.js';
+import { ONE_PLOT, transactionBug } from '../simulation/planted/explored-transaction-bugs.ts';
+import { explore, type Outcome, replay } from './exploration.ts';
+import { TRANSACTION_PLAYING, transactionPlanOf } from './transaction-plan.ts';
 
 const RUNS_MAX = 40;
 

@@ -1,8 +1,8 @@
 /** The explorations of `test/seeds/explorer-transactions.txt`; in the short form, the first two. */
 import t from 'tap';
-import { inLong } from '../support/long.js';
-import { fixedSeeds } from '../support/seeds.js';
-import { exploreSeeds } from './report.js';
+import { inLong } from '../support/long.ts';
+import { fixedSeeds } from '../support/seeds.ts';
+import { exploreSeeds } from './report.ts';
 
 const SEEDS = fixedSeeds('explorer-transactions').slice(0, inLong(undefined, 1));
 

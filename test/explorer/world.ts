@@ -4,12 +4,12 @@
  * every request with its answer, and what the disks hold.
  */
 
-import type { NodeOptions } from '../../src/node/options.js';
-import { defaultOptions } from '../../src/options/table.js';
-import type { FsyncPolicy } from '../../src/storage/commit/group-committer.js';
-import { NO_VERSION } from '../../src/version/version.js';
-import { writeBody } from '../../src/wire/body.js';
-import { LENGTH_BYTES } from '../../src/wire/frame.js';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { defaultOptions } from '../../src/options/table.ts';
+import type { FsyncPolicy } from '../../src/storage/commit/group-committer.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
+import { writeBody } from '../../src/wire/body.ts';
+import { LENGTH_BYTES } from '../../src/wire/frame.ts';
 import {
   APPLIED,
   COMPARED,
@@ -26,22 +26,22 @@ import {
   SCAN,
   STALE,
   UNSURE,
-} from '../../src/wire/message-type.js';
-import { Audit } from '../support/audit/audit.js';
-import type { Answer } from '../support/frame-client.js';
-import { PageAudit } from '../support/page-audit.js';
-import { ExploredClient } from './explored-client.js';
-import type { SharedTime } from './explored-clock.js';
-import { type ConnectionEnd, ExploredNetwork } from './explored-network.js';
-import { ExploredRedis } from './explored-redis.js';
-import { type Formation, formationOf, hasher } from './formation.js';
-import { answerText, FrameText } from './frame-text.js';
-import { Histories } from './histories.js';
-import { Holdings } from './holdings.js';
-import { Libraries } from './library/libraries.js';
-import type { Ownership } from './ownership.js';
-import { type LastRead, requestNamed } from './requests.js';
-import { Site } from './site.js';
+} from '../../src/wire/message-type.ts';
+import { Audit } from '../support/audit/audit.ts';
+import type { Answer } from '../support/frame-client.ts';
+import { PageAudit } from '../support/page-audit.ts';
+import { ExploredClient } from './explored-client.ts';
+import type { SharedTime } from './explored-clock.ts';
+import { type ConnectionEnd, ExploredNetwork } from './explored-network.ts';
+import { ExploredRedis } from './explored-redis.ts';
+import { type Formation, formationOf, hasher } from './formation.ts';
+import { answerText, FrameText } from './frame-text.ts';
+import { Histories } from './histories.ts';
+import { Holdings } from './holdings.ts';
+import { Libraries } from './library/libraries.ts';
+import type { Ownership } from './ownership.ts';
+import { type LastRead, requestNamed } from './requests.ts';
+import { Site } from './site.ts';
 
 export interface WorldOptions {
   readonly seed: number;

@@ -6,24 +6,24 @@
  */
 
 import t from 'tap';
-import { messageOf } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { memberSchema, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { isExpired, isRecordShape } from '../../src/version/record.js';
-import { VERSION_TIME_MAX } from '../../src/version/version.js';
-import { arrayField, type Body, decodeBody, encodeBody, mapField } from '../../src/wire/body.js';
-import { isBoundedBody } from '../../src/wire/body-shape.js';
+import { messageOf } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { memberSchema, parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { isExpired, isRecordShape } from '../../src/version/record.ts';
+import { VERSION_TIME_MAX } from '../../src/version/version.ts';
+import { arrayField, type Body, decodeBody, encodeBody, mapField } from '../../src/wire/body.ts';
+import { isBoundedBody } from '../../src/wire/body-shape.ts';
 import {
   REQUEST_BODY_BYTES,
   readExpiryField,
   readQuorumField,
   readTimeoutField,
   SET_BODY_BYTES,
-} from '../../src/wire/client-messages.js';
-import { readError } from '../../src/wire/error-message.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { typeName } from '../../src/wire/message-type.js';
+} from '../../src/wire/client-messages.ts';
+import { readError } from '../../src/wire/error-message.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { typeName } from '../../src/wire/message-type.ts';
 import {
   PING_BYTES,
   REPLICA_PREFIX_BYTES,
@@ -38,13 +38,13 @@ import {
   readPingWallField,
   readReplyNodeField,
   readReplyTimeField,
-} from '../../src/wire/replica-messages.js';
-import * as s from '../../src/wire/schema.js';
-import { decodeRecord } from '../support/decoded-record.js';
-import { inLong } from '../support/long.js';
-import { FUZZ_SEED } from '../support/seeds.js';
-import { concat, FrameLog, written } from '../support/wire.js';
-import { EXAMPLES } from '../wire/format-examples.js';
+} from '../../src/wire/replica-messages.ts';
+import * as s from '../../src/wire/schema.ts';
+import { decodeRecord } from '../support/decoded-record.ts';
+import { inLong } from '../support/long.ts';
+import { FUZZ_SEED } from '../support/seeds.ts';
+import { concat, FrameLog, written } from '../support/wire.ts';
+import { EXAMPLES } from '../wire/format-examples.ts';
 
 const SEED = FUZZ_SEED;
 const SHORT_ROUNDS = 3000;

@@ -1,14 +1,14 @@
 /** Clients that wait for their replies are slowed down by load, and get no error from it. */
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { CHANGE, COMMAND, EVAL, RING, TRANSACT } from '../../src/wire/message-type.js';
-import { connected } from '../client/on-cluster.js';
-import { show } from '../clients/resp-reply.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { longTest } from '../support/long-test.js';
-import { RespClient } from '../support/resp-client.js';
-import { answerOf, HttpRig } from './http/rig.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { CHANGE, COMMAND, EVAL, RING, TRANSACT } from '../../src/wire/message-type.ts';
+import { connected } from '../client/on-cluster.ts';
+import { show } from '../clients/resp-reply.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { longTest } from '../support/long-test.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { answerOf, HttpRig } from './http/rig.ts';
 
 const times = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
 const ask = async (client: RespClient, lines: readonly string[]): Promise<string[]> =>

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { ClientScheduler } from '../../src/gateway/client-scheduler.js';
-import type { Clock } from '../../src/ports/clock.js';
+import { ClientScheduler } from '../../src/gateway/client-scheduler.ts';
+import type { Clock } from '../../src/ports/clock.ts';
 
 /** An event loop whose callbacks take time. */
 class Loop implements Pick<Clock, 'monotonicMs' | 'defer'> {

@@ -1,15 +1,15 @@
 /** What one client connection may do to a node: hostile bytes, too many requests, answers that it does not read. */
 
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { ownSupport } from '../../src/membership/config/feature-level.js';
-import { JOIN } from '../../src/membership/rpcs.js';
-import { HELLO, PING, SCAN, STATUS } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { fc } from '../support/fast-check.js';
-import { brief } from '../support/frame-client.js';
-import { inLong } from '../support/long.js';
-import { rawFrame } from '../support/wire.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { ownSupport } from '../../src/membership/config/feature-level.ts';
+import { JOIN } from '../../src/membership/rpcs.ts';
+import { HELLO, PING, SCAN, STATUS } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { fc } from '../support/fast-check.ts';
+import { brief } from '../support/frame-client.ts';
+import { inLong } from '../support/long.ts';
+import { rawFrame } from '../support/wire.ts';
 
 const NOTHING = new Uint8Array(0);
 

@@ -1,10 +1,10 @@
 /** Connections that a node does not keep: one too many, and those on which nothing comes of what was begun. */
 import t from 'tap';
-import { STATUS } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { IS_LONG } from '../support/long.js';
-import { encodeCommand, RespClient } from '../support/resp-client.js';
+import { STATUS } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { IS_LONG } from '../support/long.ts';
+import { encodeCommand, RespClient } from '../support/resp-client.ts';
 
 async function closesWithin(
   cluster: Cluster,

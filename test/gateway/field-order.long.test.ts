@@ -1,15 +1,15 @@
 /** The order of a small hash or set of integers, in each protocol, for an older library, and below its feature level. */
 import t from 'tap';
-import type { KvClient } from '../../src/client/index.js';
-import type { Collection } from '../../src/collections/collection.js';
-import { HashEditor } from '../../src/collections/editors.js';
-import { parseCollection } from '../../src/collections/parse.js';
-import { FIELD_ORDER_LEVEL } from '../../src/membership/config/feature-level.js';
-import { connected, outcome } from '../client/on-cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { HttpRig } from './http/rig.js';
-import { backUp, WHOLE_READS, withoutDeclaration } from './whole-reads.js';
+import type { KvClient } from '../../src/client/index.ts';
+import type { Collection } from '../../src/collections/collection.ts';
+import { HashEditor } from '../../src/collections/editors.ts';
+import { parseCollection } from '../../src/collections/parse.ts';
+import { FIELD_ORDER_LEVEL } from '../../src/membership/config/feature-level.ts';
+import { connected, outcome } from '../client/on-cluster.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { HttpRig } from './http/rig.ts';
+import { backUp, WHOLE_READS, withoutDeclaration } from './whole-reads.ts';
 
 const rig = await HttpRig.formed({ nodes: ['a', 'b', 'c'] });
 const { cluster } = rig;

@@ -1,14 +1,14 @@
 /** Whole hashes with field TTLs, as the library and HTTP read and store them. */
 import t from 'tap';
-import { type Collection, encodeValue } from '../../src/collections/collection.js';
-import { collectionFromJson, collectionToJson } from '../../src/collections/json.js';
-import { parseCollection } from '../../src/collections/parse.js';
-import { decodePart } from '../../src/collections/parts.js';
-import { pause } from '../../src/ports/pause.js';
-import { packRecords } from '../../src/wire/backup-records.js';
-import { connected } from '../client/on-cluster.js';
-import { HttpRig } from './http/rig.js';
-import { all, backUp, VALUES, WHOLE_READS } from './whole-reads.js';
+import { type Collection, encodeValue } from '../../src/collections/collection.ts';
+import { collectionFromJson, collectionToJson } from '../../src/collections/json.ts';
+import { parseCollection } from '../../src/collections/parse.ts';
+import { decodePart } from '../../src/collections/parts.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { packRecords } from '../../src/wire/backup-records.ts';
+import { connected } from '../client/on-cluster.ts';
+import { HttpRig } from './http/rig.ts';
+import { all, backUp, VALUES, WHOLE_READS } from './whole-reads.ts';
 
 const LATER_MS = 4e12;
 const rig = await HttpRig.formed({ nodes: ['a'], options: { pageBytes: 64 } });

@@ -1,9 +1,9 @@
 /** Every kind of request that outgrows a small transaction, or an atomic operation, still completes. */
 import t from 'tap';
-import { TRANSACT } from '../../src/wire/message-type.js';
-import { budgetRig, LIMIT, times, type Words } from '../budgets/rig.js';
-import { encodeCommand } from '../support/resp-client.js';
-import { countersOn } from '../transactions/rig.js';
+import { TRANSACT } from '../../src/wire/message-type.ts';
+import { budgetRig, LIMIT, times, type Words } from '../budgets/rig.ts';
+import { encodeCommand } from '../support/resp-client.ts';
+import { countersOn } from '../transactions/rig.ts';
 
 const COUNT = 30;
 const rig = await budgetRig(['a', 'b'], {

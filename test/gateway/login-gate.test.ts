@@ -1,10 +1,10 @@
 /** What a connection may send before it has logged in, and for how long. */
 import t from 'tap';
-import { LOGIN_BYTES_MAX, LOGIN_MS_MAX } from '../../src/gateway/login-gate.js';
-import { HELLO } from '../../src/wire/message-type.js';
-import { AccessRig, PASSWORD } from '../service/access/rig.js';
-import { brief } from '../support/frame-client.js';
-import { encodeCommand, RespClient } from '../support/resp-client.js';
+import { LOGIN_BYTES_MAX, LOGIN_MS_MAX } from '../../src/gateway/login-gate.ts';
+import { HELLO } from '../../src/wire/message-type.ts';
+import { AccessRig, PASSWORD } from '../service/access/rig.ts';
+import { brief } from '../support/frame-client.ts';
+import { encodeCommand, RespClient } from '../support/resp-client.ts';
 
 const rig = await AccessRig.formed({ nodes: ['a'] });
 const { cluster } = rig;

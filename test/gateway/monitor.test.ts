@@ -1,15 +1,15 @@
 /** MONITOR on a virtual cluster: what it shows of each protocol, what it hides, who may use it, and its bounds. */
 import t, { type Test } from 'tap';
-import { storedKey } from '../../src/base/databases.js';
-import { COMMANDS } from '../../src/gateway/redis/commands/all.js';
-import { showsArguments } from '../../src/gateway/redis/pipeline/monitored.js';
-import { MONITORS_MAX } from '../../src/service/command-feed/command-feed.js';
-import * as type from '../../src/wire/message-type.js';
-import { kvcli } from '../cli/virtual-kvcli.js';
-import { AccessRig, PASSWORD } from '../service/access/rig.js';
-import { TestHttpClient } from '../support/http-client.js';
-import { RespClient } from '../support/resp-client.js';
-import { pipeline } from './redis/pubsub-rig.js';
+import { storedKey } from '../../src/base/databases.ts';
+import { COMMANDS } from '../../src/gateway/redis/commands/all.ts';
+import { showsArguments } from '../../src/gateway/redis/pipeline/monitored.ts';
+import { MONITORS_MAX } from '../../src/service/command-feed/command-feed.ts';
+import * as type from '../../src/wire/message-type.ts';
+import { kvcli } from '../cli/virtual-kvcli.ts';
+import { AccessRig, PASSWORD } from '../service/access/rig.ts';
+import { TestHttpClient } from '../support/http-client.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { pipeline } from './redis/pubsub-rig.ts';
 
 const rig = await AccessRig.formed({ options: { authOptional: true } });
 const { cluster, http } = rig;

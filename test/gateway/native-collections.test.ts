@@ -1,13 +1,13 @@
 /** Collections in the native protocol, for requests that the library never sends. */
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { collectionFromJson } from '../../src/collections/json.js';
-import type { Body } from '../../src/wire/body.js';
-import { CHANGE, COMMAND, HELLO, SCAN, TRANSACT } from '../../src/wire/message-type.js';
-import { connected } from '../client/on-cluster.js';
-import { AccessRig } from '../service/access/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { type Answer, brief } from '../support/frame-client.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { collectionFromJson } from '../../src/collections/json.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { CHANGE, COMMAND, HELLO, SCAN, TRANSACT } from '../../src/wire/message-type.ts';
+import { connected } from '../client/on-cluster.ts';
+import { AccessRig } from '../service/access/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { type Answer, brief } from '../support/frame-client.ts';
 
 const cluster = await Cluster.formed({ nodes: ['a'] });
 const key = toBytes('h');

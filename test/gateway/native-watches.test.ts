@@ -1,23 +1,23 @@
 /** The watches of a native connection, between a scripted service and a scripted socket. */
 
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { definite } from '../../src/base/errors.js';
-import { ConnectionMemory } from '../../src/gateway/connection-memory.js';
-import { NativeWatches } from '../../src/gateway/native/watches.js';
-import type { Connection } from '../../src/ports/network.js';
-import { MemoryBudget } from '../../src/scheduling/memory/budget.js';
-import type { ServiceSession } from '../../src/service/session.js';
-import type { WatchEvent, WatchSink } from '../../src/service/watch/events.js';
-import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
-import { FrameConnection } from '../../src/wire/frame-connection.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { WATCH } from '../../src/wire/message-type.js';
-import { Flusher } from '../../src/wire/outbox.js';
-import { CONNECTION_WATCHES_MAX } from '../../src/wire/watch-event.js';
-import { RecordedLog } from '../storage/fixtures/recorded-log.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { FrameLog, rawFrame } from '../support/wire.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { definite } from '../../src/base/errors.ts';
+import { ConnectionMemory } from '../../src/gateway/connection-memory.ts';
+import { NativeWatches } from '../../src/gateway/native/watches.ts';
+import type { Connection } from '../../src/ports/network.ts';
+import { MemoryBudget } from '../../src/scheduling/memory/budget.ts';
+import type { ServiceSession } from '../../src/service/session.ts';
+import type { WatchEvent, WatchSink } from '../../src/service/watch/events.ts';
+import { type Body, decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { FrameConnection } from '../../src/wire/frame-connection.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { WATCH } from '../../src/wire/message-type.ts';
+import { Flusher } from '../../src/wire/outbox.ts';
+import { CONNECTION_WATCHES_MAX } from '../../src/wire/watch-event.ts';
+import { RecordedLog } from '../storage/fixtures/recorded-log.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { FrameLog, rawFrame } from '../support/wire.ts';
 
 const key = toBytes('k');
 const state = (bytes: number): WatchEvent => ({

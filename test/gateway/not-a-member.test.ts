@@ -1,17 +1,17 @@
 /** Outside its cluster, a node refuses every request for data with the code that clients retry on another node. */
 import t from 'tap';
-import { TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
-import { COMMANDS } from '../../src/gateway/redis/commands/all.js';
-import { COMMAND, SCAN, WATCH } from '../../src/wire/message-type.js';
-import { COLLECTION_EXAMPLES } from '../support/collection-examples.js';
-import { brief } from '../support/frame-client.js';
-import { longTest } from '../support/long-test.js';
-import { numberedKeys } from '../support/many-keys.js';
-import { RespClient } from '../support/resp-client.js';
-import { bytes, sessionOn } from '../transactions/rig.js';
-import { EXAMPLES } from './http/every-route.js';
-import { HttpRig } from './http/rig.js';
-import { HARMLESS, nameOf, SUBSCRIBING, WRITES } from './redis/every-command.js';
+import { TRANSACTION_KEYS_MAX } from '../../src/base/limits.ts';
+import { COMMANDS } from '../../src/gateway/redis/commands/all.ts';
+import { COMMAND, SCAN, WATCH } from '../../src/wire/message-type.ts';
+import { COLLECTION_EXAMPLES } from '../support/collection-examples.ts';
+import { brief } from '../support/frame-client.ts';
+import { longTest } from '../support/long-test.ts';
+import { numberedKeys } from '../support/many-keys.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { bytes, sessionOn } from '../transactions/rig.ts';
+import { EXAMPLES } from './http/every-route.ts';
+import { HttpRig } from './http/rig.ts';
+import { HARMLESS, nameOf, SUBSCRIBING, WRITES } from './redis/every-command.ts';
 
 const USING_DATA = new Set(
   COMMANDS.all()

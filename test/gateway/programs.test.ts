@@ -1,15 +1,15 @@
 /** A transaction that another node runs as a program has the replies and effects that it has on its own node. */
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import { PROGRAM_BYTES_MAX } from '../../src/transactions/program.js';
-import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
-import { COMMAND, TRANSACT } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { COLLECTION_EXAMPLES, creatingLines } from '../support/collection-examples.js';
-import { hostPrograms } from '../support/programs.js';
-import { RespClient } from '../support/resp-client.js';
-import { bytes } from '../transactions/rig.js';
-import { SecuredRig } from './redis/secured-rig.js';
+import { PROGRAM_BYTES_MAX } from '../../src/transactions/program.ts';
+import { type Body, decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { COMMAND, TRANSACT } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { COLLECTION_EXAMPLES, creatingLines } from '../support/collection-examples.ts';
+import { hostPrograms } from '../support/programs.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { bytes } from '../transactions/rig.ts';
+import { SecuredRig } from './redis/secured-rig.ts';
 
 const cluster = await Cluster.formed({ nodes: ['a', 'b'], options: { redisMultikey: 'atomic' } });
 const admin = await RespClient.connect(cluster, 'a');

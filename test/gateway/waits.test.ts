@@ -1,19 +1,19 @@
 /** What each kind of client may wait for, and for how long (`src/docs/waits.md`). Every request of a table meets the same obstacle. */
 
 import t, { type Test } from 'tap';
-import { latin1, toBytes } from '../../src/base/bytes.js';
-import { ClientScheduler } from '../../src/gateway/client-scheduler.js';
-import { Lane } from '../../src/replication/coordinator/admission/line.js';
-import type { RemotePeer } from '../../src/replication/peer.js';
-import { PACE } from '../../src/storage/space/eviction-notice.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { Resolver } from '../../src/transactions/resolver.js';
-import { CHANGE, COMMAND, EVAL, FLAG_PATIENT } from '../../src/wire/message-type.js';
-import { show } from '../clients/resp-reply.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { answerOf, HttpRig } from './http/rig.js';
+import { latin1, toBytes } from '../../src/base/bytes.ts';
+import { ClientScheduler } from '../../src/gateway/client-scheduler.ts';
+import { Lane } from '../../src/replication/coordinator/admission/line.ts';
+import type { RemotePeer } from '../../src/replication/peer.ts';
+import { PACE } from '../../src/storage/space/eviction-notice.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { Resolver } from '../../src/transactions/resolver.ts';
+import { CHANGE, COMMAND, EVAL, FLAG_PATIENT } from '../../src/wire/message-type.ts';
+import { show } from '../clients/resp-reply.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { answerOf, HttpRig } from './http/rig.ts';
 
 const REQUESTS = ['get', 'set', 'append', 'hlen', 'reader', 'writer'] as const;
 const CLIENTS = ['redis', 'forwarded', 'http', 'http-timeout', 'native', 'patient'] as const;

@@ -1,8 +1,8 @@
 /** The ways in which a library, current or older, receives the whole value of the key `h`. */
-import { latin1 } from '../../src/base/bytes.js';
-import type { KvClient } from '../../src/client/index.js';
-import type { Connection, Network } from '../../src/ports/network.js';
-import { type BackupRecord, unpackRecords } from '../../src/wire/backup-records.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import type { KvClient } from '../../src/client/index.ts';
+import type { Connection, Network } from '../../src/ports/network.ts';
+import { type BackupRecord, unpackRecords } from '../../src/wire/backup-records.ts';
 
 /** Renames a flag in all requests, so that a node ignores it. */
 export function withoutDeclaration(flag: string, network: Network): Network {

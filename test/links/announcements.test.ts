@@ -1,6 +1,6 @@
 /** What a frozen, a restarted and an older peer are told. */
 import t from 'tap';
-import { type AnnouncedState, Announcements } from '../../src/links/announcements.js';
+import { type AnnouncedState, Announcements } from '../../src/links/announcements.ts';
 
 /** Calls stay unanswered until `failCalls`. */
 function rig(state: Partial<AnnouncedState<string>> = {}) {

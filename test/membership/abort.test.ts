@@ -1,15 +1,15 @@
 /** Where the steps of a move lead when an operator aborts it part of the way. */
 import t from 'tap';
-import { nextStep, type Progress } from '../../src/membership/changes/next-step.js';
-import type { ClusterConfig } from '../../src/membership/config/cluster-config.js';
+import { nextStep, type Progress } from '../../src/membership/changes/next-step.ts';
+import type { ClusterConfig } from '../../src/membership/config/cluster-config.ts';
 import {
   abort,
   currentLayout,
   leave,
   reshape,
   setReplicas,
-} from '../../src/membership/config/config-changes.js';
-import { otherParts, PARTS } from '../../src/membership/config/move.js';
+} from '../../src/membership/config/config-changes.ts';
+import { otherParts, PARTS } from '../../src/membership/config/move.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 const START = {

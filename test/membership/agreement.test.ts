@@ -1,10 +1,10 @@
 /** The configuration agreement under lost messages, crashes and lost disks: fixed scenarios and seeded random runs. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { inFull, inLong } from '../support/long.js';
-import { AcceptorWorld } from './acceptors/acceptor-world.js';
-import { agree, agreeDuringUpgrade } from './acceptors/agree.js';
-import type { Machine } from './acceptors/machine.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { inFull, inLong } from '../support/long.ts';
+import { AcceptorWorld } from './acceptors/acceptor-world.ts';
+import { agree, agreeDuringUpgrade } from './acceptors/agree.ts';
+import type { Machine } from './acceptors/machine.ts';
 
 const NAMES = ['a', 'b', 'c', 'd', 'e'] as const;
 const RUNS = inFull(1000, inLong(250, 10));

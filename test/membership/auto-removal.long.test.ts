@@ -1,6 +1,6 @@
 /** A member that stays dead is removed by itself, where the operator has said after how long. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
+import { Cluster } from '../support/cluster.ts';
 
 const AFTER_MS = 60_000;
 

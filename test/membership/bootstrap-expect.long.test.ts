@@ -1,10 +1,10 @@
 /** `--bootstrap-expect` on virtual clusters: what a node waits for, and what it does after disks are lost. */
 import t from 'tap';
-import { FLOOR_LEVEL, storedLevelOf } from '../../src/membership/config/feature-level.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { addressOf, Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { OTHER_SECRET, SECRET } from '../support/peer-login.js';
+import { FLOOR_LEVEL, storedLevelOf } from '../../src/membership/config/feature-level.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { addressOf, Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { OTHER_SECRET, SECRET } from '../support/peer-login.ts';
 
 const FOUNDERS = ['a', 'b', 'c'];
 const SAME = { join: FOUNDERS.map(addressOf), bootstrapExpect: 3 };

@@ -1,8 +1,8 @@
 /** Validation of cluster change requests: an unknown field is a typo, and must not be ignored. */
 import t from 'tap';
-import { KvError } from '../../src/base/errors.js';
-import { parseChangeRequest, plannedJoin } from '../../src/membership/changes/change-request.js';
-import type { Body } from '../../src/wire/body.js';
+import { KvError } from '../../src/base/errors.ts';
+import { parseChangeRequest, plannedJoin } from '../../src/membership/changes/change-request.ts';
+import type { Body } from '../../src/wire/body.ts';
 
 const outcome = (take: (body: Body) => unknown, body: Body): string => {
   try {

@@ -11,11 +11,11 @@ import {
   nameProblem,
   parseConfig,
   REPLICAS_MAX,
-} from '../../src/membership/config/cluster-config.js';
-import { leave, replace } from '../../src/membership/config/config-changes.js';
-import { decodeBody, encodeBody } from '../../src/wire/body.js';
-import * as s from '../../src/wire/schema.js';
-import { fc } from '../support/fast-check.js';
+} from '../../src/membership/config/cluster-config.ts';
+import { leave, replace } from '../../src/membership/config/config-changes.ts';
+import { decodeBody, encodeBody } from '../../src/wire/body.ts';
+import * as s from '../../src/wire/schema.ts';
+import { fc } from '../support/fast-check.ts';
 
 const MEMBER: Member = { name: 'n1', identity: 'i1', address: '127.0.0.1:7400', weight: 1, zone: 'a' };
 const CONFIG: ClusterConfig = {

@@ -1,13 +1,13 @@
 /** What a node keeps of the cluster: only ever newer, on disk never behind what came first, frozen across restarts. */
 import t from 'tap';
-import { ClusterState } from '../../src/membership/cluster-state.js';
-import { type ClusterConfig, nameProblem } from '../../src/membership/config/cluster-config.js';
-import { withAcceptors } from '../../src/membership/config/config-acceptors.js';
-import { FEATURE_LEVEL_MAX, FLOOR_LEVEL } from '../../src/membership/config/feature-level.js';
-import { loadIdentity, readGuard, type StateStorage, storeIdentity } from '../../src/membership/identity.js';
-import { decodeBody, encodeBody } from '../../src/wire/body.js';
-import { RecordedLog } from '../storage/fixtures/recorded-log.js';
-import { codeOf } from '../support/code-of.js';
+import { ClusterState } from '../../src/membership/cluster-state.ts';
+import { type ClusterConfig, nameProblem } from '../../src/membership/config/cluster-config.ts';
+import { withAcceptors } from '../../src/membership/config/config-acceptors.ts';
+import { FEATURE_LEVEL_MAX, FLOOR_LEVEL } from '../../src/membership/config/feature-level.ts';
+import { loadIdentity, readGuard, type StateStorage, storeIdentity } from '../../src/membership/identity.ts';
+import { decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { RecordedLog } from '../storage/fixtures/recorded-log.ts';
+import { codeOf } from '../support/code-of.ts';
 
 /** A storage whose writes take effect, or fail, when told to. */
 class SlowStorage implements StateStorage {

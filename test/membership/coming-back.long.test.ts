@@ -1,7 +1,7 @@
 /** How members that were taken for failed are alive again: after a crash, a partition, a lost disk. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { accusations, membersSeenBy, states } from '../support/member-states.js';
+import { Cluster } from '../support/cluster.ts';
+import { accusations, membersSeenBy, states } from '../support/member-states.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 

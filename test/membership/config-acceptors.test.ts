@@ -1,11 +1,11 @@
 /** The choice of the configuration acceptors, and the validation of a stored choice. */
 import t from 'tap';
-import { type ClusterConfig, type Member, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { acceptorsOf, criticalZones, withAcceptors } from '../../src/membership/config/config-acceptors.js';
-import { FLOOR_LEVEL } from '../../src/membership/config/feature-level.js';
-import { firstConfig } from '../../src/membership/startup/founders.js';
-import { fc } from '../support/fast-check.js';
-import { level3Acceptors } from './acceptors/level3-agreement.js';
+import { type ClusterConfig, type Member, parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { acceptorsOf, criticalZones, withAcceptors } from '../../src/membership/config/config-acceptors.ts';
+import { FLOOR_LEVEL } from '../../src/membership/config/feature-level.ts';
+import { firstConfig } from '../../src/membership/startup/founders.ts';
+import { fc } from '../support/fast-check.ts';
+import { level3Acceptors } from './acceptors/level3-agreement.ts';
 
 /** Members in joining order. The first letter of a name is the zone; `-` marks a leaving member, and `!` a dead one. */
 function configOf(text: string, featureLevel = 4): ClusterConfig {

@@ -1,7 +1,7 @@
 /** How long the failure detector takes, over many seeds: until the first member declares the failure, and until all do. */
 import t, { type Test } from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { inFull } from '../support/long.js';
+import { Cluster } from '../support/cluster.ts';
+import { inFull } from '../support/long.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 const SEEDS = Number(process.env.QUORAL_DETECTION_SEEDS ?? inFull(50, 15));

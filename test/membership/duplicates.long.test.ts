@@ -1,8 +1,8 @@
 /** Of two processes with one identity, the one at the configured address wins for good. */
 import t from 'tap';
-import { RING } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { addCopy, addressesAt, agreeOn, configure, read, startAll, write } from '../support/copies.js';
+import { RING } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { addCopy, addressesAt, agreeOn, configure, read, startAll, write } from '../support/copies.ts';
 
 const removalOf = (cluster: Cluster, machine: string) => cluster.machine(machine).node?.removal;
 const epochAt = (cluster: Cluster) => cluster.machine('a').node!.config!.epoch;

@@ -1,14 +1,14 @@
 /** The failure detector alone, on scripted links: what it asks whom and when, and what it makes of the answers. */
 import t from 'tap';
-import { definite } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { FailureDetector, type MemberChange } from '../../src/membership/swim/failure-detector.js';
-import type { Claim } from '../../src/membership/swim/member-claim.js';
-import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.js';
-import type { Body } from '../../src/wire/body.js';
-import { typeName } from '../../src/wire/message-type.js';
-import { callOver } from '../support/peer-rpcs.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { definite } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { FailureDetector, type MemberChange } from '../../src/membership/swim/failure-detector.ts';
+import type { Claim } from '../../src/membership/swim/member-claim.ts';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { typeName } from '../../src/wire/message-type.ts';
+import { callOver } from '../support/peer-rpcs.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 type Answer = Body | 'silence' | 'refused';
 

@@ -1,9 +1,9 @@
 /** Stalled and slow nodes cause no false positives in the failure detector. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { Cluster } from '../support/cluster.js';
-import { inFull } from '../support/long.js';
-import { accusations, states } from '../support/member-states.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { Cluster } from '../support/cluster.ts';
+import { inFull } from '../support/long.ts';
+import { accusations, states } from '../support/member-states.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 const SEEDS = inFull(5, 2);

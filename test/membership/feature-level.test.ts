@@ -1,7 +1,7 @@
 /** The pure decisions about the feature level. */
 import t from 'tap';
-import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { raiseLevel } from '../../src/membership/config/config-changes.js';
+import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { raiseLevel } from '../../src/membership/config/config-changes.ts';
 import {
   featureLevelOf,
   isBelowFloor,
@@ -12,8 +12,8 @@ import {
   peerProblem,
   reachableLevel,
   storedLevelOf,
-} from '../../src/membership/config/feature-level.js';
-import { PARTS } from '../../src/membership/config/move.js';
+} from '../../src/membership/config/feature-level.ts';
+import { PARTS } from '../../src/membership/config/move.ts';
 
 const upTo = (featureLevelMax: number): LevelSupport => ownSupport({ featureLevelMax });
 const held = (featureLevelMax: number): LevelSupport =>

@@ -1,11 +1,11 @@
 /** `--fork-cluster` turns copies of data directories into a cluster that has nothing to do with the original. */
 import t from 'tap';
-import { parseConfig } from '../../src/membership/config/cluster-config.js';
-import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
-import { decodeBody, encodeBody, mapField } from '../../src/wire/body.js';
-import { HELLO } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { addCopy, addressesAt, agreeOn, configure, read, startAll, write } from '../support/copies.js';
+import { parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { CLUSTER_KEY } from '../../src/storage/keyspace.ts';
+import { decodeBody, encodeBody, mapField } from '../../src/wire/body.ts';
+import { HELLO } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { addCopy, addressesAt, agreeOn, configure, read, startAll, write } from '../support/copies.ts';
 
 const NAMES = ['a', 'b', 'c'];
 const COPIES = ['fa', 'fb', 'fc'];

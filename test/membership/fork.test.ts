@@ -1,9 +1,9 @@
 /** The configuration of a fork, and the option on a directory that has nothing to fork. */
 import t from 'tap';
-import { parseConfig } from '../../src/membership/config/cluster-config.js';
-import { forkName, forkOf, isUnformedFork } from '../../src/membership/config/fork.js';
-import { systemCrypto } from '../../src/os/system-crypto.js';
-import { Cluster } from '../support/cluster.js';
+import { parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { forkName, forkOf, isUnformedFork } from '../../src/membership/config/fork.ts';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
+import { Cluster } from '../support/cluster.ts';
 
 const MEMBER = { name: 'n_1', identity: '93ab', address: '10.0.0.5:7400', weight: 1, zone: '' };
 const CONFIG = {

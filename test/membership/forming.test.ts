@@ -1,15 +1,15 @@
 /** How clusters form: one node, more nodes, many at the same moment, and who is not let in. */
 import t from 'tap';
-import { ownSupport } from '../../src/membership/config/feature-level.js';
-import { JOIN } from '../../src/membership/rpcs.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { versionNode } from '../../src/version/version.js';
-import type { Body } from '../../src/wire/body.js';
-import { OWNERS, RING } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { codeOf } from '../support/code-of.js';
-import { brief } from '../support/frame-client.js';
-import { longTest } from '../support/long-test.js';
+import { ownSupport } from '../../src/membership/config/feature-level.ts';
+import { JOIN } from '../../src/membership/rpcs.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { versionNode } from '../../src/version/version.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { OWNERS, RING } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { codeOf } from '../support/code-of.ts';
+import { brief } from '../support/frame-client.ts';
+import { longTest } from '../support/long-test.ts';
 
 async function members(cluster: Cluster, name: string): Promise<string[]> {
   const answer = await cluster.until(cluster.client(name).call(RING, {}));

@@ -1,8 +1,8 @@
 /** What is passed on how often, and in which order members come up. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { GossipQueue } from '../../src/membership/swim/gossip-queue.js';
-import { Rotation } from '../../src/membership/swim/rotation.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { GossipQueue } from '../../src/membership/swim/gossip-queue.ts';
+import { Rotation } from '../../src/membership/swim/rotation.ts';
 
 t.test('a claim is gossiped a limited number of times, least sent first', async (t) => {
   const queue = new GossipQueue();

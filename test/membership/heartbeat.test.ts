@@ -1,6 +1,6 @@
 /** The formulas of heartbeats and reconnecting. */
 import t from 'tap';
-import { type Liveness, linkLiveness, reconnectDelayMs } from '../../src/membership/heartbeat.js';
+import { type Liveness, linkLiveness, reconnectDelayMs } from '../../src/membership/heartbeat.ts';
 
 t.test('silence is judged by its length, but not when our own timer was late', async (t) => {
   const cases: readonly [number, number, Liveness, Liveness][] = [

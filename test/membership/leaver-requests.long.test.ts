@@ -1,8 +1,8 @@
 /** What clients ask of a member that is about to go is done, or refused; never answered out of nothing. */
 import t from 'tap';
-import { SCAN } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief, type FrameClient } from '../support/frame-client.js';
+import { SCAN } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief, type FrameClient } from '../support/frame-client.ts';
 
 const KEYS = Array.from({ length: 24 }, (_, i) => `key-${i}`);
 /** At which a client goes on with another node, knowing that nothing has happened. */

@@ -1,19 +1,19 @@
 /** The feature level in virtual clusters. A node that supports only the floor stands for the last release. */
 import t from 'tap';
-import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
+import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.ts';
 import {
   FLOOR_LEVEL as FLOOR,
   FEATURE_LEVEL_MAX as MAX,
   storedLevelOf,
-} from '../../src/membership/config/feature-level.js';
-import { CONFIG_ACCEPT, LEVEL_PREPARE } from '../../src/membership/rpcs.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { CLUSTER_KEY, IDENTITY_KEY } from '../../src/storage/keyspace.js';
-import { type Body, decodeBody, mapField } from '../../src/wire/body.js';
-import { HELLO } from '../../src/wire/message-type.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { impostor } from '../support/impostor.js';
+} from '../../src/membership/config/feature-level.ts';
+import { CONFIG_ACCEPT, LEVEL_PREPARE } from '../../src/membership/rpcs.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { CLUSTER_KEY, IDENTITY_KEY } from '../../src/storage/keyspace.ts';
+import { type Body, decodeBody, mapField } from '../../src/wire/body.ts';
+import { HELLO } from '../../src/wire/message-type.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { impostor } from '../support/impostor.ts';
 
 const OLD = { featureLevelMax: FLOOR, holdFeatureLevel: false };
 const NEW = { featureLevelMax: MAX, holdFeatureLevel: false };

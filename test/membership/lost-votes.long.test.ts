@@ -1,6 +1,6 @@
 /** A configuration acceptor that lost fsynced data cannot fork the configuration, and never blocks changes for good. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
+import { Cluster } from '../support/cluster.ts';
 
 /** Long enough for an acceptor to vote again, if it can. */
 const RESUME_MS = 6000;

@@ -10,9 +10,9 @@ import {
   merge,
   SUSPECTORS_MAX,
   suspectors,
-} from '../../src/membership/swim/member-claim.js';
-import { MemberTable } from '../../src/membership/swim/member-table.js';
-import { fc } from '../support/fast-check.js';
+} from '../../src/membership/swim/member-claim.ts';
+import { MemberTable } from '../../src/membership/swim/member-table.ts';
+import { fc } from '../support/fast-check.ts';
 
 /** `suspect 3 a,b` */
 function claim(text: string): Claim {

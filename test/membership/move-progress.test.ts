@@ -1,6 +1,6 @@
 import t from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import { describePendingChanges, moveProgress } from '../../src/membership/changes/move-progress.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { describePendingChanges, moveProgress } from '../../src/membership/changes/move-progress.ts';
 
 const said = (name: string, move: object) => ({
   name,

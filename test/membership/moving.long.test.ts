@@ -1,12 +1,12 @@
 /** The cluster grows, shrinks and changes while it serves: nothing is refused, nothing is lost, and data ends up where it belongs. */
 import t from 'tap';
-import { PARTS } from '../../src/membership/config/move.js';
-import { GroupCommitter } from '../../src/storage/commit/group-committer.js';
-import { VOTES_KEY } from '../../src/storage/keyspace.js';
-import type { Body } from '../../src/wire/body.js';
-import { OWNERS } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { PARTS } from '../../src/membership/config/move.ts';
+import { GroupCommitter } from '../../src/storage/commit/group-committer.ts';
+import { VOTES_KEY } from '../../src/storage/keyspace.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { OWNERS } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 const KEYS = Array.from({ length: 120 }, (_, i) => `key-${i}`);
 

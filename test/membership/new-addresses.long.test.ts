@@ -1,7 +1,7 @@
 /** A cluster whose nodes all restart at other addresses forms again. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { addressesAt, agreeOn, configure, read, startAll, write } from '../support/copies.js';
+import { Cluster } from '../support/cluster.ts';
+import { addressesAt, agreeOn, configure, read, startAll, write } from '../support/copies.ts';
 
 const NAMES = ['a', 'b', 'c'];
 

@@ -1,10 +1,10 @@
 /** A rewrite goes only to a key's owners, so it cannot give a previous owner its vote on the key back. Nothing may wait for that. */
 import t from 'tap';
-import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { hashedKey } from '../../src/ring/key-ref.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { Cluster } from '../support/cluster.js';
+import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { hashedKey } from '../../src/ring/key-ref.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { Cluster } from '../support/cluster.ts';
 
 const hasher = await loadKeyHasher();
 const KEYS = Array.from({ length: 20 }, (_, i) => hashedKey(hasher, Buffer.from(`k${i}`)));

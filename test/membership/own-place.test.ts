@@ -1,8 +1,8 @@
 /** A node that comes back finds its place, wherever it is now; one that is not what it says is refused before it serves. */
 import t from 'tap';
-import type { NodeOptions } from '../../src/node/options.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 function tell(cluster: Cluster, name: string, options: Partial<NodeOptions>): void {
   const machine = cluster.machine(name);

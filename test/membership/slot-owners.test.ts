@@ -1,9 +1,9 @@
 import t from 'tap';
-import type { ClusterConfig } from '../../src/membership/config/cluster-config.js';
-import { nextLayout } from '../../src/membership/config/config-changes.js';
-import { SlotOwners } from '../../src/membership/config/slot-owners.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
+import type { ClusterConfig } from '../../src/membership/config/cluster-config.ts';
+import { nextLayout } from '../../src/membership/config/config-changes.ts';
+import { SlotOwners } from '../../src/membership/config/slot-owners.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
 
 const hasher = await loadKeyHasher();
 

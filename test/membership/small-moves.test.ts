@@ -1,17 +1,17 @@
 /** A change of the cluster is made in moves so small that a slot keeps all but one of its owners: the others go on serving it. */
 import t from 'tap';
-import type { ClusterConfig, Member } from '../../src/membership/config/cluster-config.js';
+import type { ClusterConfig, Member } from '../../src/membership/config/cluster-config.ts';
 import {
   currentLayout,
   leave,
   nextLayout,
   reshape,
   setReplicas,
-} from '../../src/membership/config/config-changes.js';
-import { isSameLayout, type Layout } from '../../src/membership/config/layout.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { buildRing } from '../../src/ring/ring.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
+} from '../../src/membership/config/config-changes.ts';
+import { isSameLayout, type Layout } from '../../src/membership/config/layout.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { buildRing } from '../../src/ring/ring.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
 
 const MOVES_MAX = 20;
 /** Where the weight of a member changes, others hand slots on among themselves. */

@@ -1,8 +1,8 @@
 /** What a peer may send to the failure detector, and what is refused. */
 import t from 'tap';
-import type { Claim } from '../../src/membership/swim/member-claim.js';
-import { GOSSIP, PROBE, PROBE_REQUEST } from '../../src/membership/swim/swim-rpcs.js';
-import { readRequest } from '../../src/wire/peer-rpc.js';
+import type { Claim } from '../../src/membership/swim/member-claim.ts';
+import { GOSSIP, PROBE, PROBE_REQUEST } from '../../src/membership/swim/swim-rpcs.ts';
+import { readRequest } from '../../src/wire/peer-rpc.ts';
 
 const SUSPECT: Claim = { name: 'x', identity: 'i', incarnation: 3, state: 'suspect', by: ['a', 'b'] };
 const ALIVE: Claim = { name: 'y', identity: '', incarnation: 0, state: 'alive', by: [] };

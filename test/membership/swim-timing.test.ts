@@ -1,7 +1,7 @@
 /** The failure detector's times, and how well a node takes itself to be doing. */
 import t from 'tap';
-import { LocalHealth } from '../../src/membership/swim/local-health.js';
-import * as timing from '../../src/membership/swim/swim-timing.js';
+import { LocalHealth } from '../../src/membership/swim/local-health.ts';
+import * as timing from '../../src/membership/swim/swim-timing.ts';
 
 t.test('a suspicion lasts longer among many members, and shorter when others share it', async (t) => {
   const cases: readonly [members: number, confirmations: number, ms: number][] = [

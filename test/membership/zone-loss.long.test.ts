@@ -1,6 +1,6 @@
 /** Cluster changes after the loss of a whole zone, in virtual clusters. */
 import t from 'tap';
-import { addressOf, Cluster } from '../support/cluster.js';
+import { addressOf, Cluster } from '../support/cluster.ts';
 
 /** A node's zone is the first letter of its name. The two oldest members share one. */
 const NODES = ['a1', 'a2', 'b1', 'c1'];

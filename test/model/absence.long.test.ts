@@ -1,7 +1,7 @@
 /** The rules of `src/docs/outages.md` are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { ABSENCE_RULES, type AbsenceBounds, type AbsenceRule, absenceModel } from './absence.js';
-import { search } from './search.js';
+import { ABSENCE_RULES, type AbsenceBounds, type AbsenceRule, absenceModel } from './absence.ts';
+import { search } from './search.ts';
 
 /** The cheapest first. */
 const BOUNDS: readonly AbsenceBounds[] = [

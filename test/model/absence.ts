@@ -3,7 +3,7 @@
  * Replica 2 is excused and returns twice, and at any step the others can lose their disks or their power. Any replica may be down or
  * cut off at any time, because no step has to be taken.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 const RETURNED = 'a deleted key stays deleted';
 const LOST = 'a read finds the committed write';

@@ -1,7 +1,7 @@
 /** The rules for two reads of an absent key are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { ABSENCE_RULES, ABSENCE_SCENARIOS, absenceModel, WAS_ABSENT } from './absent-reads.js';
-import { search } from './search.js';
+import { ABSENCE_RULES, ABSENCE_SCENARIOS, absenceModel, WAS_ABSENT } from './absent-reads.ts';
+import { search } from './search.ts';
 
 for (const [name, records] of Object.entries(ABSENCE_SCENARIOS)) {
   const { states, violation, trace } = search(absenceModel(records));

@@ -2,7 +2,7 @@
  * Two quorum reads that find a key absent prove that it was absent between them (`src/docs/transactions.md`). Three replicas hold the
  * key. Meanwhile it may be set, deleted or expired, and its tombstones collected or brought back. No step takes any particular time.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 export const WAS_ABSENT = 'the key was absent between two reads that agree';
 

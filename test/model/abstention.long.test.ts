@@ -1,7 +1,7 @@
 /** The rules for an acceptor that lost its votes are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { ABSTENTION_RULES, abstentionModel, FORKED } from './abstention.js';
-import { search } from './search.js';
+import { ABSTENTION_RULES, abstentionModel, FORKED } from './abstention.ts';
+import { search } from './search.ts';
 
 for (const rule of [undefined, ...ABSTENTION_RULES]) {
   const { states, violation, trace } = search(abstentionModel(rule));

@@ -4,7 +4,7 @@
  * There are three acceptors, two epochs and three ballots, which begin in any order. In each phase a ballot reaches the
  * damaged acceptor first, if that is in its quorum, and later the rest of the quorum at once. A ballot may stall forever.
  */
-import { type Model, replaced } from './search.js';
+import { type Model, replaced } from './search.ts';
 
 export const FORKED = 'two configurations are chosen for one epoch';
 export const ABSTENTION_RULES = [

@@ -1,7 +1,7 @@
 /** The rules of a bounded write are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { BOUNDED_WRITE_RULES, boundedWriteModel, LANDS_LATE } from './bounded-write.js';
-import { search } from './search.js';
+import { BOUNDED_WRITE_RULES, boundedWriteModel, LANDS_LATE } from './bounded-write.ts';
+import { search } from './search.ts';
 
 const { states, violation, trace } = search(boundedWriteModel());
 t.equal(violation, undefined, `${states} states`, { trace });

@@ -2,7 +2,7 @@
  * A model of a bounded write that its client has given up on (`src/docs/migration.md`), on one key with three replicas. The coordinator
  * may take any version at any moment, which covers every pause and every clock. The client's revocation commits a tombstone.
  */
-import { type Model, replaced } from './search.js';
+import { type Model, replaced } from './search.ts';
 
 export const BOUNDED_WRITE_RULES = [
   'bound the first version',

@@ -1,6 +1,6 @@
 /** Asserts that a model's rules are sufficient, and that each one is necessary. */
 import type { Test } from 'tap';
-import { type Model, search } from './search.js';
+import { type Model, search } from './search.ts';
 
 /** @param rules each with the violation that follows without it. */
 export function checkRules<Rule extends string, State extends object>(

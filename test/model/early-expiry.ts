@@ -2,7 +2,7 @@
  * Eviction without Paxos (`src/docs/expiry.md`). Three replicas hold a value. Two evictors send its expired form, while a proposer
  * increments it, and repairs copy records. A reader can see whatever a majority has stored.
  */
-import { includes, type Model, replaced } from './search.js';
+import { includes, type Model, replaced } from './search.ts';
 
 const REVIVED = 'no operation builds on a value that a reader saw evicted';
 const WRITE_LOST = 'a later write survives';

@@ -2,7 +2,7 @@
  * The eviction of one key (`src/docs/eviction.md`). The key and the declaration are linearizable registers. The evictor has a copy of each,
  * and may pause for any time between its steps.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 const DURABLE_LOST = 'a value that was never in the cache survives';
 const LOCK_LOST = 'an intent stays until its transaction ends';

@@ -1,7 +1,7 @@
 /** The rules for `expired` events are sufficient in their models, and each one is necessary. */
 import t from 'tap';
-import { EXPIRY_RULES, expiryModel, MOVE_RULES, moveModel } from './expiry-events.js';
-import { search } from './search.js';
+import { EXPIRY_RULES, expiryModel, MOVE_RULES, moveModel } from './expiry-events.ts';
+import { search } from './search.ts';
 
 const [ONE_NEW, TWO_NEW] = [0b01011, 0b11001];
 

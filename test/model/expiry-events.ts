@@ -1,5 +1,5 @@
 /** Models of `expired` events (`src/docs/expiry.md`), for one value and one node with a subscriber. Sets of replicas are bit masks. */
-import { includes, type Model, replaced } from './search.js';
+import { includes, type Model, replaced } from './search.ts';
 
 const FALSE_EVENT = 'a renewed key is reported as expired';
 const LOST = 'an expiry has no event';

@@ -2,7 +2,7 @@
  * The horizon of a timed hash (`src/docs/field-ttls.md`). Commands, expiries and purges run on three fields in any order, each by any
  * clock. The hash must always look like one whose fields are deleted when they expire.
  */
-import { type Model, replaced } from './search.js';
+import { type Model, replaced } from './search.ts';
 
 const RETURNED = 'an expired field is visible';
 const LOST = 'a field that has not expired is missing';

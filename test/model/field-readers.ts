@@ -3,7 +3,7 @@
  * `field-expiry.ts` shows. The transaction watches and locks it, and then locks a second key, which is written once the deadline has
  * passed. It may abort and start again at any step. The reader makes plain reads, streamed reads and snapshots.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 const RETURNED = 'a field is visible after it was reported absent';
 const OVERDUE = 'a reply has a field that was due at its time';

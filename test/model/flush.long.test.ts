@@ -1,7 +1,7 @@
 /** The rules of `src/docs/flush.md` are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { FLUSH_RULES, flushModel, REWRITE_RULES, rewriteModel } from './flush.js';
-import { search } from './search.js';
+import { FLUSH_RULES, flushModel, REWRITE_RULES, rewriteModel } from './flush.ts';
+import { search } from './search.ts';
 
 for (const rule of [undefined, ...(Object.keys(FLUSH_RULES) as (keyof typeof FLUSH_RULES)[])]) {
   const { states, violation, trace } = search(flushModel(rule));

@@ -5,7 +5,7 @@
  *
  * That model leaves open what a writer does if it never hears of the flush. The second one, {@link rewriteModel}, covers that writer.
  */
-import { includes, type Model, replaced } from './search.js';
+import { includes, type Model, replaced } from './search.ts';
 
 const OLD_REMAINS = 'the old value is gone';
 const LATER_LOST = 'a later write survives';

@@ -1,7 +1,7 @@
 /** The rules of `--follow` are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { FOLLOW_RULES, followModel } from './follow.js';
-import { search } from './search.js';
+import { FOLLOW_RULES, followModel } from './follow.ts';
+import { search } from './search.ts';
 
 const { states, violation, trace } = search(followModel());
 t.equal(violation, undefined, `${states} states`, { trace });

@@ -3,7 +3,7 @@
  * finish, the application changes the source, another client changes the target, and connections break. Notifications may be in flight
  * for any time.
  */
-import { type Model, replaced } from './search.js';
+import { type Model, replaced } from './search.ts';
 
 const DIFFERENT = 'the run succeeds although the sides differ';
 const FOREIGN_DELETE = "the run deletes another client's value";

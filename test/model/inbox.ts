@@ -2,7 +2,7 @@
  * A model of a prepare request that waits in a replica's inbox (`src/docs/storage.md`), on one key. Its proposer may release the ballot, a
  * repair may change the record without passing the inbox, and the slot may move, at which point the replica hands over its promises.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 export const INBOX_RULES = {
   'discard a loaded record if the key was written meanwhile': 'the promise reports an old record',

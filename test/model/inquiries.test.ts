@@ -1,7 +1,7 @@
 /** The target's rules for inquiries are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { INQUIRY_RULES, inquiryModel } from './inquiries.js';
-import { search } from './search.js';
+import { INQUIRY_RULES, inquiryModel } from './inquiries.ts';
+import { search } from './search.ts';
 
 const { states, violation, trace } = search(inquiryModel());
 t.equal(violation, undefined, `${states} states`, { trace });

@@ -2,7 +2,7 @@
  * Inquiries about forwarded requests (`src/docs/atomic-operations.md`). A sender forwards three requests, which arrive in any order or
  * never. The target may drop any outcome, and restart once. The sender runs a request again if it is told "never".
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 const RAN_TWICE = 'a request that was reported as "never" has no effect';
 

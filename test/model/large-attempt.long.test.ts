@@ -1,7 +1,7 @@
 /** The rules for the rounds of a large attempt are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { LARGE_RULES, LARGE_SCENARIOS, largeModel } from './large-attempt.js';
-import { search } from './search.js';
+import { LARGE_RULES, LARGE_SCENARIOS, largeModel } from './large-attempt.ts';
+import { search } from './search.ts';
 
 for (const [name, scenario] of Object.entries(LARGE_SCENARIOS)) {
   const { states, violation, trace } = search(largeModel(scenario));

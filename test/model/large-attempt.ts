@@ -6,7 +6,7 @@
  * As in `unlocked-reads.ts`, the state lists every serial history that explains the replies so far. In those, a value expires on time,
  * with one exception: it may outlive its expiry while an old request has it locked.
  */
-import { type Model, replaced } from './search.js';
+import { type Model, replaced } from './search.ts';
 
 const SERIAL = 'some serial order explains all replies';
 const KEPT = 'a value that an old request has acquired does not expire before its run';

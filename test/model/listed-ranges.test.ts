@@ -1,7 +1,7 @@
 /** The rules for the listings of a transaction are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { RANGE_RULES, RANGE_SCENARIOS, rangeModel, SERIAL } from './listed-ranges.js';
-import { search } from './search.js';
+import { RANGE_RULES, RANGE_SCENARIOS, rangeModel, SERIAL } from './listed-ranges.ts';
+import { search } from './search.ts';
 
 for (const [name, scenario] of Object.entries(RANGE_SCENARIOS)) {
   const { states, violation, trace } = search(rangeModel(scenario));

@@ -3,7 +3,7 @@
  * message to a subscriber on another node, so messages in flight arrive in any order. The first two share a key, and the last two share a
  * connection. A plain write may replace an intent at any time.
  */
-import { type Model, replaced } from './search.js';
+import { type Model, replaced } from './search.ts';
 
 const COMMITS = 'the messages of a key arrive in another order than its commits';
 const CONNECTION = 'the messages of a connection arrive out of order';

@@ -3,7 +3,7 @@
  * value that the other replicas have deleted and collected. A replica's record and the cache may change at any time, and a request
  * may wait for a rival. The round must learn exactly what it would learn if every replica sent its record.
  */
-import { type Model, replaced } from './search.js';
+import { type Model, replaced } from './search.ts';
 
 const FALSE_HOLDER = 'a promise counts only for the version that its replica held';
 const WRONG_RECORD = 'the proposer has the record of its base';

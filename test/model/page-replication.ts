@@ -3,7 +3,7 @@
  * each scenario is a series of records in version order, any of which may be delayed or lost. The sweep is reduced to
  * what `page-sweep.ts` shows: it may delete every page that neither the record nor a view references.
  */
-import { includes, type Model } from './search.js';
+import { includes, type Model } from './search.ts';
 
 const [SHARED, OLD, FORKED, NEW] = [1, 2, 4, 8];
 const BASE = SHARED | OLD;

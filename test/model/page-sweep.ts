@@ -2,7 +2,7 @@
  * The pages of one key on one replica (`src/docs/pages.md`). Any page and any root may arrive at any time, which covers
  * forks, write-backs and repairs. The log keeps the order of these steps, so a crash returns to an earlier state's disk.
  */
-import { includes, type Model } from './search.js';
+import { includes, type Model } from './search.ts';
 
 /** For each rule, the invariant that fails without it. */
 export const SWEEP_RULES = {

@@ -1,7 +1,7 @@
 /** The rules of the paged transaction record are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { PAGED_RECORD_RULES, pagedRecordModel } from './paged-record.js';
-import { search } from './search.js';
+import { PAGED_RECORD_RULES, pagedRecordModel } from './paged-record.ts';
+import { search } from './search.ts';
 
 const { states, violation, trace } = search(pagedRecordModel());
 t.equal(violation, undefined, `all rules (${states} states)`, { trace });

@@ -3,7 +3,7 @@
  * a string and a collection, and its record has one leaf for each. Replication is reduced to what `page-replication.ts` shows: a
  * root is stored only with all its pages, and the sweep may free any page that no record, lease or view keeps. Any read of a page may fail.
  */
-import { includes, type Model } from './search.js';
+import { includes, type Model } from './search.ts';
 
 const KEYS = [0, 1];
 const COLLECTION = 1;

@@ -1,8 +1,8 @@
 /** The rules of `src/docs/pages.md` are sufficient in their models, and each one is necessary. */
 import t from 'tap';
-import { REPLICATION_RULES, replicationModel, SCENARIOS } from './page-replication.js';
-import { SWEEP_RULES, sweepModel } from './page-sweep.js';
-import { search } from './search.js';
+import { REPLICATION_RULES, replicationModel, SCENARIOS } from './page-replication.ts';
+import { SWEEP_RULES, sweepModel } from './page-sweep.ts';
+import { search } from './search.ts';
 
 const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[];
 

@@ -4,8 +4,8 @@
  * lower version, so that write must never commit while the proposal can still win. Replicas 0 and 1 can lose power, one after the
  * other or together.
  */
-import { majorityOf, subsetsOf } from './reboot.js';
-import type { Model } from './search.js';
+import { majorityOf, subsetsOf } from './reboot.ts';
+import type { Model } from './search.ts';
 
 const OVERWRITTEN = 'no committed write is replaced by a proposal that did not see it';
 const STUCK = 'a single rebooted replica recovers without the excused member';

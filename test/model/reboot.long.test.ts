@@ -1,8 +1,8 @@
 /** The rules for a reboot during a long outage (`src/docs/outages.md`) are sufficient in their models, and each one is necessary. */
 import t from 'tap';
-import { REBOOT_RULES, type RebootBounds, type RebootRule, rebootModel } from './reboot.js';
-import { PROMISE_RULES, type PromiseRule, promisesModel } from './reboot-promises.js';
-import { type Model, search } from './search.js';
+import { REBOOT_RULES, type RebootBounds, type RebootRule, rebootModel } from './reboot.ts';
+import { PROMISE_RULES, type PromiseRule, promisesModel } from './reboot-promises.ts';
+import { type Model, search } from './search.ts';
 
 const [THREE, FIVE, MOVED] = [
   [0, 1, 2],

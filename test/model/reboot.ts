@@ -6,7 +6,7 @@
  * Only replica 1 and the absent members have a configuration of their own. The others accept the write under any epoch, which allows
  * more than the fence does.
  */
-import { includes, type Model } from './search.js';
+import { includes, type Model } from './search.ts';
 
 const LOST = 'a majority holds the committed write';
 const STUCK = 'a replica that was intact under the marks recovers without the excused members';

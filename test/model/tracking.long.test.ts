@@ -1,7 +1,7 @@
 /** The rules of `src/docs/tracking.md` are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { search } from './search.js';
-import { SYNC_RULES, syncModel, TRACKING_RULES, trackingModel } from './tracking.js';
+import { search } from './search.ts';
+import { SYNC_RULES, syncModel, TRACKING_RULES, trackingModel } from './tracking.ts';
 
 for (const mode of ['keys', 'broadcast'] as const)
   for (const rule of [undefined, ...TRACKING_RULES[mode]]) {

@@ -3,7 +3,7 @@
  * The writer may stop at any point, and a subscription may end once, losing its notification.
  * {@link syncModel} adds one `QUORAL TRACKING SYNC` to the broadcast mode.
  */
-import { includes, type Model } from './search.js';
+import { includes, type Model } from './search.ts';
 
 export const TRACKING_RULES = {
   keys: ['check a key when it enters the table', 'act on a gap', 'keep a key after an early notification'],

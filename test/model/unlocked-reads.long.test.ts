@@ -1,7 +1,7 @@
 /** The rules for keys that a transaction reads without a lock are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { search } from './search.js';
-import { UNLOCKED_RULES, UNLOCKED_SCENARIOS, unlockedModel } from './unlocked-reads.js';
+import { search } from './search.ts';
+import { UNLOCKED_RULES, UNLOCKED_SCENARIOS, unlockedModel } from './unlocked-reads.ts';
 
 for (const [name, scenario] of Object.entries(UNLOCKED_SCENARIOS)) {
   const { states, violation, trace } = search(unlockedModel(scenario));

@@ -4,7 +4,7 @@
  *
  * The state lists every serial history that explains the replies so far, so a violation is one of strict serializability itself.
  */
-import { type Model, replaced } from './search.js';
+import { type Model, replaced } from './search.ts';
 
 const SERIAL = 'some serial order explains all replies';
 const FLUSHED = 'a transaction that begins after a fence sees no flushed value';

@@ -3,7 +3,7 @@
  * set again. Replica 2 can be excused. At any step, a replica's entry can be damaged, or the replica can lose its power or its disk.
  * `absence.ts` has the steps of an excusal, which are atomic here.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 const RETURNED = 'a deleted key stays deleted';
 const LOST = 'no committed write is lost silently';

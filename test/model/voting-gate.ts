@@ -3,7 +3,7 @@
  * write with a lower version, so that write must never commit while the proposal can still win. Then all replicas fail at once, and recover
  * under the rule for power outages, although their logs are whole. Any of them can restart at any time, and lose its unsynced writes.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 const OVERWRITTEN = 'no committed write is replaced by a proposal that did not see it';
 

@@ -2,7 +2,7 @@
  * The copy that `voting.ts` takes as one step (`src/docs/repair.md`). A replica that recovers or takes over a slot gets a source's
  * report, its listing and then its record. Before each reply, the source may lose the slot in any way, and get it back.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 const REMOVED = 'the replica keeps the acknowledged write';
 const OVERRATED = 'a source that counts as sure or weak has supplied what that promises';

@@ -1,10 +1,10 @@
 /** The voting rules of `src/docs/repair.md` are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { checkRules } from './check-rules.js';
-import { search } from './search.js';
-import { VOTING_RULES, votingModel } from './voting.js';
-import { GATE_RULES, gateModel } from './voting-gate.js';
-import { SOURCE_RULES, sourceModel } from './voting-source.js';
+import { checkRules } from './check-rules.ts';
+import { search } from './search.ts';
+import { VOTING_RULES, votingModel } from './voting.ts';
+import { GATE_RULES, gateModel } from './voting-gate.ts';
+import { SOURCE_RULES, sourceModel } from './voting-source.ts';
 
 for (const isThirdWitness of [true, false]) {
   const { states, violation, trace } = search(votingModel(isThirdWitness));

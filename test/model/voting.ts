@@ -3,7 +3,7 @@
  * losses strike, so more than the cluster tolerates. A read must find the write or fail, unless a stated exception applies.
  * A partitioned replica behaves like one that is down.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 const LOST_WRITE = 'a read finds the acknowledged write';
 

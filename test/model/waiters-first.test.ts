@@ -1,7 +1,7 @@
 /** The rules of a barrier for waiters are sufficient in their model, and each one is necessary. */
 import t from 'tap';
-import { search } from './search.js';
-import { BARRIER_RULES, barrierModel } from './waiters-first.js';
+import { search } from './search.ts';
+import { BARRIER_RULES, barrierModel } from './waiters-first.ts';
 
 const { states, violation, trace } = search(barrierModel());
 t.equal(violation, undefined, `${states} states`, { trace });

@@ -2,7 +2,7 @@
  * A writer pushes and then deletes, while two clients wait on another node (`src/docs/blocking.md`). Nothing fails, the waiters are
  * announced, and notifications may be arbitrarily late. The key is one linearizable register.
  */
-import type { Model } from './search.js';
+import type { Model } from './search.ts';
 
 const OVERTAKEN = 'the delete has overtaken a waiter';
 const STUCK = 'the delete waits for its timeout';

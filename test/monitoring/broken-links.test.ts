@@ -1,14 +1,14 @@
 /** What `kvcli`, the overview, the probes and the metrics report while members run but do not reach each other. */
 
 import t from 'tap';
-import { waitingLine } from '../../src/base/join-waits.js';
-import type { ReportedMember } from '../../src/base/node-status.js';
-import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.js';
-import { kvcli } from '../cli/virtual-kvcli.js';
-import { HttpRig } from '../gateway/http/rig.js';
-import { addressOf, Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { OTHER_SECRET, SECRET } from '../support/peer-login.js';
+import { waitingLine } from '../../src/base/join-waits.ts';
+import type { ReportedMember } from '../../src/base/node-status.ts';
+import { brokenLinkLines, brokenLinks } from '../../src/monitoring/broken-links.ts';
+import { kvcli } from '../cli/virtual-kvcli.ts';
+import { HttpRig } from '../gateway/http/rig.ts';
+import { addressOf, Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { OTHER_SECRET, SECRET } from '../support/peer-login.ts';
 
 async function healthAt(cluster: Cluster, name: string): Promise<[number, string]> {
   const { exitCode, text } = await kvcli(cluster, name, 'health');

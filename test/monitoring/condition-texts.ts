@@ -1,7 +1,7 @@
 /** The lines of the conditions in statuses. */
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import { conditionsOf, type Viewpoint } from '../../src/monitoring/conditions/conditions.js';
-import type { NodeReport } from '../../src/monitoring/status-fields.js';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { conditionsOf, type Viewpoint } from '../../src/monitoring/conditions/conditions.ts';
+import type { NodeReport } from '../../src/monitoring/status-fields.ts';
 
 export function conditionTexts(reports: readonly NodeReport[], viewpoint?: Viewpoint): string[] {
   return conditionsOf(reports, viewpoint).map(({ text }) => text);

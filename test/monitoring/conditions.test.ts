@@ -1,10 +1,10 @@
 /** The warnings about a node's health score, and about its room during an outage. */
 import t from 'tap';
-import type { ReportedMember, ReportedStatus } from '../../src/base/node-status.js';
-import { checkHealth } from '../../src/monitoring/cluster-health.js';
-import { conditionOf } from '../../src/monitoring/member-condition.js';
-import { describeMember } from '../../src/monitoring/member-words.js';
-import { conditionTexts, ownConditionTexts } from './condition-texts.js';
+import type { ReportedMember, ReportedStatus } from '../../src/base/node-status.ts';
+import { checkHealth } from '../../src/monitoring/cluster-health.ts';
+import { conditionOf } from '../../src/monitoring/member-condition.ts';
+import { describeMember } from '../../src/monitoring/member-words.ts';
+import { conditionTexts, ownConditionTexts } from './condition-texts.ts';
 
 function isCalledSlow(...peers: string[]): boolean {
   const members = ['self', ...peers].map((state, i) => ({ name: `n${i}`, state }));

@@ -1,11 +1,11 @@
 /** A node's event history, the log lines that enter it, and the merge of several histories. */
 import t from 'tap';
-import type { PeerLink } from '../../src/links/peer-link.js';
-import { EventHistory, HISTORY_MAX, type RecordedEvent } from '../../src/monitoring/events/event-history.js';
-import { EventLog } from '../../src/monitoring/events/event-log.js';
-import { mergeEvents, selectEvents } from '../../src/monitoring/events/merge-events.js';
-import { OutageEvents, type OutageEventsOptions } from '../../src/node/background/outage-events.js';
-import { RecordedLog } from '../storage/fixtures/recorded-log.js';
+import type { PeerLink } from '../../src/links/peer-link.ts';
+import { EventHistory, HISTORY_MAX, type RecordedEvent } from '../../src/monitoring/events/event-history.ts';
+import { EventLog } from '../../src/monitoring/events/event-log.ts';
+import { mergeEvents, selectEvents } from '../../src/monitoring/events/merge-events.ts';
+import { OutageEvents, type OutageEventsOptions } from '../../src/node/background/outage-events.ts';
+import { RecordedLog } from '../storage/fixtures/recorded-log.ts';
 
 async function opened(text = '') {
   const time = { nowMs: 1000 };

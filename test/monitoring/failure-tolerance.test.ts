@@ -1,6 +1,6 @@
 /** The failures that a cluster tolerates, by quorum, member state and move. */
 import t from 'tap';
-import { returnsNeeded, toleranceOf, type Voter } from '../../src/monitoring/failure-tolerance.js';
+import { returnsNeeded, toleranceOf, type Voter } from '../../src/monitoring/failure-tolerance.ts';
 
 const CUTOVER_EPOCH = 7;
 const serving = (fields: object = {}): Voter => ({

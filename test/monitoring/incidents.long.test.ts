@@ -1,19 +1,19 @@
 /** Every view shows every incident, and the advice ends it. */
 
 import t from 'tap';
-import type { EventsReport } from '../../src/base/cluster-event.js';
-import type { Condition } from '../../src/base/condition.js';
-import { readStatus } from '../../src/base/node-status.js';
-import type { Overview } from '../../src/base/overview.js';
-import { openClient } from '../../src/client/kv-client.js';
-import { KINDS } from '../../src/monitoring/conditions/kinds.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { interruptible, kvcli } from '../cli/virtual-kvcli.js';
-import { HttpRig } from '../gateway/http/rig.js';
-import { AccessRig, PASSWORD } from '../service/access/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { INCIDENTS } from './incidents.js';
+import type { EventsReport } from '../../src/base/cluster-event.ts';
+import type { Condition } from '../../src/base/condition.ts';
+import { readStatus } from '../../src/base/node-status.ts';
+import type { Overview } from '../../src/base/overview.ts';
+import { openClient } from '../../src/client/kv-client.ts';
+import { KINDS } from '../../src/monitoring/conditions/kinds.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { interruptible, kvcli } from '../cli/virtual-kvcli.ts';
+import { HttpRig } from '../gateway/http/rig.ts';
+import { AccessRig, PASSWORD } from '../service/access/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { INCIDENTS } from './incidents.ts';
 
 const namesOf = (conditions: readonly Condition[]) => conditions.map(({ name }) => name);
 const running = (cluster: Cluster) => cluster.names.filter((name) => cluster.isRunning(name));

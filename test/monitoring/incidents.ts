@@ -1,6 +1,6 @@
 /** Incidents of a virtual cluster of three nodes, with what an operator must learn of each. */
-import type { ConditionName } from '../../src/monitoring/conditions/kinds.js';
-import type { Cluster, ClusterOptions } from '../support/cluster.js';
+import type { ConditionName } from '../../src/monitoring/conditions/kinds.ts';
+import type { Cluster, ClusterOptions } from '../support/cluster.ts';
 
 const MIB = 1024 * 1024;
 

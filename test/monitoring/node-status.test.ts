@@ -1,11 +1,11 @@
 /** Reading the status of another node, and the counters in it. */
 import { setFlagsFromString } from 'node:v8';
 import t from 'tap';
-import { newCounters } from '../../src/base/counters.js';
-import { readStatus } from '../../src/base/node-status.js';
-import { Overviews } from '../../src/service/cluster/overviews.js';
-import type { Body } from '../../src/wire/body.js';
-import { HttpRig } from '../gateway/http/rig.js';
+import { newCounters } from '../../src/base/counters.ts';
+import { readStatus } from '../../src/base/node-status.ts';
+import { Overviews } from '../../src/service/cluster/overviews.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { HttpRig } from '../gateway/http/rig.ts';
 
 /** Replaces every value at one depth, and every leaf above it. */
 function corrupt(value: unknown, depth: number, junk: unknown): unknown {

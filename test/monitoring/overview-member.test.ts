@@ -1,7 +1,7 @@
 /** The fields of a member in the overview. */
 import t from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import { reportedFields } from '../../src/monitoring/overview-member.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { reportedFields } from '../../src/monitoring/overview-member.ts';
 
 t.test('a missing field, or one of the wrong type, is left out', async (t) => {
   const status = {

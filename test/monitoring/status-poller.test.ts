@@ -1,7 +1,7 @@
 /** How often the members' statuses are requested, and for which of them a viewer waits. */
 import t from 'tap';
-import { StatusPoller } from '../../src/monitoring/status-poller.js';
-import { Cluster } from '../support/cluster.js';
+import { StatusPoller } from '../../src/monitoring/status-poller.ts';
+import { Cluster } from '../support/cluster.ts';
 
 function pollerOf(size: number) {
   // The cluster has no nodes: it only drives the virtual clock.

@@ -1,10 +1,10 @@
 /** The members' traffic histories, and their sum. */
 import t from 'tap';
-import { Histogram } from '../../src/base/histogram.js';
-import type { TrafficOperation } from '../../src/base/overview.js';
-import { ClusterTraffic } from '../../src/monitoring/cluster-traffic.js';
-import { TrafficHistory } from '../../src/monitoring/traffic-history.js';
-import { STEP_MS, STEPS } from '../../src/monitoring/traffic-sample.js';
+import { Histogram } from '../../src/base/histogram.ts';
+import type { TrafficOperation } from '../../src/base/overview.ts';
+import { ClusterTraffic } from '../../src/monitoring/cluster-traffic.ts';
+import { TrafficHistory } from '../../src/monitoring/traffic-history.ts';
+import { STEP_MS, STEPS } from '../../src/monitoring/traffic-sample.ts';
 
 const at = (step: number): number => (1000 + step) * STEP_MS;
 

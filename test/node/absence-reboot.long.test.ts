@@ -1,17 +1,17 @@
 /** A replica loses power during a long outage, on virtual nodes. It recovers without the excused member only where that is safe. */
 import t, { type Test } from 'tap';
-import type { NodeStatus } from '../../src/base/node-status.js';
-import { ClusterState } from '../../src/membership/cluster-state.js';
-import { memberNamed } from '../../src/membership/config/cluster-config.js';
-import { partOf } from '../../src/membership/config/move.js';
-import { pause } from '../../src/ports/pause.js';
-import { Coordinator } from '../../src/replication/coordinator.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { packTime } from '../../src/version/version.js';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { connected } from '../client/on-cluster.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import type { NodeStatus } from '../../src/base/node-status.ts';
+import { ClusterState } from '../../src/membership/cluster-state.ts';
+import { memberNamed } from '../../src/membership/config/cluster-config.ts';
+import { partOf } from '../../src/membership/config/move.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { Coordinator } from '../../src/replication/coordinator.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { packTime } from '../../src/version/version.ts';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { connected } from '../client/on-cluster.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
 
 /** With `everysec`, a power loss costs the log's tail, so that a recovery follows. */
 const OPTIONS = {

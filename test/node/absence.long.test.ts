@@ -1,8 +1,8 @@
 /** A long outage on virtual nodes: the others collect without the absent member, which resyncs when it returns. */
 import t from 'tap';
-import type { NodeStatus } from '../../src/base/node-status.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import type { NodeStatus } from '../../src/base/node-status.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const MIB = 1024 * 1024;
 const OPTIONS = { tombstoneGraceMs: 4000, excuseAfterMs: 5000, excuseAboveBytes: 0 };

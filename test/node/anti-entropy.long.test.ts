@@ -1,9 +1,9 @@
 /** Replicas become equal without being read: whole nodes on a virtual clock. */
 import t from 'tap';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import type { Body } from '../../src/wire/body.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 /** Within this every replica's local data is equal after the last fault, where a few thousand keys differ at most. */
 const HEALED_MS = 20_000;

@@ -1,6 +1,6 @@
 /** Virtual clusters with content to back up, and the state of their backups. */
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 /** About three pages. */
 export const LARGE = new Map(Array.from({ length: 120 }, (_, i) => [`key-${i}`, `${i}`.padEnd(20_000, '.')]));

@@ -1,11 +1,11 @@
 /** Backups of nodes that are short of disk or memory. */
 import t, { type Test } from 'tap';
-import { RETAINED_BYTES_MAX } from '../../src/replication/backup/limits.js';
-import { type Resource, Space, type SpaceLevel } from '../../src/storage/space/space.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { BackupClient } from '../support/backup-client.js';
-import type { Cluster } from '../support/cluster.js';
-import { backupsOf, clusterWith, LARGE, SMALL, viewsOf, writeAll } from './backup-rig.js';
+import { RETAINED_BYTES_MAX } from '../../src/replication/backup/limits.ts';
+import { type Resource, Space, type SpaceLevel } from '../../src/storage/space/space.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { BackupClient } from '../support/backup-client.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { backupsOf, clusterWith, LARGE, SMALL, viewsOf, writeAll } from './backup-rig.ts';
 
 /** Stands in for the monitors of disk and memory. */
 function spaceSetter(t: Test, cluster: Cluster) {

@@ -1,14 +1,14 @@
 /** The server side of backups, on a virtual cluster. The simulator checks the cut itself under faults. */
 import t from 'tap';
-import { CLIENT_LEASE_MS, HOLD_MS_MAX, VIEW_LEASE_MS } from '../../src/replication/backup/limits.js';
-import { BACKUP_HOLD } from '../../src/replication/backup/rpcs.js';
-import { BackupViews } from '../../src/replication/backup/views.js';
-import { Backups } from '../../src/service/backup/backups.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { BackupClient } from '../support/backup-client.js';
-import { Cluster } from '../support/cluster.js';
-import { writeOnly } from '../support/unfinished-writes.js';
-import { backupsOf, clusterWith, isSame, LARGE, SMALL, viewsOf, writeAll } from './backup-rig.js';
+import { CLIENT_LEASE_MS, HOLD_MS_MAX, VIEW_LEASE_MS } from '../../src/replication/backup/limits.ts';
+import { BACKUP_HOLD } from '../../src/replication/backup/rpcs.ts';
+import { BackupViews } from '../../src/replication/backup/views.ts';
+import { Backups } from '../../src/service/backup/backups.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { BackupClient } from '../support/backup-client.ts';
+import { Cluster } from '../support/cluster.ts';
+import { writeOnly } from '../support/unfinished-writes.ts';
+import { backupsOf, clusterWith, isSame, LARGE, SMALL, viewsOf, writeAll } from './backup-rig.ts';
 
 t.test('later writes, tombstone GC, a join and a crash do not change a backup', async (t) => {
   const cluster = await clusterWith(LARGE, { options: { tombstoneGraceMs: 1000 } });

@@ -1,9 +1,9 @@
 /** Nodes on the log engine that hold as many keys as their memory limit allows. */
 import t from 'tap';
-import { kvcli } from '../cli/virtual-kvcli.js';
-import { setCapacity } from '../support/capacity.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import { kvcli } from '../cli/virtual-kvcli.ts';
+import { setCapacity } from '../support/capacity.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const GRACE_MS = 4000;
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `key${i}`);

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { classifyLoss } from '../../src/node/startup/classify-loss.js';
+import { classifyLoss } from '../../src/node/startup/classify-loss.ts';
 
 const SLOT_7 = { hasDroppedWrites: true, droppedSlots: new Set([7]) };
 const [TORN, HOLE] = [{ lostTail: 'one write' }, { lostTail: 'several writes' }] as const;

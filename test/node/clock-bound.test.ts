@@ -1,8 +1,8 @@
 /** A node that returns from a crash starts its clock at its stored bound, which takes its peers' clocks past theirs. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { sampleOf } from '../support/long.js';
-import { RespClient } from '../support/resp-client.js';
+import { Cluster } from '../support/cluster.ts';
+import { sampleOf } from '../support/long.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const WRITES = [
   ['SET', 'k', 'v'],

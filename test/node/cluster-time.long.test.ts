@@ -1,8 +1,8 @@
 /** One wrong clock of three moves no expiry, on a virtual cluster. */
 import t from 'tap';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { sampleOf } from '../support/long.js';
-import { RespClient } from '../support/resp-client.js';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { sampleOf } from '../support/long.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const HOUR_MS = 3_600_000;
 const SESSION_S = 1800;

@@ -1,15 +1,15 @@
 /** A deleted key stays deleted after its tombstone was collected, although a replica still holds the value. Virtual nodes with the log engine. */
 import t, { type Test } from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { RecordApplier } from '../../src/replication/anti-entropy/record-applier.js';
-import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { exclusionKey, floorKey, slotOfEngineKey } from '../../src/storage/keyspace.js';
-import { numberedKeys } from '../replication/listing/rig.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { startAll } from '../support/copies.js';
-import { brief } from '../support/frame-client.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { RecordApplier } from '../../src/replication/anti-entropy/record-applier.ts';
+import { SlotCollection } from '../../src/replication/tombstones/slot-collection.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { exclusionKey, floorKey, slotOfEngineKey } from '../../src/storage/keyspace.ts';
+import { numberedKeys } from '../replication/listing/rig.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { startAll } from '../support/copies.ts';
+import { brief } from '../support/frame-client.ts';
 
 const KEYS = numberedKeys('key', 20);
 const FOUR_NODES = ['a', 'b', 'c', 'd'];

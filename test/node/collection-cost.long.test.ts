@@ -1,8 +1,8 @@
 /** Tombstone GC and expiry read only the records that they remove, and keep up with writes. */
 import t, { type Test } from 'tap';
-import { Generation } from '../../src/storage/generation.js';
-import { RecordStore } from '../../src/storage/records/record-store.js';
-import { Cluster } from '../support/cluster.js';
+import { Generation } from '../../src/storage/generation.ts';
+import { RecordStore } from '../../src/storage/records/record-store.ts';
+import { Cluster } from '../support/cluster.ts';
 
 const GRACE_MS = 4000;
 const LIVE = 500;

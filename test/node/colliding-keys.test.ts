@@ -1,13 +1,13 @@
 /** Reads of keys whose hashes collide, after a flush has given their tombstones one version. */
 import t from 'tap';
-import { AntiEntropy } from '../../src/replication/anti-entropy/schedule.js';
-import { HeldVersions } from '../../src/replication/replica/held-versions.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { hashedKey } from '../../src/ring/key-ref.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { ColdCluster } from '../support/cold-cluster.js';
-import { SAME_HASH, SAME_LOW_HALF } from '../support/colliding-keys.js';
+import { AntiEntropy } from '../../src/replication/anti-entropy/schedule.ts';
+import { HeldVersions } from '../../src/replication/replica/held-versions.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { hashedKey } from '../../src/ring/key-ref.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { ColdCluster } from '../support/cold-cluster.ts';
+import { SAME_HASH, SAME_LOW_HALF } from '../support/colliding-keys.ts';
 
 t.test('the keys collide', async (t) => {
   const hasher = await loadKeyHasher();

@@ -1,10 +1,10 @@
 /** What a reader may see: values never go back, whatever the clocks say, whichever node is down, and when they expire. */
 import t from 'tap';
-import { OWNERS } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { longTest } from '../support/long-test.js';
-import { VIRTUAL_START_MS } from '../support/virtual-clock.js';
+import { OWNERS } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { longTest } from '../support/long-test.ts';
+import { VIRTUAL_START_MS } from '../support/virtual-clock.ts';
 
 const HOUR_MS = 3_600_000;
 

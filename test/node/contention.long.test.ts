@@ -1,10 +1,10 @@
 /** Contended keys produce no errors while a majority of their replicas is up, and no long waits when one replica pauses. */
 import t from 'tap';
-import { show } from '../clients/resp-reply.js';
-import { Cluster } from '../support/cluster.js';
-import { type Contention, contend, MIX_NAMES, type Mix } from '../support/contention.js';
-import { inFull, inLong } from '../support/long.js';
-import { RespClient } from '../support/resp-client.js';
+import { show } from '../clients/resp-reply.ts';
+import { Cluster } from '../support/cluster.ts';
+import { type Contention, contend, MIX_NAMES, type Mix } from '../support/contention.ts';
+import { inFull, inLong } from '../support/long.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const ALL = ['a', 'b', 'c'];
 const HEALTHY = ['b', 'c'];

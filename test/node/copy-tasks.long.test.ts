@@ -1,8 +1,8 @@
 /** Which task a whole node names when it copies slots, and that it copies them in bulk. */
 import t from 'tap';
-import { AntiEntropyHandlers } from '../../src/replication/anti-entropy/handlers.js';
-import type { Body } from '../../src/wire/body.js';
-import { Cluster } from '../support/cluster.js';
+import { AntiEntropyHandlers } from '../../src/replication/anti-entropy/handlers.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { Cluster } from '../support/cluster.ts';
 
 t.test('a join is a move; replacing a disk or a dead member is a rebuild', async (t) => {
   const listings = t.capture(AntiEntropyHandlers.prototype, 'onKeys', AntiEntropyHandlers.prototype.onKeys);

@@ -1,9 +1,9 @@
 /** A key whose records are damaged at most of its replicas can be written, and does not hold up the others. */
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief, type FrameClient } from '../support/frame-client.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief, type FrameClient } from '../support/frame-client.ts';
 
 async function ask(
   cluster: Cluster,

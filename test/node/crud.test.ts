@@ -1,9 +1,9 @@
 /** What a client sees of a healthy cluster, and of one with nodes down. */
 import t from 'tap';
-import { OWNERS } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { longTest } from '../support/long-test.js';
+import { OWNERS } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { longTest } from '../support/long-test.ts';
 
 t.test('create, read, update and delete, through every coordinator', async (t) => {
   const cluster = await Cluster.formed();

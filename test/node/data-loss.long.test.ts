@@ -1,9 +1,9 @@
 /** What a replica may have forgotten costs its vote, however it came about and whatever happens next; and it heals. */
 import t from 'tap';
-import { ALL_SLOTS } from '../../src/ring/slot.js';
-import { Cluster } from '../support/cluster.js';
-import { codeOf } from '../support/code-of.js';
-import { brief } from '../support/frame-client.js';
+import { ALL_SLOTS } from '../../src/ring/slot.ts';
+import { Cluster } from '../support/cluster.ts';
+import { codeOf } from '../support/code-of.ts';
+import { brief } from '../support/frame-client.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key-${i}`);
 

@@ -1,7 +1,7 @@
 /** Someone deletes, renames or replaces the data files of a running node. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key-${i}`);
 const VALUE = 'v'.repeat(2000);

@@ -1,12 +1,12 @@
 /** A volume that is detached loses its unsynced writes while the boot id stays. The node must recover them before it votes. */
 
 import t from 'tap';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { hashedKey } from '../../src/ring/key-ref.js';
-import { RecordStore } from '../../src/storage/records/record-store.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { hashedKey } from '../../src/ring/key-ref.ts';
+import { RecordStore } from '../../src/storage/records/record-store.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 async function get(cluster: Cluster, at: string): Promise<string> {
   return brief(await cluster.until(cluster.client(at).get('k')));

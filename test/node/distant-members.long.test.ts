@@ -1,12 +1,12 @@
 /** With one node per region, requests take the fewest round trips, and distance causes no errors or suspicions. */
 import t from 'tap';
-import type { KvClient } from '../../src/client/kv-client.js';
-import { UNKNOWN, WriteQuorum } from '../../src/replication/coordinator/write-quorum.js';
-import { connected } from '../client/on-cluster.js';
-import { BackupClient } from '../support/backup-client.js';
-import { Cluster } from '../support/cluster.js';
-import { type Ask, contend, MIX_NAMES } from '../support/contention.js';
-import { RespClient } from '../support/resp-client.js';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import { UNKNOWN, WriteQuorum } from '../../src/replication/coordinator/write-quorum.ts';
+import { connected } from '../client/on-cluster.ts';
+import { BackupClient } from '../support/backup-client.ts';
+import { Cluster } from '../support/cluster.ts';
+import { type Ask, contend, MIX_NAMES } from '../support/contention.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const REGIONS = ['a', 'b', 'c'];
 /** The round trips between the regions, in milliseconds. */

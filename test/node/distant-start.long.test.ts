@@ -1,10 +1,10 @@
 /** `kvd dev --latency` serves clients while its nodes still take over their slots, so keys become contended across cutovers. */
 import t from 'tap';
-import { pause } from '../../src/ports/pause.js';
-import { Cluster } from '../support/cluster.js';
-import { type Ask, contend } from '../support/contention.js';
-import { inFull } from '../support/long.js';
-import { RespClient } from '../support/resp-client.js';
+import { pause } from '../../src/ports/pause.ts';
+import { Cluster } from '../support/cluster.ts';
+import { type Ask, contend } from '../support/contention.ts';
+import { inFull } from '../support/long.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const ROUND_TRIP_MS = 150;
 const JITTER_MS = 10;

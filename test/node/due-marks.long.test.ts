@@ -1,8 +1,8 @@
 /** Expiry and tombstone GC on the log engine, which reads the names of due keys from the log. */
 import t, { type Test } from 'tap';
-import { DueIndex } from '../../src/storage/due/due-index.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import { DueIndex } from '../../src/storage/due/due-index.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const GRACE_MS = 4000;
 const named = (prefix: string) => Array.from({ length: 200 }, (_, i) => `${prefix}${i}`.padEnd(300, 'k'));

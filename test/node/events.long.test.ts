@@ -1,9 +1,9 @@
 /** The story that the events tell of outages and changes, on virtual nodes. */
 
 import t from 'tap';
-import type { EventsReport } from '../../src/base/cluster-event.js';
-import { EVENTS } from '../../src/wire/message-type.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import type { EventsReport } from '../../src/base/cluster-event.ts';
+import { EVENTS } from '../../src/wire/message-type.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
 
 async function formed(options: ClusterOptions = {}) {
   const cluster = await Cluster.formed(options);

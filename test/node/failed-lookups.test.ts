@@ -1,12 +1,12 @@
 /** A record that a replica has failed to read or write does not pass for a missing one. Virtual nodes with the log engine. */
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { PROMISE_RANGE } from '../../src/storage/keyspace.js';
-import { numberedKeys } from '../replication/listing/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { read, startAll, write } from '../support/copies.js';
-import { brief } from '../support/frame-client.js';
-import { RespClient } from '../support/resp-client.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { PROMISE_RANGE } from '../../src/storage/keyspace.ts';
+import { numberedKeys } from '../replication/listing/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { read, startAll, write } from '../support/copies.ts';
+import { brief } from '../support/frame-client.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,17 +1,17 @@
 /** The failure detector as a node runs it: what the status says, what peers may say, and what requests make of it. */
 import t from 'tap';
-import { ownSupport } from '../../src/membership/config/feature-level.js';
-import { FailureDetector } from '../../src/membership/swim/failure-detector.js';
-import type { MemberRecord } from '../../src/membership/swim/member-table.js';
-import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.js';
-import { decodeBody, encodeBody } from '../../src/wire/body.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import * as type from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief, type FrameClient } from '../support/frame-client.js';
-import { longTest } from '../support/long-test.js';
-import { accusations, membersSeenBy, states } from '../support/member-states.js';
-import { FrameLog, rawFrame } from '../support/wire.js';
+import { ownSupport } from '../../src/membership/config/feature-level.ts';
+import { FailureDetector } from '../../src/membership/swim/failure-detector.ts';
+import type { MemberRecord } from '../../src/membership/swim/member-table.ts';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.ts';
+import { decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import * as type from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief, type FrameClient } from '../support/frame-client.ts';
+import { longTest } from '../support/long-test.ts';
+import { accusations, membersSeenBy, states } from '../support/member-states.ts';
+import { FrameLog, rawFrame } from '../support/wire.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 const NOTHING = new Uint8Array(0);

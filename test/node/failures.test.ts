@@ -1,7 +1,7 @@
 /** Replicas down, cut off, slow or without storage: what is still promised, and what the errors say. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 /** Until a corrupt record has been found again and fetched: by then no request is in flight that was when it was found. */
 const MENDED_MS = 15_000;

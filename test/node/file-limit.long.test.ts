@@ -1,8 +1,8 @@
 /** A node whose store nears the 65,535 files that the log engine can have. */
 import t from 'tap';
-import { addColdFiles } from '../../bench/suites/large/cold-files.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import { addColdFiles } from '../../bench/suites/large/cold-files.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const FILE_BYTES = 2048;
 

@@ -3,27 +3,27 @@
  * is a current one with older metadata. `process/full-stop-upgrade.long.test.ts` runs the real releases.
  */
 import t from 'tap';
-import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { successor } from '../../src/membership/config/config-changes.js';
+import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { successor } from '../../src/membership/config/config-changes.ts';
 import {
   FEATURE_LEVEL_MAX,
   FLOOR_LEVEL,
   STORED_ACCEPTORS_LEVEL,
   storedLevelOf,
   WITNESS_LEVEL,
-} from '../../src/membership/config/feature-level.js';
-import { JOIN } from '../../src/membership/rpcs.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { FULL_GRANT } from '../../src/replication/recovery/recovering-slots.js';
-import { CLUSTER_KEY, IDENTITY_KEY, LOSS_KEY, UNSYNCED_KEY } from '../../src/storage/keyspace.js';
-import { isProvisional } from '../../src/version/record.js';
-import { type Body, decodeBody, encodeBody, mapField, writeBody } from '../../src/wire/body.js';
-import { FrameConnection } from '../../src/wire/frame-connection.js';
-import { FORM, HELLO, RESTORE, RESULT, RING } from '../../src/wire/message-type.js';
-import { Flusher } from '../../src/wire/outbox.js';
-import { connected } from '../client/on-cluster.js';
-import { addressOf, Cluster } from '../support/cluster.js';
-import { sampleOf } from '../support/long.js';
+} from '../../src/membership/config/feature-level.ts';
+import { JOIN } from '../../src/membership/rpcs.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { FULL_GRANT } from '../../src/replication/recovery/recovering-slots.ts';
+import { CLUSTER_KEY, IDENTITY_KEY, LOSS_KEY, UNSYNCED_KEY } from '../../src/storage/keyspace.ts';
+import { isProvisional } from '../../src/version/record.ts';
+import { type Body, decodeBody, encodeBody, mapField, writeBody } from '../../src/wire/body.ts';
+import { FrameConnection } from '../../src/wire/frame-connection.ts';
+import { FORM, HELLO, RESTORE, RESULT, RING } from '../../src/wire/message-type.ts';
+import { Flusher } from '../../src/wire/outbox.ts';
+import { connected } from '../client/on-cluster.ts';
+import { addressOf, Cluster } from '../support/cluster.ts';
+import { sampleOf } from '../support/long.ts';
 
 const named = (prefix: string, length: number) => Array.from({ length }, (_, i) => `${prefix}${i}`);
 const KEYS = named('k', 24);

@@ -1,11 +1,11 @@
 import t from 'tap';
-import { latin1 } from '../../src/base/bytes.js';
-import { SlotIntake } from '../../src/replication/moving/slot-intake.js';
-import type { GroupCommitter } from '../../src/storage/commit/group-committer.js';
-import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { sampleOf } from '../support/long.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { SlotIntake } from '../../src/replication/moving/slot-intake.ts';
+import type { GroupCommitter } from '../../src/storage/commit/group-committer.ts';
+import { CLUSTER_KEY } from '../../src/storage/keyspace.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { sampleOf } from '../support/long.ts';
 
 /** Keeps moves between their cutover and their end, until the returned function is called. */
 function holdMoves(): () => void {

@@ -1,10 +1,10 @@
 /** A founder that is started on an empty disk with its original options rejoins its cluster instead of serving as a second one. */
 import t, { type Test } from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import { ownFindings } from '../../src/monitoring/conditions/conditions.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { ownFindings } from '../../src/monitoring/conditions/conditions.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 /** The member whose name sorts first dials, so the founder's name decides which side opens its links. */
 const NAME_ORDERS = [

@@ -1,14 +1,14 @@
 /** How long each cluster-wide read takes, in virtual time, if a member has just frozen and still counts as live. */
 import t from 'tap';
-import { BACKUP_RESUME } from '../../src/replication/backup/rpcs.js';
-import { Backups } from '../../src/service/backup/backups.js';
-import { SCAN } from '../../src/wire/message-type.js';
-import { HttpRig } from '../gateway/http/rig.js';
-import { numberedKeys } from '../replication/listing/rig.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { BackupClient } from '../support/backup-client.js';
-import { RespClient } from '../support/resp-client.js';
-import { sessionAt, WatchRecorder } from '../support/watch-recorder.js';
+import { BACKUP_RESUME } from '../../src/replication/backup/rpcs.ts';
+import { Backups } from '../../src/service/backup/backups.ts';
+import { SCAN } from '../../src/wire/message-type.ts';
+import { HttpRig } from '../gateway/http/rig.ts';
+import { numberedKeys } from '../replication/listing/rig.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { BackupClient } from '../support/backup-client.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { sessionAt, WatchRecorder } from '../support/watch-recorder.ts';
 
 const QUICK_MS = 300;
 /** These report on each member, and nothing else can tell a slow one from a frozen one. */

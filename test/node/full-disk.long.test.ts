@@ -1,9 +1,9 @@
 /** Nodes with the log engine on small simulated disks: they fill up, keep serving, reclaim space and resume. */
 import t from 'tap';
-import { storedFields, timed } from '../replication/field-expiry/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { RespClient } from '../support/resp-client.js';
+import { storedFields, timed } from '../replication/field-expiry/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const MIB = 1024 * 1024;
 const DISK_BYTES = 4 * MIB;

@@ -1,8 +1,8 @@
 /** What deletes and hints add to nodes that are short of memory. */
 import t from 'tap';
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,8 +1,8 @@
 /** A replica votes only with a stored grant. */
 import t from 'tap';
-import { CLUSTER_KEY, UNSYNCED_KEY } from '../../src/storage/keyspace.js';
-import { Cluster } from '../support/cluster.js';
-import type { LogDisk } from '../support/log-disk.js';
+import { CLUSTER_KEY, UNSYNCED_KEY } from '../../src/storage/keyspace.ts';
+import { Cluster } from '../support/cluster.ts';
+import type { LogDisk } from '../support/log-disk.ts';
 
 const dropGrant = (disk: LogDisk) => disk.edit(UNSYNCED_KEY, undefined);
 

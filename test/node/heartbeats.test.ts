@@ -1,11 +1,11 @@
 /** The signs of life on a link between two members. */
 import t from 'tap';
-import { HEARTBEAT_INTERVAL_MS, HEARTBEATS_PER_PONG } from '../../src/membership/heartbeat.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FLAG_UNANSWERED, PING, PONG } from '../../src/wire/message-type.js';
-import { writePing } from '../../src/wire/replica-messages.js';
-import { Cluster } from '../support/cluster.js';
-import { impostor } from '../support/impostor.js';
+import { HEARTBEAT_INTERVAL_MS, HEARTBEATS_PER_PONG } from '../../src/membership/heartbeat.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FLAG_UNANSWERED, PING, PONG } from '../../src/wire/message-type.ts';
+import { writePing } from '../../src/wire/replica-messages.ts';
+import { Cluster } from '../support/cluster.ts';
+import { impostor } from '../support/impostor.ts';
 
 t.test('one heartbeat in four requests a reply, and only those get one', async (t) => {
   const cluster = await Cluster.formed();

@@ -1,12 +1,12 @@
 /** Hinted handoff in whole clusters: who keeps hints, what survives what, and how they are sent. */
 import t from 'tap';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { HintCredit } from '../../src/replication/hints/hint-credit.js';
-import { HintSession } from '../../src/replication/hints/hint-session.js';
-import { hintKey, hintPrefix, parseHintKey } from '../../src/storage/keyspace.js';
-import { OWNERS } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { HintCredit } from '../../src/replication/hints/hint-credit.ts';
+import { HintSession } from '../../src/replication/hints/hint-session.ts';
+import { hintKey, hintPrefix, parseHintKey } from '../../src/storage/keyspace.ts';
+import { OWNERS } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 const FIVE = ['a', 'b', 'c', 'd', 'e'];
 const keys = (count: number): string[] => Array.from({ length: count }, (_, i) => `key-${i}`);

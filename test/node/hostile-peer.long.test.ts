@@ -1,17 +1,17 @@
 /** A member that sends nonsense over its link: no node crashes, nothing is left in flight, and the others go on. */
 
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { parseConfig } from '../../src/membership/config/cluster-config.js';
-import { partOf } from '../../src/membership/config/move.js';
-import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { packTime } from '../../src/version/version.js';
-import { decodeBody, encodeBody } from '../../src/wire/body.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { partOf } from '../../src/membership/config/move.ts';
+import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { packTime } from '../../src/version/version.ts';
+import { decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
 import {
   ERROR,
   REPLICA_APPLY,
@@ -21,12 +21,12 @@ import {
   SCAN,
   typeName,
   WELCOME,
-} from '../../src/wire/message-type.js';
-import { writeReadRecord, writeReplicaApply } from '../../src/wire/replica-messages.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { impostor } from '../support/impostor.js';
-import { FrameLog, rawFrame, written } from '../support/wire.js';
+} from '../../src/wire/message-type.ts';
+import { writeReadRecord, writeReplicaApply } from '../../src/wire/replica-messages.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { impostor } from '../support/impostor.ts';
+import { FrameLog, rawFrame, written } from '../support/wire.ts';
 
 const NOTHING = new Uint8Array(0);
 const hasher = await loadKeyHasher();

@@ -1,10 +1,10 @@
 /** Removals and moves during which a member dies, stalls, recovers or is excused. */
 import t from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import { PARTS } from '../../src/membership/config/move.js';
-import { Cluster } from '../support/cluster.js';
-import { startAll } from '../support/copies.js';
-import { countStored, numberedKeys, readKeys, writeKeys } from '../support/many-keys.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { PARTS } from '../../src/membership/config/move.ts';
+import { Cluster } from '../support/cluster.ts';
+import { startAll } from '../support/copies.ts';
+import { countStored, numberedKeys, readKeys, writeKeys } from '../support/many-keys.ts';
 
 const KEYS = numberedKeys(60);
 /** Long enough for the periodic fsync. */

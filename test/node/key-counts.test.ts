@@ -1,9 +1,9 @@
 /** What DBSIZE answers while nodes that were killed count their keys. */
 import t from 'tap';
-import { Scheduler } from '../../src/scheduling/scheduler.js';
-import { Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { RespClient } from '../support/resp-client.js';
+import { Scheduler } from '../../src/scheduling/scheduler.ts';
+import { Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const KEYS = 4000;
 

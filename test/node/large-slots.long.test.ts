@@ -1,14 +1,14 @@
 /** Slots as full as those of a large node, on disks so slow that reading one takes longer than any timeout. */
 import t from 'tap';
-import { denseKeys } from '../../bench/suites/large/dense-keys.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { EntryReader } from '../../src/storage/log/entry-reader.js';
-import { type Reply, show } from '../clients/resp-reply.js';
-import { disksOf } from '../costs/meter.js';
-import { BackupClient } from '../support/backup-client.js';
-import type { Cluster } from '../support/cluster.js';
-import { ColdCluster } from '../support/cold-cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import { denseKeys } from '../../bench/suites/large/dense-keys.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { EntryReader } from '../../src/storage/log/entry-reader.ts';
+import { type Reply, show } from '../clients/resp-reply.ts';
+import { disksOf } from '../costs/meter.ts';
+import { BackupClient } from '../support/backup-client.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { ColdCluster } from '../support/cold-cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 type Bulk = Reply & { bytes: Buffer };
 

@@ -1,7 +1,7 @@
 /** A default W above a majority binds plain writes, but not atomic operations. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { encodeCommand, RespClient } from '../support/resp-client.js';
+import { Cluster } from '../support/cluster.ts';
+import { encodeCommand, RespClient } from '../support/resp-client.ts';
 
 async function formed() {
   const cluster = await Cluster.formed({ options: { writeQuorum: 3 } });

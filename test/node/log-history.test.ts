@@ -1,6 +1,6 @@
 /** What counts as a step of this log, and what as one that was lost. */
 import t from 'tap';
-import { ANY_STEPS, LogHistory } from '../../src/replication/recovery/log-history.js';
+import { ANY_STEPS, LogHistory } from '../../src/replication/recovery/log-history.ts';
 
 /** A run that takes so many steps after its first, on what an earlier one has left. */
 function run(name: string, steps: number, on?: LogHistory, explained = 0): LogHistory {

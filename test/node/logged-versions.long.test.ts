@@ -1,7 +1,7 @@
 /** Replicas that know the versions of their uncached records, under corruption, storage failure and memory pressure. */
 import t from 'tap';
-import { LoggedVersions } from '../../src/storage/records/logged-versions.js';
-import { ColdCluster, VALUE } from '../support/cold-cluster.js';
+import { LoggedVersions } from '../../src/storage/records/logged-versions.ts';
+import { ColdCluster, VALUE } from '../support/cold-cluster.ts';
 
 const MIB = 1024 * 1024;
 const SCRUB_MS = 310_000;

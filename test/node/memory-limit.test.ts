@@ -1,12 +1,12 @@
 /** The backstop: a node whose measured memory is near its limit, with readings that the test sets. */
 import t from 'tap';
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { conditionTexts } from '../monitoring/condition-texts.js';
-import { BackupClient } from '../support/backup-client.js';
-import { Cluster } from '../support/cluster.js';
-import { numberedKeys, writeKeys } from '../support/many-keys.js';
-import { RespClient } from '../support/resp-client.js';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { conditionTexts } from '../monitoring/condition-texts.ts';
+import { BackupClient } from '../support/backup-client.ts';
+import { Cluster } from '../support/cluster.ts';
+import { numberedKeys, writeKeys } from '../support/many-keys.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const MIB = 1024 * 1024;
 const OUT_OF_MEMORY = /OOM node a is out of memory/;

@@ -1,6 +1,6 @@
 /** A node with `--storage memory`: its files, with their garbage, count against its memory limit. */
 import t from 'tap';
-import { CacheCluster, MIB, named } from '../service/eviction/cache-cluster.js';
+import { CacheCluster, MIB, named } from '../service/eviction/cache-cluster.ts';
 
 /** It leaves 10 MiB after the reserve. */
 const LIMIT_BYTES = 28 * MIB;

@@ -1,15 +1,15 @@
 /** What a resync does with the writes that a cut-off member acknowledged alone. */
 import t from 'tap';
-import { formatRecord } from '../../cli/transfer/record-line.js';
-import { storedKey } from '../../src/base/databases.js';
-import { readStatus } from '../../src/base/node-status.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { writeSet } from '../../src/wire/client-messages.js';
-import { HttpRig } from '../gateway/http/rig.js';
-import { ownConditionTexts } from '../monitoring/condition-texts.js';
-import { Cluster } from '../support/cluster.js';
-import type { Answer } from '../support/frame-client.js';
+import { formatRecord } from '../../cli/transfer/record-line.ts';
+import { storedKey } from '../../src/base/databases.ts';
+import { readStatus } from '../../src/base/node-status.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { writeSet } from '../../src/wire/client-messages.ts';
+import { HttpRig } from '../gateway/http/rig.ts';
+import { ownConditionTexts } from '../monitoring/condition-texts.ts';
+import { Cluster } from '../support/cluster.ts';
+import type { Answer } from '../support/frame-client.ts';
 
 const ALONE = { quorum: 1 };
 const CONTROLS = 'mine\u007f\u009b\u2028\u202e';

@@ -1,9 +1,9 @@
 /** Which peers a node reads and copies from when its links are unequal. */
 import t from 'tap';
-import { SCAN } from '../../src/wire/message-type.js';
-import type { Cluster } from '../support/cluster.js';
-import { countTraffic, dispersedCluster } from '../support/distances.js';
-import { longTest } from '../support/long-test.js';
+import { SCAN } from '../../src/wire/message-type.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { countTraffic, dispersedCluster } from '../support/distances.ts';
+import { longTest } from '../support/long-test.ts';
 
 const KEYS = Array.from({ length: 200 }, (_, i) => `item:${i}`);
 const VALUE = 'the-payload';

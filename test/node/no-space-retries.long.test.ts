@@ -1,9 +1,9 @@
 /** How often hints and copies are offered again to a node that refuses them for lack of space. */
 import t from 'tap';
-import { AntiEntropy } from '../../src/replication/anti-entropy/schedule.js';
-import { HintSession } from '../../src/replication/hints/hint-session.js';
-import { Space, type SpaceLevel } from '../../src/storage/space/space.js';
-import { Cluster } from '../support/cluster.js';
+import { AntiEntropy } from '../../src/replication/anti-entropy/schedule.ts';
+import { HintSession } from '../../src/replication/hints/hint-session.ts';
+import { Space, type SpaceLevel } from '../../src/storage/space/space.ts';
+import { Cluster } from '../support/cluster.ts';
 
 const KEYS = Array.from({ length: 100 }, (_, i) => `key-${i}`);
 

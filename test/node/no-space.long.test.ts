@@ -1,12 +1,12 @@
 /** A cluster whose nodes are short of disk or memory: what it refuses, what keeps working, and how it catches up. */
 import t from 'tap';
-import { RecordApplier } from '../../src/replication/anti-entropy/record-applier.js';
-import { type Resource, Space, type SpaceLevel } from '../../src/storage/space/space.js';
-import { Rig, textsOf } from '../service/blocking/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { RespClient } from '../support/resp-client.js';
-import { add, bytes, sessionOn } from '../transactions/rig.js';
+import { RecordApplier } from '../../src/replication/anti-entropy/record-applier.ts';
+import { type Resource, Space, type SpaceLevel } from '../../src/storage/space/space.ts';
+import { Rig, textsOf } from '../service/blocking/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { add, bytes, sessionOn } from '../transactions/rig.ts';
 
 const ALL = ['a', 'b', 'c'];
 

@@ -1,19 +1,19 @@
 /** Recoveries and catch-ups whose sources, replica sets or copied records change after a report. */
 import t, { type Test } from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import { PeerLink } from '../../src/links/peer-link.js';
-import { ClusterState } from '../../src/membership/cluster-state.js';
-import { TreeComparison } from '../../src/replication/anti-entropy/tree-comparison.js';
-import { SlotIntake } from '../../src/replication/moving/slot-intake.js';
-import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
-import { TreeBuilder } from '../../src/storage/trees/tree-builder.js';
-import type { PeerRpc, ReplyOf, RequestOf } from '../../src/wire/peer-rpc.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { playPurgedSource } from '../simulation/purged-source.js';
-import { Cluster } from '../support/cluster.js';
-import { startAll } from '../support/copies.js';
-import { type Answer, brief } from '../support/frame-client.js';
-import { countStored, inFirstPart, numberedKeys, readKeys, writeKeys } from '../support/many-keys.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { PeerLink } from '../../src/links/peer-link.ts';
+import { ClusterState } from '../../src/membership/cluster-state.ts';
+import { TreeComparison } from '../../src/replication/anti-entropy/tree-comparison.ts';
+import { SlotIntake } from '../../src/replication/moving/slot-intake.ts';
+import { BARRIER } from '../../src/replication/recovery/recovery-reports.ts';
+import { TreeBuilder } from '../../src/storage/trees/tree-builder.ts';
+import type { PeerRpc, ReplyOf, RequestOf } from '../../src/wire/peer-rpc.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { playPurgedSource } from '../simulation/purged-source.ts';
+import { Cluster } from '../support/cluster.ts';
+import { startAll } from '../support/copies.ts';
+import { type Answer, brief } from '../support/frame-client.ts';
+import { countStored, inFirstPart, numberedKeys, readKeys, writeKeys } from '../support/many-keys.ts';
 
 const KEYS = numberedKeys(100);
 /** Long enough for the periodic fsync. */

@@ -1,9 +1,9 @@
 /** What a node answers that is asked for more than the cluster can do in time. */
 import t, { type Test } from 'tap';
-import { Cluster } from '../support/cluster.js';
-import type { Answer } from '../support/frame-client.js';
-import { brief } from '../support/frame-client.js';
-import { sampleOf } from '../support/long.js';
+import { Cluster } from '../support/cluster.ts';
+import type { Answer } from '../support/frame-client.ts';
+import { brief } from '../support/frame-client.ts';
+import { sampleOf } from '../support/long.ts';
 
 for (const seed of sampleOf([1, 2, 7], 3))
   t.test(`an overloaded node refuses requests that would time out, and soon recovers (seed ${seed})`, (t) =>

@@ -1,10 +1,10 @@
 /** Clusters with a secret: which nodes link and join, and that membership and recovery work as they do without one. */
 import t from 'tap';
-import type { NodeOptions } from '../../src/node/options.js';
-import { HELLO, STATUS } from '../../src/wire/message-type.js';
-import { addressOf, Cluster } from '../support/cluster.js';
-import { brief, type FrameClient } from '../support/frame-client.js';
-import { OTHER_SECRET, SECRET } from '../support/peer-login.js';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { HELLO, STATUS } from '../../src/wire/message-type.ts';
+import { addressOf, Cluster } from '../support/cluster.ts';
+import { brief, type FrameClient } from '../support/frame-client.ts';
+import { OTHER_SECRET, SECRET } from '../support/peer-login.ts';
 
 const THIRD_SECRET = 'third-secret-'.padEnd(32, '3');
 const PASSWORD = 'open sesame';

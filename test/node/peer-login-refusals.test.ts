@@ -1,18 +1,18 @@
 /** What each side of a peer login refuses. The other side is played by hand. */
 import t from 'tap';
-import { ownSupport } from '../../src/membership/config/feature-level.js';
-import { CONFIG_PULL, JOIN } from '../../src/membership/rpcs.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import type { Connection } from '../../src/ports/network.js';
-import { type Body, decodeBody, writeBody } from '../../src/wire/body.js';
-import { writeError } from '../../src/wire/error-message.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameConnection } from '../../src/wire/frame-connection.js';
-import * as type from '../../src/wire/message-type.js';
-import { Flusher, type Outbox } from '../../src/wire/outbox.js';
-import { type Challenge, type Party, transcriptBytes } from '../../src/wire/peer-login-messages.js';
-import { addressOf, Cluster } from '../support/cluster.js';
-import { type Answer, brief, type FrameClient } from '../support/frame-client.js';
+import { ownSupport } from '../../src/membership/config/feature-level.ts';
+import { CONFIG_PULL, JOIN } from '../../src/membership/rpcs.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import type { Connection } from '../../src/ports/network.ts';
+import { type Body, decodeBody, writeBody } from '../../src/wire/body.ts';
+import { writeError } from '../../src/wire/error-message.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameConnection } from '../../src/wire/frame-connection.ts';
+import * as type from '../../src/wire/message-type.ts';
+import { Flusher, type Outbox } from '../../src/wire/outbox.ts';
+import { type Challenge, type Party, transcriptBytes } from '../../src/wire/peer-login-messages.ts';
+import { addressOf, Cluster } from '../support/cluster.ts';
+import { type Answer, brief, type FrameClient } from '../support/frame-client.ts';
 import {
   challengeOf,
   logInAsPeer,
@@ -20,7 +20,7 @@ import {
   proofOf,
   SECRET,
   sendChallenge,
-} from '../support/peer-login.js';
+} from '../support/peer-login.ts';
 
 const { HELLO, PEER_CHALLENGE, PEER_PROOF, RESULT, RING, STATUS, WELCOME } = type;
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -1,11 +1,11 @@
 import t from 'tap';
-import type { ClusterConfig } from '../../src/membership/config/cluster-config.js';
-import { nextLayout } from '../../src/membership/config/config-changes.js';
-import { firstSlotOf } from '../../src/membership/config/move.js';
-import { SlotOwners } from '../../src/membership/config/slot-owners.js';
-import { Placements } from '../../src/node/placement.js';
-import type { ReplicaPeer } from '../../src/replication/peer.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
+import type { ClusterConfig } from '../../src/membership/config/cluster-config.ts';
+import { nextLayout } from '../../src/membership/config/config-changes.ts';
+import { firstSlotOf } from '../../src/membership/config/move.ts';
+import { SlotOwners } from '../../src/membership/config/slot-owners.ts';
+import { Placements } from '../../src/node/placement.ts';
+import type { ReplicaPeer } from '../../src/replication/peer.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
 
 const hasher = await loadKeyHasher();
 const newPeers = () => ['a', 'b'].map((name) => ({ name }) as ReplicaPeer);

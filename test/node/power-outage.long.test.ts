@@ -4,14 +4,14 @@ import {
   FEATURE_LEVEL_MAX,
   FULL_VOTE_LEVEL,
   ZERO_FILLED_LOGS_LEVEL,
-} from '../../src/membership/config/feature-level.js';
-import { Coordinator } from '../../src/replication/coordinator.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { hashedKey } from '../../src/ring/key-ref.js';
-import { PROMISE_RANGE } from '../../src/storage/keyspace.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+} from '../../src/membership/config/feature-level.ts';
+import { Coordinator } from '../../src/replication/coordinator.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { hashedKey } from '../../src/ring/key-ref.ts';
+import { PROMISE_RANGE } from '../../src/storage/keyspace.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const SLOW_MS = 100;
 

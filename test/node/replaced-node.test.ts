@@ -1,7 +1,7 @@
 /** A data directory whose node has been replaced since: started again, it learns so from the members, and answers nothing. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 async function get(cluster: Cluster, at: string, quorum: number): Promise<string> {
   const client = cluster.client(at);

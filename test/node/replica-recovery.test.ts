@@ -1,10 +1,10 @@
 /** A replica that has lost its data: let in again, without a vote until it has synced, then like the others. */
 import t from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import { recoveryLine } from '../../src/monitoring/progress-text.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { longTest } from '../support/long-test.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { recoveryLine } from '../../src/monitoring/progress-text.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { longTest } from '../support/long-test.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key-${i}`);
 

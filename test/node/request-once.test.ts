@@ -1,16 +1,16 @@
 /** One question over a connection of its own: answered, refused, unanswered, and connected too late. */
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { PeerAuth } from '../../src/links/peer-auth.js';
-import { requestOnce } from '../../src/links/request-once.js';
-import { JOIN } from '../../src/membership/rpcs.js';
-import { systemCrypto } from '../../src/os/system-crypto.js';
-import { NO_CREDENTIALS } from '../../src/ports/credentials.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { Flusher } from '../../src/wire/outbox.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { VirtualNetwork } from '../support/virtual-network.js';
-import { FrameLog } from '../support/wire.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { PeerAuth } from '../../src/links/peer-auth.ts';
+import { requestOnce } from '../../src/links/request-once.ts';
+import { JOIN } from '../../src/membership/rpcs.ts';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
+import { NO_CREDENTIALS } from '../../src/ports/credentials.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { Flusher } from '../../src/wire/outbox.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { VirtualNetwork } from '../support/virtual-network.ts';
+import { FrameLog } from '../support/wire.ts';
 
 const QUESTION = { address: 'node:1', type: JOIN.type, body: {} };
 

@@ -1,7 +1,7 @@
 /** A node whose data was put back to what it was earlier has forgotten what it acknowledged since: the others know, and tell it. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key-${i}`);
 

@@ -1,9 +1,9 @@
 /** Which security settings get a warning. */
 import t from 'tap';
-import { securityStatus } from '../../src/monitoring/security-status.js';
-import { ownConditionTexts } from '../monitoring/condition-texts.js';
-import { AccessRig, PASSWORD } from '../service/access/rig.js';
-import { RespClient } from '../support/resp-client.js';
+import { securityStatus } from '../../src/monitoring/security-status.ts';
+import { ownConditionTexts } from '../monitoring/condition-texts.ts';
+import { AccessRig, PASSWORD } from '../service/access/rig.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 t.test('kvcli warns about an exposed node without a password, and about --auth-optional', async (t) => {
   const entry = [new Uint8Array(32)];

@@ -1,20 +1,20 @@
 /** Reads that travel together: what members ask each other of many keys at once, and what they answer. */
 
 import t from 'tap';
-import { HeldVersions } from '../../src/replication/replica/held-versions.js';
-import { Votes } from '../../src/replication/replica/votes.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.js';
-import { NO_VERSION } from '../../src/version/version.js';
+import { HeldVersions } from '../../src/replication/replica/held-versions.ts';
+import { Votes } from '../../src/replication/replica/votes.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
 import {
   isSame,
   NO_WATERMARK,
   SHORT_KEY_BYTES,
   VersionList,
   writeReplicaCompare,
-} from '../../src/wire/comparison-messages.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { LOOKED_UP_BYTES_MAX } from '../../src/wire/lookup-messages.js';
+} from '../../src/wire/comparison-messages.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { LOOKED_UP_BYTES_MAX } from '../../src/wire/lookup-messages.ts';
 import {
   COMPARED,
   ERROR,
@@ -22,13 +22,13 @@ import {
   REPLICA_COMPARE_KEYS,
   REPLICA_LOOKUP,
   REPLICA_READ,
-} from '../../src/wire/message-type.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { impostor } from '../support/impostor.js';
-import { written } from '../support/wire.js';
-import { sessionOn, snapshot } from '../transactions/rig.js';
+} from '../../src/wire/message-type.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { impostor } from '../support/impostor.ts';
+import { written } from '../support/wire.ts';
+import { sessionOn, snapshot } from '../transactions/rig.ts';
 
 const hasher = await loadKeyHasher();
 const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);

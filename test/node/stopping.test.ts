@@ -1,15 +1,15 @@
 /** A node that stops is through with everything, and a link that is closed leaves no RPC pending. */
 import t from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import { SlotPurge } from '../../src/replication/moving/slot-purge.js';
-import { ALL_SLOTS } from '../../src/ring/slot.js';
-import { timeToWallMs } from '../../src/version/version.js';
-import { writeGet, writeSet } from '../../src/wire/client-messages.js';
-import { PING, REPAIR, typeName } from '../../src/wire/message-type.js';
-import { connected, outcome } from '../client/on-cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { RespClient } from '../support/resp-client.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { SlotPurge } from '../../src/replication/moving/slot-purge.ts';
+import { ALL_SLOTS } from '../../src/ring/slot.ts';
+import { timeToWallMs } from '../../src/version/version.ts';
+import { writeGet, writeSet } from '../../src/wire/client-messages.ts';
+import { PING, REPAIR, typeName } from '../../src/wire/message-type.ts';
+import { connected, outcome } from '../client/on-cluster.ts';
+import { Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 t.test('a node that is stopped during a tick schedules no further tick', async (t) => {
   const cluster = await Cluster.formed();

@@ -1,9 +1,9 @@
 /** Collecting tombstones: space comes back, deleted and expired keys do not. */
 import t from 'tap';
-import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
-import type { Slot } from '../../src/ring/slot.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { SlotCollection } from '../../src/replication/tombstones/slot-collection.ts';
+import type { Slot } from '../../src/ring/slot.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key-${i}`);
 const GRACE_MS = 3000;

@@ -1,9 +1,9 @@
 /** One version that stands for two values: it is found, and the key gets one value again. */
 import t from 'tap';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 const hasher = await loadKeyHasher();
 

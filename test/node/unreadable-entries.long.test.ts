@@ -1,15 +1,15 @@
 /** A replica has an entry that it cannot read, while other replicas are away or damaged too. Virtual nodes with the log engine. */
 import t from 'tap';
-import type { NodeStatus } from '../../src/base/node-status.js';
-import { SLOTS_LEFT_MAX } from '../../src/membership/config/absence.js';
-import { SlotPurge } from '../../src/replication/moving/slot-purge.js';
-import { WAIT_MS } from '../../src/replication/recovery/corrupt-recovery.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { exclusionKey, PROMISE_RANGE, slotOfEngineKey } from '../../src/storage/keyspace.js';
-import { REPAIR, SCAN } from '../../src/wire/message-type.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { countStored, numberedKeys, slotOfKey, writeKeys } from '../support/many-keys.js';
+import type { NodeStatus } from '../../src/base/node-status.ts';
+import { SLOTS_LEFT_MAX } from '../../src/membership/config/absence.ts';
+import { SlotPurge } from '../../src/replication/moving/slot-purge.ts';
+import { WAIT_MS } from '../../src/replication/recovery/corrupt-recovery.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { exclusionKey, PROMISE_RANGE, slotOfEngineKey } from '../../src/storage/keyspace.ts';
+import { REPAIR, SCAN } from '../../src/wire/message-type.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { countStored, numberedKeys, slotOfKey, writeKeys } from '../support/many-keys.ts';
 
 const OPTIONS = { tombstoneGraceMs: 4000, excuseAfterMs: 5000, excuseAboveBytes: 0 };
 /** These keys share a slot, and `NEIGHBOUR` is in another slot of its part. */

@@ -1,16 +1,16 @@
 /** A node starts although a metadata record without a second copy is unreadable. */
 import t from 'tap';
-import { definite } from '../../src/base/errors.js';
+import { definite } from '../../src/base/errors.ts';
 import {
   HISTORY_KEY,
   LAST_BACKUP_KEY,
   TREES_KEY,
   VOTES_KEY,
   WITNESSED_KEY,
-} from '../../src/storage/keyspace.js';
-import { LogSession } from '../../src/storage/log/log-session.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+} from '../../src/storage/keyspace.ts';
+import { LogSession } from '../../src/storage/log/log-session.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 const KEYS = { HISTORY_KEY, LAST_BACKUP_KEY, TREES_KEY, VOTES_KEY, WITNESSED_KEY };
 

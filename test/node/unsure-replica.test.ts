@@ -3,8 +3,8 @@
  * contend with others must not be left unknown by it again and again. Found with simulator seed 5 (crashes, pauses, halves).
  */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 t.test('after UNSURE, a coordinator uses two-phase writes until the replica can be sure again', async (t) => {
   const cluster = await Cluster.formed({ seed: 5, delayMs: [1, 30] });

@@ -1,10 +1,10 @@
 /** What a node answers that has stalled, as a suspended machine does: its links look dead to it, and often are. */
 import t from 'tap';
-import { encodeBody } from '../../src/wire/body.js';
-import { HELLO } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { encodeCommand, RespClient } from '../support/resp-client.js';
-import { rawFrame } from '../support/wire.js';
+import { encodeBody } from '../../src/wire/body.ts';
+import { HELLO } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { encodeCommand, RespClient } from '../support/resp-client.ts';
+import { rawFrame } from '../support/wire.ts';
 
 for (const pauseMs of [1500, 4000, 7000, 10_000, 10_300, 13_000, 60_000]) {
   t.test(`a request that has waited for ${pauseMs} ms is answered`, async (t) => {

@@ -1,11 +1,11 @@
 /** A clock in another year harms only its own node, and there is a way back from it. */
 import t from 'tap';
-import { encodeU64 } from '../../src/base/bytes.js';
-import { CLOCK_KEY } from '../../src/storage/keyspace.js';
-import { COUNTER_LIMIT, timeToWallMs, VERSION_TIME_MAX } from '../../src/version/version.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { longTest } from '../support/long-test.js';
+import { encodeU64 } from '../../src/base/bytes.ts';
+import { CLOCK_KEY } from '../../src/storage/keyspace.ts';
+import { COUNTER_LIMIT, timeToWallMs, VERSION_TIME_MAX } from '../../src/version/version.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { longTest } from '../support/long-test.ts';
 
 const YEAR_MS = 366 * 86_400_000;
 

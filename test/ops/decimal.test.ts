@@ -1,7 +1,7 @@
 /** The arithmetic of INCRBYFLOAT and HINCRBYFLOAT. */
 import t from 'tap';
-import { addDecimals, type Decimal, formatDecimal, parseDecimal } from '../../src/ops/decimal.js';
-import { parseInt64 } from '../../src/ops/fields.js';
+import { addDecimals, type Decimal, formatDecimal, parseDecimal } from '../../src/ops/decimal.ts';
+import { parseInt64 } from '../../src/ops/fields.ts';
 
 const add = (a: string, b: string) =>
   formatDecimal(addDecimals(parseDecimal(a) as Decimal, parseDecimal(b) as Decimal));

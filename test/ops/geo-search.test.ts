@@ -1,8 +1,8 @@
 /** A search that skips parts of its cells replies like one that tests every member in them, as a search with ANY does. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { CommandRunner } from '../collections/command-runner.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { CommandRunner } from '../collections/command-runner.ts';
 
 const MEMBERS = 1000;
 const SEARCHES = 12;

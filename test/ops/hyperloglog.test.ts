@@ -1,11 +1,11 @@
 /** The encodings of a HyperLogLog. `clients/differential-computed.long.test.ts` compares their bytes with those of Redis. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { KvError } from '../../src/base/errors.js';
-import { REGISTERS } from '../../src/ops/hyperloglog/hash.js';
-import { DenseRegisters, SparseRegisters } from '../../src/ops/hyperloglog/registers.js';
-import { Sketch } from '../../src/ops/hyperloglog/sketch.js';
-import { fc } from '../support/fast-check.js';
+import { KvError } from '../../src/base/errors.ts';
+import { REGISTERS } from '../../src/ops/hyperloglog/hash.ts';
+import { DenseRegisters, SparseRegisters } from '../../src/ops/hyperloglog/registers.ts';
+import { Sketch } from '../../src/ops/hyperloglog/sketch.ts';
+import { fc } from '../support/fast-check.ts';
 
 t.test('both encodings keep the highest rank of each register', async () => {
   const index = fc.oneof(fc.nat(12), fc.nat(REGISTERS - 1));

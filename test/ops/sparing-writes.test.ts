@@ -1,6 +1,6 @@
 /** Which writes may run ahead of a key's waiters. */
 import t from 'tap';
-import { isSparing } from '../../src/ops/sparing-writes.js';
+import { isSparing } from '../../src/ops/sparing-writes.ts';
 
 for (const [line, expected] of [
   ['rpush a', true],

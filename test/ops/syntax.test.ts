@@ -1,6 +1,6 @@
 /** What follows from a command's entry: its arity, the positions of its keys, and the level at which it is forwarded. */
 import t from 'tap';
-import { type KeyPositions, parseSyntax } from '../../src/ops/syntax.js';
+import { type KeyPositions, parseSyntax } from '../../src/ops/syntax.ts';
 
 t.test('the arity and the keys follow from the syntax', async (t) => {
   const cases: [syntax: string, arity: number, keys?: KeyPositions][] = [

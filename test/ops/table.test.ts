@@ -1,15 +1,15 @@
 /** Properties that every entry of the operation table must have. The gateways' tests cover what each operation does. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { latin1Bytes } from '../../src/base/bytes.js';
-import { KvError } from '../../src/base/errors.js';
-import { decodeValue, encodeValue, isCollection, type Value } from '../../src/collections/collection.js';
-import type { Outcome } from '../../src/ops/operation-type.js';
-import { encodedBytesMax } from '../../src/ops/sequence.js';
-import { accessOf, applyOperation, OPERATION_NAMES, parseOperation } from '../../src/ops/table.js';
-import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
-import { COLLECTION_EXAMPLES, SMALL_COLLECTIONS } from '../support/collection-examples.js';
-import { fc } from '../support/fast-check.js';
+import { latin1Bytes } from '../../src/base/bytes.ts';
+import { KvError } from '../../src/base/errors.ts';
+import { decodeValue, encodeValue, isCollection, type Value } from '../../src/collections/collection.ts';
+import type { Outcome } from '../../src/ops/operation-type.ts';
+import { encodedBytesMax } from '../../src/ops/sequence.ts';
+import { accessOf, applyOperation, OPERATION_NAMES, parseOperation } from '../../src/ops/table.ts';
+import { type Body, decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { COLLECTION_EXAMPLES, SMALL_COLLECTIONS } from '../support/collection-examples.ts';
+import { fc } from '../support/fast-check.ts';
 
 const NOW_MS = 1_000_000;
 const VERSION = { time: 5, node: 2 };

@@ -2,7 +2,7 @@
 import { readdirSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { CommitCounterFiles } from '../../src/os/commit-counter-files.js';
+import { CommitCounterFiles } from '../../src/os/commit-counter-files.ts';
 
 function countersIn(directory: string): { counters: CommitCounterFiles; warnings: string[] } {
   const warnings: string[] = [];

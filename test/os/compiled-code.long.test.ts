@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
-import { freeAddress } from '../../bench/servers/free-ports.js';
-import { canKeepCode } from '../../src/os/compiled-code.js';
-import { collectWhenIdle } from '../../src/os/idle-collector.js';
-import { until } from '../process/program.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { freeAddress } from '../../bench/servers/free-ports.ts';
+import { canKeepCode } from '../../src/os/compiled-code.ts';
+import { collectWhenIdle } from '../../src/os/idle-collector.ts';
+import { until } from '../process/program.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const MIB = 1024 * 1024;
 const KVD = join(import.meta.dirname, '../../cli/kvd.js');

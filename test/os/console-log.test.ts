@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { jsonLog } from '../../src/os/console-log.js';
-import { until } from '../process/program.js';
-import { skip } from '../support/skip.js';
+import { jsonLog } from '../../src/os/console-log.ts';
+import { until } from '../process/program.ts';
+import { skip } from '../support/skip.ts';
 
 const MODULE = new URL('../../src/os/console-log.js', import.meta.url).href;
 const PROGRAM = `

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { containerMemoryLimit, ownShareOfContainer } from '../../src/os/container-memory.js';
+import { containerMemoryLimit, ownShareOfContainer } from '../../src/os/container-memory.ts';
 
 const GIB = 2 ** 30;
 const V1 = '/sys/fs/cgroup/memory';

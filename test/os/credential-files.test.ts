@@ -5,11 +5,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { CredentialFiles } from '../../src/os/credential-files.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { LogFields } from '../../src/ports/log.js';
-import { until } from '../process/program.js';
-import { OTHER_SECRET, SECRET } from '../support/peer-login.js';
+import { CredentialFiles } from '../../src/os/credential-files.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { LogFields } from '../../src/ports/log.ts';
+import { until } from '../process/program.ts';
+import { OTHER_SECRET, SECRET } from '../support/peer-login.ts';
 
 async function setUp(t: Test) {
   const directory = await mkdtemp(join(tmpdir(), 'quoral-'));

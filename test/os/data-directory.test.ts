@@ -2,8 +2,8 @@ import { mkdtemp, open, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { makeDataDirectory } from '../../src/os/data-directory.js';
-import { SystemLineFile } from '../../src/os/line-file.js';
+import { makeDataDirectory } from '../../src/os/data-directory.ts';
+import { SystemLineFile } from '../../src/os/line-file.ts';
 
 t.test('a data directory is created with its parents, also concurrently', async (t) => {
   const top = await mkdtemp(join(tmpdir(), 'quoral-'));

@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { Connection } from '../../src/ports/network.js';
-import { Flusher, Outbox } from '../../src/wire/outbox.js';
-import { until } from '../process/program.js';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { Connection } from '../../src/ports/network.ts';
+import { Flusher, Outbox } from '../../src/wire/outbox.ts';
+import { until } from '../process/program.ts';
 
 async function pair(t: Test) {
   const server = createServer().listen(0, '127.0.0.1');

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { DiskPace } from '../../src/os/disk-pace.js';
+import { DiskPace } from '../../src/os/disk-pace.ts';
 
 /** A disk whose writes take as long as they are told to. */
 function paced() {

@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { SystemDisk } from '../../src/os/disk-space.js';
+import { SystemDisk } from '../../src/os/disk-space.ts';
 
 const { blocks, bsize } = await fs.statfs(tmpdir());
 const missing = join(tmpdir(), 'quoral-no-such-directory');

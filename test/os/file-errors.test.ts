@@ -4,15 +4,15 @@ import { syncBuiltinESMExports } from 'node:module';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { fileError } from '../../cli/system-error.js';
-import { CommitCounterFiles } from '../../src/os/commit-counter-files.js';
-import { makeDataDirectory, replaceText } from '../../src/os/data-directory.js';
-import { FileDirectory } from '../../src/os/file-directory.js';
-import type { Log } from '../../src/ports/log.js';
-import { diskMessage } from '../../src/storage/log/disk-problem.js';
-import { openStored, syncFile, writeWords } from '../../src/storage/log/words.js';
-import { until } from '../process/program.js';
-import { skip } from '../support/skip.js';
+import { fileError } from '../../cli/system-error.ts';
+import { CommitCounterFiles } from '../../src/os/commit-counter-files.ts';
+import { makeDataDirectory, replaceText } from '../../src/os/data-directory.ts';
+import { FileDirectory } from '../../src/os/file-directory.ts';
+import type { Log } from '../../src/ports/log.ts';
+import { diskMessage } from '../../src/storage/log/disk-problem.ts';
+import { openStored, syncFile, writeWords } from '../../src/storage/log/words.ts';
+import { until } from '../process/program.ts';
+import { skip } from '../support/skip.ts';
 
 type Callback = (error: Error | null, count?: number) => void;
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { GarbageLimits } from '../../src/os/garbage-limits.js';
+import { GarbageLimits } from '../../src/os/garbage-limits.ts';
 
 t.test('what each check does about the sizes that it finds', async (t) => {
   let sizes = { youngBytes: 0, usedBytes: 0, bufferBytes: 0 };

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import t from 'tap';
-import { HAS_KNOWN_FLAGS } from '../../src/os/compiled-code.js';
-import { restartWithSettings } from '../../src/os/memory-settings.js';
+import { HAS_KNOWN_FLAGS } from '../../src/os/compiled-code.ts';
+import { restartWithSettings } from '../../src/os/memory-settings.ts';
 
 const MIB = 1024 * 1024;
 const FLAGS = HAS_KNOWN_FLAGS ? ['--no-memory-pool-share-memory-on-teardown'] : [];

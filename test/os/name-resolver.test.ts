@@ -1,13 +1,13 @@
 /** Dialling by host name while lookups are slow or fail. */
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { connect } from '../../src/client/index.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { ConnectBounds } from '../../src/ports/network.js';
-import { kvcli } from '../cli/migration/rig.js';
-import { freePorts } from '../process/ports.js';
-import { BOUND_MS, until } from '../process/program.js';
-import { mockDns } from '../support/mock-dns.js';
+import { connect } from '../../src/client/index.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { ConnectBounds } from '../../src/ports/network.ts';
+import { kvcli } from '../cli/migration/rig.ts';
+import { freePorts } from '../process/ports.ts';
+import { BOUND_MS, until } from '../process/program.ts';
+import { mockDns } from '../support/mock-dns.ts';
 
 const LOOPBACK = '127.0.0.1';
 /** Longer than a lookup may take without counting as slow. */

@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { PositionFile } from '../../src/os/position-file.js';
+import { PositionFile } from '../../src/os/position-file.ts';
 
 function noteIn(directory: string, data: string, name = 'n1', warnings: string[] = []): PositionFile {
   const warn = (message: string): void => void warnings.push(message);

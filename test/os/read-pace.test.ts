@@ -1,6 +1,6 @@
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { ReadPace } from '../../src/os/read-pace.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { ReadPace } from '../../src/os/read-pace.ts';
 
 const FAST_MS = 0.005;
 const READS = 200_000;

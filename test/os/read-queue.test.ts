@@ -1,5 +1,5 @@
 import t from 'tap';
-import { ReadQueue } from '../../src/os/read-queue.js';
+import { ReadQueue } from '../../src/os/read-queue.ts';
 
 const THREADS = 4;
 

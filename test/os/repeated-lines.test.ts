@@ -1,5 +1,5 @@
 import t from 'tap';
-import { RepeatedLines } from '../../src/os/repeated-lines.js';
+import { RepeatedLines } from '../../src/os/repeated-lines.ts';
 
 t.test('a line is logged ten times in ten seconds, and the next counts those suppressed', async (t) => {
   const lines = new RepeatedLines();

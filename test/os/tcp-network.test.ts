@@ -5,14 +5,14 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { Connection } from '../../src/ports/network.js';
-import { networkContract } from '../contract/network.js';
-import { freePorts } from '../process/ports.js';
-import { until } from '../process/program.js';
-import { meetAcceptErrors } from '../support/accept-errors.js';
-import { newAuthority } from '../support/tls.js';
-import { openFiles } from './tls-rig.js';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { Connection } from '../../src/ports/network.ts';
+import { networkContract } from '../contract/network.ts';
+import { freePorts } from '../process/ports.ts';
+import { until } from '../process/program.ts';
+import { meetAcceptErrors } from '../support/accept-errors.ts';
+import { newAuthority } from '../support/tls.ts';
+import { openFiles } from './tls-rig.ts';
 
 /** Node's own object under a socket: only it tells what the system was asked for. */
 interface Handle {

@@ -2,13 +2,13 @@
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { issueCertificate, validFor } from '../../cli/tls/certificates.js';
-import type { NodePem } from '../../src/os/tls/settings.js';
-import { until } from '../process/program.js';
-import { longTest } from '../support/long-test.js';
-import { type CertificateSpec, EXPIRED, writePem } from '../support/tls.js';
-import { type Authority, authority } from './tls-chains.js';
-import { dial, FastClock, fingerprintOf, listenOn, openFiles } from './tls-rig.js';
+import { issueCertificate, validFor } from '../../cli/tls/certificates.ts';
+import type { NodePem } from '../../src/os/tls/settings.ts';
+import { until } from '../process/program.ts';
+import { longTest } from '../support/long-test.ts';
+import { type CertificateSpec, EXPIRED, writePem } from '../support/tls.ts';
+import { type Authority, authority } from './tls-chains.ts';
+import { dial, FastClock, fingerprintOf, listenOn, openFiles } from './tls-rig.ts';
 
 const DAY_MS = 86_400_000;
 const root = await authority({ name: 'root', days: 100 });

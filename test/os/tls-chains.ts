@@ -1,6 +1,6 @@
 /** Authorities that sign other authorities, which `kvcli tls init` never creates. */
 import { KeyObject, webcrypto } from 'node:crypto';
-import { type Issued, loadX509, validFor } from '../../cli/tls/certificates.js';
+import { type Issued, loadX509, validFor } from '../../cli/tls/certificates.ts';
 
 const x509 = await loadX509();
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };

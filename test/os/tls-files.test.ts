@@ -3,11 +3,11 @@ import { createPrivateKey } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { NodePem } from '../../src/os/tls/settings.js';
-import { until } from '../process/program.js';
-import { EXPIRED, newAuthority, writePem } from '../support/tls.js';
-import { dial, FastClock, fingerprintOf, listenOn, openFiles } from './tls-rig.js';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { NodePem } from '../../src/os/tls/settings.ts';
+import { until } from '../process/program.ts';
+import { EXPIRED, newAuthority, writePem } from '../support/tls.ts';
+import { dial, FastClock, fingerprintOf, listenOn, openFiles } from './tls-rig.ts';
 
 const DAY_MS = 86_400_000;
 const [issue, issueOther] = [await newAuthority(), await newAuthority()];

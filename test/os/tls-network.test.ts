@@ -5,10 +5,10 @@ import { connect, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import t, { type Test } from 'tap';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import { until } from '../process/program.js';
-import { EXPIRED, newAuthority } from '../support/tls.js';
-import { dial, End, listenOn, openFiles } from './tls-rig.js';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import { until } from '../process/program.ts';
+import { EXPIRED, newAuthority } from '../support/tls.ts';
+import { dial, End, listenOn, openFiles } from './tls-rig.ts';
 
 const [issue, issueOther] = [await newAuthority(), await newAuthority()];
 const pem = await issue();

@@ -1,10 +1,10 @@
 /** PEM files as editors, shells and secret stores save them, in a node, the library and kvcli. */
 import t from 'tap';
-import { resolveTls } from '../../cli/access.js';
-import { tlsOf } from '../../src/client/options/tls-option.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import { newAuthority, writePem } from '../support/tls.js';
-import { dial, listenOn, openFiles } from './tls-rig.js';
+import { resolveTls } from '../../cli/access.ts';
+import { tlsOf } from '../../src/client/options/tls-option.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import { newAuthority, writePem } from '../support/tls.ts';
+import { dial, listenOn, openFiles } from './tls-rig.ts';
 
 const [pem, other] = [await (await newAuthority())(), await (await newAuthority())()];
 

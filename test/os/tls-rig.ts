@@ -5,14 +5,14 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { NodePem } from '../../src/os/tls/settings.js';
-import { TlsFiles, type TlsFilesOptions } from '../../src/os/tls-files.js';
-import type { Log } from '../../src/ports/log.js';
-import type { Connection, ConnectionHandler, Network } from '../../src/ports/network.js';
-import { until } from '../process/program.js';
-import { writePem } from '../support/tls.js';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { NodePem } from '../../src/os/tls/settings.ts';
+import { TlsFiles, type TlsFilesOptions } from '../../src/os/tls-files.ts';
+import type { Log } from '../../src/ports/log.ts';
+import type { Connection, ConnectionHandler, Network } from '../../src/ports/network.ts';
+import { until } from '../process/program.ts';
+import { writePem } from '../support/tls.ts';
 
 export const fingerprintOf = ({ cert }: NodePem): string => new X509Certificate(cert).fingerprint256;
 

@@ -5,10 +5,10 @@ import type { Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { TLSSocket } from 'node:tls';
 import t, { type Test } from 'tap';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import { until } from '../process/program.js';
-import { newAuthority } from '../support/tls.js';
-import { dial, type End, listenOn, openFiles } from './tls-rig.js';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import { until } from '../process/program.ts';
+import { newAuthority } from '../support/tls.ts';
+import { dial, type End, listenOn, openFiles } from './tls-rig.ts';
 
 const pem = await (await newAuthority())();
 

@@ -1,7 +1,7 @@
 /** The worker port on a real thread. After each kind of failure, the next task runs. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { WorkerThread } from '../../src/os/worker-thread.js';
+import { WorkerThread } from '../../src/os/worker-thread.ts';
 
 let addedBytes = 0;
 const worker = new WorkerThread({

@@ -1,11 +1,11 @@
 /** The work of a paged read ends with its client, on every protocol. */
 
 import t from 'tap';
-import { pause } from '../../src/ports/pause.js';
-import { HttpRig } from '../gateway/http/rig.js';
-import { TestHttpClient } from '../support/http-client.js';
-import { RespClient } from '../support/resp-client.js';
-import { requestRig, times } from './request-rig.js';
+import { pause } from '../../src/ports/pause.ts';
+import { HttpRig } from '../gateway/http/rig.ts';
+import { TestHttpClient } from '../support/http-client.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { requestRig, times } from './request-rig.ts';
 
 const CLIENTS = 8;
 const LOAD_MS = 400;

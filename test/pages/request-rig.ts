@@ -1,10 +1,10 @@
 /** A virtual cluster with small pages, whose nodes can be made to find pages cold, or to load them late. */
-import type { NodeOptions } from '../../src/node/options.js';
-import type { Coordinator } from '../../src/replication/coordinator.js';
-import { holdsRoot } from '../../src/version/record.js';
-import { show } from '../clients/resp-reply.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import type { NodeOptions } from '../../src/node/options.ts';
+import type { Coordinator } from '../../src/replication/coordinator.ts';
+import { holdsRoot } from '../../src/version/record.ts';
+import { show } from '../clients/resp-reply.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 export const ROUND_TRIP_MS = 2;
 

@@ -1,15 +1,15 @@
 /** Reads and atomic operations on paged collections whose pages are cold, remote or gone. */
 
 import t from 'tap';
-import { Collection } from '../../src/collections/collection.js';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
-import { pause } from '../../src/ports/pause.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
-import { Executor } from '../../src/service/execution/executor.js';
-import { connected } from '../client/on-cluster.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { ROUND_TRIP_MS, requestRig, times } from './request-rig.js';
+import { Collection } from '../../src/collections/collection.ts';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.ts';
+import { Executor } from '../../src/service/execution/executor.ts';
+import { connected } from '../client/on-cluster.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { ROUND_TRIP_MS, requestRig, times } from './request-rig.ts';
 
 // A single node would answer each quorum read at once, so no commands would share one.
 t.test('on two nodes', async (t) => {

@@ -1,10 +1,10 @@
 /** The limit on the pages that requests keep. */
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { type Holding, ScopeMemory } from '../../src/replication/pages/scope-memory.js';
-import { MemoryBudget } from '../../src/scheduling/memory/budget.js';
-import { RecordedLog } from '../storage/fixtures/recorded-log.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { type Holding, ScopeMemory } from '../../src/replication/pages/scope-memory.ts';
+import { MemoryBudget } from '../../src/scheduling/memory/budget.ts';
+import { RecordedLog } from '../storage/fixtures/recorded-log.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const KIB = 1024;
 

@@ -1,8 +1,8 @@
 /** 50 Redis connections with pipelines of 16 load a new cluster, whose code is still cold. No command fails. */
 import { Redis } from 'ioredis';
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { run } from './program.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { run } from './program.ts';
 
 const KEYS = 100_000;
 const CONNECTIONS = 50;

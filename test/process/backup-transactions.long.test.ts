@@ -3,10 +3,10 @@
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import t from 'tap';
-import { encodeValue } from '../../src/collections/collection.js';
-import { recordsIn } from '../cli/backup/backup-files.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { run, until } from './program.js';
+import { encodeValue } from '../../src/collections/collection.ts';
+import { recordsIn } from '../cli/backup/backup-files.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { run, until } from './program.ts';
 
 const ACCOUNTS = 60;
 const ACCOUNTS_PER_TRANSFER = 6;

@@ -2,9 +2,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { scratchDirectory } from '../support/embedded.js';
-import { inNetworkNamespace } from '../support/network-namespace.js';
-import { type Program, run, startProgram, until } from './program.js';
+import { scratchDirectory } from '../support/embedded.ts';
+import { inNetworkNamespace } from '../support/network-namespace.ts';
+import { type Program, run, startProgram, until } from './program.ts';
 
 /** No other program is in the namespace, so the ports are free. */
 const addressOf = (number: number): string => `127.0.0.1:${7400 + number}`;

@@ -2,12 +2,12 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { SECRET } from '../support/peer-login.js';
-import { RealCluster, type RealNode } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
-import { newAuthority, tlsFlags, writePem } from '../support/tls.js';
-import { freePorts, HOST } from './ports.js';
-import { type ProgramName, until } from './program.js';
+import { SECRET } from '../support/peer-login.ts';
+import { RealCluster, type RealNode } from '../support/real-cluster.ts';
+import { testWithRelease } from '../support/released-build.ts';
+import { newAuthority, tlsFlags, writePem } from '../support/tls.ts';
+import { freePorts, HOST } from './ports.ts';
+import { type ProgramName, until } from './program.ts';
 
 const EXPECT_THREE = ['--bootstrap-expect', '3'];
 

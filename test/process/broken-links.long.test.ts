@@ -1,10 +1,10 @@
 /** `kvcli health` on real processes whose TLS settings do not match, in a cluster with a member of the last release. */
 import { join } from 'node:path';
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
-import { newAuthority, tlsFlags, writePem } from '../support/tls.js';
-import { type ProgramName, run, until } from './program.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { testWithRelease } from '../support/released-build.ts';
+import { newAuthority, tlsFlags, writePem } from '../support/tls.ts';
+import { type ProgramName, run, until } from './program.ts';
 
 await testWithRelease(
   t,

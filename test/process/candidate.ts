@@ -4,7 +4,7 @@
  */
 import { appendFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect } from '../../src/client/index.js';
+import { connect } from '../../src/client/index.ts';
 
 const [addresses, name, file, planted] = process.argv.slice(2) as [string, string, string, string?];
 process.on('disconnect', () => process.exit());

@@ -12,12 +12,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { projectRoot } from '../support/project-root.js';
-import { runLibraryPage } from './library-page.js';
-import { missingFiles, strayFiles } from './packed-files.js';
-import { freePorts, HOST } from './ports.js';
-import { startProgram } from './program.js';
-import { writeRecipes } from './recipes-page.js';
+import { projectRoot } from '../support/project-root.ts';
+import { runLibraryPage } from './library-page.ts';
+import { missingFiles, strayFiles } from './packed-files.ts';
+import { freePorts, HOST } from './ports.ts';
+import { startProgram } from './program.ts';
+import { writeRecipes } from './recipes-page.ts';
 
 const DIST = join(projectRoot(), 'dist');
 const MODULES = join(projectRoot(), 'node_modules');

@@ -1,10 +1,10 @@
 /** Every method on collections against real nodes, alone and in a transaction. `client/streams.test.ts` has those on streams. */
 import t from 'tap';
-import { CollectionMethods } from '../../src/client/collections/collection-methods.js';
-import type { CollectionJson } from '../../src/client/index.js';
-import { CASES, type Case, INITIAL } from '../client/collection-cases.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { until } from './program.js';
+import { CollectionMethods } from '../../src/client/collections/collection-methods.ts';
+import type { CollectionJson } from '../../src/client/index.ts';
+import { CASES, type Case, INITIAL } from '../client/collection-cases.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { until } from './program.ts';
 
 function methodsOf(prototype: object): string[] {
   if (prototype === Object.prototype) return [];

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
-import { moveConcurrently } from '../client/collection-moves.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { until } from './program.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.ts';
+import { moveConcurrently } from '../client/collection-moves.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { until } from './program.ts';
 
 t.test('concurrent transactions that move elements lose none', async (t) => {
   const cluster = await RealCluster.start(t, 3);

@@ -2,12 +2,12 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import type { connect, KvClient } from '../../src/client/index.js';
-import type { CollectionJson } from '../../src/collections/json.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
-import { type ProgramName, run, until } from './program.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import type { connect, KvClient } from '../../src/client/index.ts';
+import type { CollectionJson } from '../../src/collections/json.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { testWithRelease } from '../support/released-build.ts';
+import { type ProgramName, run, until } from './program.ts';
 
 /** Just over 1 MiB, from which a new backup would have parts. */
 const NAMES = Array.from({ length: 2200 }, (_, i) => `${i}`.padStart(500, '0'));

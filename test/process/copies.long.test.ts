@@ -2,9 +2,9 @@
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { freePorts, HOST } from './ports.js';
-import { until } from './program.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { freePorts, HOST } from './ports.ts';
+import { until } from './program.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 

@@ -6,10 +6,10 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { type KvClient, KvError } from '../../src/client/index.js';
-import { IS_LONG, inFull } from '../support/long.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { until } from './program.js';
+import { type KvClient, KvError } from '../../src/client/index.ts';
+import { IS_LONG, inFull } from '../support/long.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { until } from './program.ts';
 
 const KEYS = Array.from({ length: inFull(300, 120) }, (_, i) => `key:${i}`);
 const SYNC_MS_MAX = 60_000;

@@ -4,13 +4,13 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { FrameClient } from '../support/frame-client.js';
-import { inFull } from '../support/long.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { attemptsOf } from '../support/request-ids.js';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { FrameClient } from '../support/frame-client.ts';
+import { inFull } from '../support/long.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { attemptsOf } from '../support/request-ids.ts';
 
 const CLIENTS = 20;
 const COUNTERS = 30;

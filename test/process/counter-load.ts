@@ -4,15 +4,15 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import { LIBRARY } from '../../cli/dev/proxy/dialler.js';
-import type { ProxiedCluster } from '../support/proxied-cluster.js';
-import { PATIENT } from '../support/real-cluster.js';
-import { loadLibrary } from '../torture/clients/library.js';
-import { formatOperation, History } from '../torture/history.js';
-import { Load } from '../torture/load.js';
-import { checkKey } from '../torture/safety.js';
-import { hotKey, type Protocol } from '../torture/workloads.js';
-import { until } from './program.js';
+import { LIBRARY } from '../../cli/dev/proxy/dialler.ts';
+import type { ProxiedCluster } from '../support/proxied-cluster.ts';
+import { PATIENT } from '../support/real-cluster.ts';
+import { loadLibrary } from '../torture/clients/library.ts';
+import { formatOperation, History } from '../torture/history.ts';
+import { Load } from '../torture/load.ts';
+import { checkKey } from '../torture/safety.ts';
+import { hotKey, type Protocol } from '../torture/workloads.ts';
+import { until } from './program.ts';
 
 /** Clients whose error rate is judged together. */
 export interface ClientGroup {

@@ -4,8 +4,8 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
-import { KvError } from '../../src/client/index.js';
-import { RealCluster } from '../support/real-cluster.js';
+import { KvError } from '../../src/client/index.ts';
+import { RealCluster } from '../support/real-cluster.ts';
 
 const KEYS = 100;
 const WORKERS = 50;

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { run, until } from './program.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { run, until } from './program.ts';
 
 const KEYS = Array.from({ length: 100 }, (_, i) => `key:${i}`);
 

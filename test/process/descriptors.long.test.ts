@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { addColdFiles, filesOfNode } from '../../bench/suites/large/cold-files.js';
-import { freePorts, HOST } from './ports.js';
-import { run, startProgram, until } from './program.js';
+import { addColdFiles, filesOfNode } from '../../bench/suites/large/cold-files.ts';
+import { freePorts, HOST } from './ports.ts';
+import { run, startProgram, until } from './program.ts';
 
 const FILES = 1024;
 const directory = t.testdir();

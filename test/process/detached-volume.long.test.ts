@@ -1,7 +1,7 @@
 /** A real node tells a plain kill -9 from a data directory that has lost its last writes without a reboot. */
 import { cp, rename, rm } from 'node:fs/promises';
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
+import { RealCluster } from '../support/real-cluster.ts';
 
 t.test('a node reports lost writes only after a rollback', async (t) => {
   // A single node has no peer that could notice the loss for it.

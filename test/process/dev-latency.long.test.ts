@@ -3,9 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { connect } from '../../src/client/index.js';
-import { freeBasePort, HOST } from './ports.js';
-import { startProgram } from './program.js';
+import { connect } from '../../src/client/index.ts';
+import { freeBasePort, HOST } from './ports.ts';
+import { startProgram } from './program.ts';
 
 t.test('nodes keep their usual addresses, get a zone each, and are a round trip apart', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'quoral-latency-'));

@@ -3,9 +3,9 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { connect } from '../../src/client/index.js';
-import { freeBasePort, HOST } from './ports.js';
-import { startProgram, until } from './program.js';
+import { connect } from '../../src/client/index.ts';
+import { freeBasePort, HOST } from './ports.ts';
+import { startProgram, until } from './program.ts';
 
 t.test('the load logs in, outlives a killed node quietly, and stops with the cluster', async (t) => {
   const data = await mkdtemp(join(tmpdir(), 'quoral-load-'));

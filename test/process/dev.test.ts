@@ -4,10 +4,10 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { isRunning } from '../../bench/servers/is-running.js';
-import { IS_LONG, inFull } from '../support/long.js';
-import { close, freeBasePort, freePorts, HOST, isFree, listen } from './ports.js';
-import { type Program, run, startProgram, until } from './program.js';
+import { isRunning } from '../../bench/servers/is-running.ts';
+import { IS_LONG, inFull } from '../support/long.ts';
+import { close, freeBasePort, freePorts, HOST, isFree, listen } from './ports.ts';
+import { type Program, run, startProgram, until } from './program.ts';
 
 const NODES = inFull(5, 3);
 const STOP_MS_MAX = 5000;

@@ -4,15 +4,15 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
-import { readKeyFile } from '../../cli/backup/encryption.js';
-import { newSecret } from '../../cli/commands/secret.js';
-import { connect, type KvClient } from '../../src/client/index.js';
-import { recordsIn } from '../cli/backup/backup-files.js';
-import { codeBlocks, readPage } from '../docs/pages.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { freeAddresses } from './ports.js';
-import { run, startProgram, until } from './program.js';
-import { WriteChains } from './write-chains.js';
+import { readKeyFile } from '../../cli/backup/encryption.ts';
+import { newSecret } from '../../cli/commands/secret.ts';
+import { connect, type KvClient } from '../../src/client/index.ts';
+import { recordsIn } from '../cli/backup/backup-files.ts';
+import { codeBlocks, readPage } from '../docs/pages.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { freeAddresses } from './ports.ts';
+import { run, startProgram, until } from './program.ts';
+import { WriteChains } from './write-chains.ts';
 
 const COMMAND_MS_MAX = 300_000;
 /** Together several times the cache of a node, so that the backup reads from the disks. */

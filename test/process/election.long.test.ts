@@ -2,8 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { type ProgramName, startProgram, until } from './program.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { type ProgramName, startProgram, until } from './program.ts';
 
 const CANDIDATE = join(import.meta.dirname, 'candidate.js') as ProgramName;
 const cluster = await RealCluster.start(t, 3);

@@ -4,8 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import type { Test } from 'tap';
-import { codeBlocks, readPage } from '../docs/pages.js';
-import { projectRoot } from '../support/project-root.js';
+import { codeBlocks, readPage } from '../docs/pages.ts';
+import { projectRoot } from '../support/project-root.ts';
 
 /** Only a program that never exits takes this long. */
 const RUN_MS_MAX = 120_000;

@@ -1,7 +1,7 @@
 /** `kvcli events` and the log, with real processes, signals and files. */
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { run, until } from './program.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { run, until } from './program.ts';
 
 t.test('the events outlast a stop of all nodes, and one node shows them without a quorum', async (t) => {
   const cluster = await RealCluster.start(t, 3);

@@ -1,8 +1,8 @@
 /** Three real nodes, of which one or two are killed with kill −9: what can be read and written then, and afterwards. */
 import t, { type Test } from 'tap';
-import { type KvClient, KvError } from '../../src/client/index.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { Writers } from './writers.js';
+import { type KvClient, KvError } from '../../src/client/index.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { Writers } from './writers.ts';
 
 const KEYS = Array.from({ length: 3000 }, (_, i) => `key:${i}`);
 const NAMES = ['n1', 'n2', 'n3'];

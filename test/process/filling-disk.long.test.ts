@@ -2,11 +2,11 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import type { KvClient, KvError } from '../../src/client/index.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { skip } from '../support/skip.js';
-import { until } from './program.js';
-import { appendUntilFull, mountTmpfs } from './small-disk.js';
+import type { KvClient, KvError } from '../../src/client/index.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { skip } from '../support/skip.ts';
+import { until } from './program.ts';
+import { appendUntilFull, mountTmpfs } from './small-disk.ts';
 
 const MIB = 1024 * 1024;
 const DISK_BYTES = 100 * MIB;

@@ -2,11 +2,11 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { connect, type Member, type StatusView } from '../../src/client/index.js';
-import { IS_LONG } from '../support/long.js';
-import { type NodeSpec, PATIENT, RealCluster } from '../support/real-cluster.js';
-import { close, freePorts, HOST, listen } from './ports.js';
-import { run, until } from './program.js';
+import { connect, type Member, type StatusView } from '../../src/client/index.ts';
+import { IS_LONG } from '../support/long.ts';
+import { type NodeSpec, PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { close, freePorts, HOST, listen } from './ports.ts';
+import { run, until } from './program.ts';
 
 /** Each test gets a copy: tap keeps the output of a buffered one in its options. */
 const TEST = { buffered: true };

@@ -4,9 +4,9 @@ import { rm } from 'node:fs/promises';
 import { connect as connectSocket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { connect } from '../../src/client/index.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { freePorts, HOST } from './ports.js';
+import { connect } from '../../src/client/index.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { freePorts, HOST } from './ports.ts';
 
 const WAITING = /waiting for members of an existing cluster/;
 

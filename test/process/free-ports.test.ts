@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import t from 'tap';
-import { freeBasePort, isFree } from './ports.js';
+import { freeBasePort, isFree } from './ports.ts';
 
 const LINUX_EPHEMERAL_MIN = 32_768;
 const PROCESSES = 3;

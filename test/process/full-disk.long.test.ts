@@ -4,14 +4,14 @@
  */
 
 import t, { type Test } from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { KvClient } from '../../src/client/index.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { skip } from '../support/skip.js';
-import { until } from './program.js';
-import { stopAndCompare, untilInSync } from './replica-data.js';
-import { smallDisk } from './small-disk.js';
-import { Writers } from './writers.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { KvClient } from '../../src/client/index.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { skip } from '../support/skip.ts';
+import { until } from './program.ts';
+import { stopAndCompare, untilInSync } from './replica-data.ts';
+import { smallDisk } from './small-disk.ts';
+import { Writers } from './writers.ts';
 
 /** What cannot be compressed. */
 const VALUE = randomText(4000);

@@ -2,13 +2,13 @@
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import t from 'tap';
-import { readStatus } from '../../src/base/node-status.js';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
-import { inFull, inLong } from '../support/long.js';
-import { RealCluster, type RealNode } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
-import { type ProgramName, until } from './program.js';
-import { TransferLoad } from './transfer-load.js';
+import { readStatus } from '../../src/base/node-status.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.ts';
+import { inFull, inLong } from '../support/long.ts';
+import { RealCluster, type RealNode } from '../support/real-cluster.ts';
+import { testWithRelease } from '../support/released-build.ts';
+import { type ProgramName, until } from './program.ts';
+import { TransferLoad } from './transfer-load.ts';
 
 /** Each release with its feature level. */
 const RELEASES = [

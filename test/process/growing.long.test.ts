@@ -5,12 +5,12 @@
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
-import { connect, type KvClient } from '../../src/client/index.js';
-import { inFull } from '../support/long.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { run, until } from './program.js';
-import { countRecords, stopAndCompare, untilInSync } from './replica-data.js';
-import { type Store, Writers } from './writers.js';
+import { connect, type KvClient } from '../../src/client/index.ts';
+import { inFull } from '../support/long.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { run, until } from './program.ts';
+import { countRecords, stopAndCompare, untilInSync } from './replica-data.ts';
+import { type Store, Writers } from './writers.ts';
 
 /** Each test program shares the machine with others. */
 const MOVE_MS_MAX = inFull(300_000, 90_000);

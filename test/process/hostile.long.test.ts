@@ -4,12 +4,12 @@
  */
 
 import t, { type Test } from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { KvClient } from '../../src/client/index.js';
-import { ownSupport } from '../../src/membership/config/feature-level.js';
-import { CONFIG_PUSH, JOIN } from '../../src/membership/rpcs.js';
-import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
-import { encodeBody } from '../../src/wire/body.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { KvClient } from '../../src/client/index.ts';
+import { ownSupport } from '../../src/membership/config/feature-level.ts';
+import { CONFIG_PUSH, JOIN } from '../../src/membership/rpcs.ts';
+import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.ts';
+import { encodeBody } from '../../src/wire/body.ts';
 import {
   ERROR,
   GET,
@@ -19,11 +19,11 @@ import {
   REPLICA_APPLY,
   REPLICA_READ,
   VALUE,
-} from '../../src/wire/message-type.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { FUZZ_SEED } from '../support/seeds.js';
-import { until } from './program.js';
-import { RawClient } from './raw-client.js';
+} from '../../src/wire/message-type.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { FUZZ_SEED } from '../support/seeds.ts';
+import { until } from './program.ts';
+import { RawClient } from './raw-client.ts';
 
 const MIB = 1024 * 1024;
 const FRAME_BYTES_MAX = 16 * MIB;

@@ -1,8 +1,8 @@
 /** A real cluster that speaks HTTP. */
 import type { Test } from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { freePorts, HOST } from './ports.js';
-import { until } from './program.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { freePorts, HOST } from './ports.ts';
+import { until } from './program.ts';
 
 /** Three nodes, and where each answers, as `http://127.0.0.1:8400`. */
 export async function formHttpCluster(

@@ -5,10 +5,10 @@ import { readdirSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { openFilesMax } from '../../src/os/open-files.js';
-import { inLong } from '../support/long.js';
-import { freePorts, HOST } from './ports.js';
-import { until } from './program.js';
+import { openFilesMax } from '../../src/os/open-files.ts';
+import { inLong } from '../support/long.ts';
+import { freePorts, HOST } from './ports.ts';
+import { until } from './program.ts';
 
 const KVD = join(import.meta.dirname, '../../cli/kvd.js');
 /** Connections that are opened at the same time. */

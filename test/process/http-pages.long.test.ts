@@ -4,11 +4,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { runTool, testWith } from '../clients/tools.js';
-import { codeBlocks, readPage } from '../docs/pages.js';
-import { projectRoot } from '../support/project-root.js';
-import { formHttpCluster } from './http-cluster.js';
-import { BOUND_MS, run } from './program.js';
+import { runTool, testWith } from '../clients/tools.ts';
+import { codeBlocks, readPage } from '../docs/pages.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { formHttpCluster } from './http-cluster.ts';
+import { BOUND_MS, run } from './program.ts';
 
 const execute = promisify(execFile);
 /** Without proxy variables, so that requests go only to the test's own nodes. */

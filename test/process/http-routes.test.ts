@@ -1,8 +1,8 @@
 /** Every route on real nodes, asked by curl: as `gateway/http/every-route.test.ts` does on the virtual network. */
 import t from 'tap';
-import { runTool, testWith } from '../clients/tools.js';
-import { EXAMPLES, routesWithoutExample } from '../gateway/http/every-route.js';
-import { formHttpCluster } from './http-cluster.js';
+import { runTool, testWith } from '../clients/tools.ts';
+import { EXAMPLES, routesWithoutExample } from '../gateway/http/every-route.ts';
+import { formHttpCluster } from './http-cluster.ts';
 
 /** Of an answer that does not end, what comes within so many seconds counts. */
 const ENDLESS_SECONDS = 1;

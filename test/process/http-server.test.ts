@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { type HttpLimits, listenHttp } from '../../src/os/node-http.js';
-import type { HttpHandler, HttpRequest, HttpResponse } from '../../src/ports/http.js';
-import type { Listener } from '../../src/ports/network.js';
-import { meetAcceptErrors } from '../support/accept-errors.js';
-import { HOST } from './ports.js';
-import { until } from './program.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { type HttpLimits, listenHttp } from '../../src/os/node-http.ts';
+import type { HttpHandler, HttpRequest, HttpResponse } from '../../src/ports/http.ts';
+import type { Listener } from '../../src/ports/network.ts';
+import { meetAcceptErrors } from '../support/accept-errors.ts';
+import { HOST } from './ports.ts';
+import { until } from './program.ts';
 
 const BODY_BYTES_MAX = 1_000_000;
 

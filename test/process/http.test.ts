@@ -1,8 +1,8 @@
 /** HTTP on real nodes, asked by curl and by fetch. */
 import t from 'tap';
-import { runTool, testWith } from '../clients/tools.js';
-import { formHttpCluster } from './http-cluster.js';
-import { until } from './program.js';
+import { runTool, testWith } from '../clients/tools.ts';
+import { formHttpCluster } from './http-cluster.ts';
+import { until } from './program.ts';
 
 testWith(t, ['curl'], 'curl and fetch on any node, while one dies and one stops', async (t) => {
   /** What it prints, and the status behind that. */

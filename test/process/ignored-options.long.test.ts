@@ -1,6 +1,6 @@
 /** A real node warns of the options that its cluster's configuration overrides. */
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
+import { RealCluster } from '../support/real-cluster.ts';
 
 t.test('a restart or a join warns of each ignored option, and names the command', async (t) => {
   const cluster = await RealCluster.empty(t);

@@ -8,10 +8,10 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { inFull } from '../support/long.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { type Program, run, startProgram } from './program.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { inFull } from '../support/long.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { type Program, run, startProgram } from './program.ts';
 
 const RECORDS_MIN = 100_000;
 /** Of them, what is imported. */

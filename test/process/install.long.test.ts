@@ -15,14 +15,14 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { brokenLinks } from '../docs/pages.js';
-import { IS_LONG } from '../support/long.js';
-import { projectRoot } from '../support/project-root.js';
-import { checkEmbedding } from './embedding.js';
-import { runLibraryPage } from './library-page.js';
-import { missingFiles, strayFiles } from './packed-files.js';
-import { freePorts, HOST } from './ports.js';
-import { startProgram } from './program.js';
+import { brokenLinks } from '../docs/pages.ts';
+import { IS_LONG } from '../support/long.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { checkEmbedding } from './embedding.ts';
+import { runLibraryPage } from './library-page.ts';
+import { missingFiles, strayFiles } from './packed-files.ts';
+import { freePorts, HOST } from './ports.ts';
+import { startProgram } from './program.ts';
 
 const ROOT = projectRoot();
 type Path = `/${string}`;

@@ -3,11 +3,11 @@ import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { shellWord } from '../../cli/text/shell-word.js';
-import { projectRoot } from '../support/project-root.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { skip } from '../support/skip.js';
-import { startProgram, until } from './program.js';
+import { shellWord } from '../../cli/text/shell-word.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { skip } from '../support/skip.ts';
+import { startProgram, until } from './program.ts';
 
 const cluster = await RealCluster.start(t, 1);
 const kv = await cluster.client();

@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
-import type { KvClient } from '../../src/client/index.js';
-import { inFull } from '../support/long.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { run, until } from './program.js';
+import type { KvClient } from '../../src/client/index.ts';
+import { inFull } from '../support/long.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { run, until } from './program.ts';
 
 const MIB = Number(process.env.LARGE_COLLECTION_MIB ?? inFull(20, 8));
 const FIELDS = MIB * 2048;

@@ -1,11 +1,11 @@
 /** Values of 1 MiB, many at a time, on real disks: each is written by three nodes, and none of them falls behind. */
 
 import t from 'tap';
-import type { KvBatchError } from '../../src/client/batch.js';
-import { encodeCommand, RespClient } from '../clients/resp-client.js';
-import { show } from '../clients/resp-reply.js';
-import { inFull } from '../support/long.js';
-import { RealCluster } from '../support/real-cluster.js';
+import type { KvBatchError } from '../../src/client/batch.ts';
+import { encodeCommand, RespClient } from '../clients/resp-client.ts';
+import { show } from '../clients/resp-reply.ts';
+import { inFull } from '../support/long.ts';
+import { RealCluster } from '../support/real-cluster.ts';
 
 const MIB = 1024 * 1024;
 const VALUES = inFull(400, 64);

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { codeBlocks, readPage } from '../docs/pages.js';
+import { codeBlocks, readPage } from '../docs/pages.ts';
 
 const CLOSE = 'await kv.close();\n';
 

@@ -1,7 +1,7 @@
 /** Ordered listings on three real nodes, through the library and kvcli. */
 import t from 'tap';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { run, until } from './program.js';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { run, until } from './program.ts';
 
 t.test('the library and kvcli list and count keys, with one node killed', async (t) => {
   const cluster = await RealCluster.start(t, 3);

@@ -4,12 +4,12 @@
  */
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import t, { type Test } from 'tap';
-import { type KvClient, KvError } from '../../src/client/index.js';
-import { inFull } from '../support/long.js';
-import { RealCluster, type RealNode } from '../support/real-cluster.js';
-import { until } from './program.js';
-import { stopAndCompare, untilInSync } from './replica-data.js';
-import { Writers } from './writers.js';
+import { type KvClient, KvError } from '../../src/client/index.ts';
+import { inFull } from '../support/long.ts';
+import { RealCluster, type RealNode } from '../support/real-cluster.ts';
+import { until } from './program.ts';
+import { stopAndCompare, untilInSync } from './replica-data.ts';
+import { Writers } from './writers.ts';
 
 /** So many that a sync, which holds back, can be watched. */
 const KEYS = Array.from({ length: inFull(6000, 3000) }, (_, i) => `key:${i}`);

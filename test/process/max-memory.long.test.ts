@@ -1,11 +1,11 @@
 /** A real node is loaded to the capacity of `--max-memory`: it refuses new keys, stays below the limit, and resumes after deletes. */
 import { Redis } from 'ioredis';
 import t from 'tap';
-import { processBytes } from '../../bench/servers/process-memory.js';
-import type { KvError } from '../../src/base/errors.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { skip } from '../support/skip.js';
-import { until } from './program.js';
+import { processBytes } from '../../bench/servers/process-memory.ts';
+import type { KvError } from '../../src/base/errors.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { skip } from '../support/skip.ts';
+import { until } from './program.ts';
 
 const LIMIT_BYTES = 128 * 1024 * 1024;
 const OPTIONS = ['--max-memory', '128MiB', '--replicas', '1', '--tombstone-grace', '15'];

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { connect } from '../../src/client/index.js';
-import { listen } from '../client/subscription-rig.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { startProgram, until } from './program.js';
+import { connect } from '../../src/client/index.ts';
+import { listen } from '../client/subscription-rig.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { startProgram, until } from './program.ts';
 
 t.test('pub/sub and scripts work with Redis clients, and continue after kill −9', async (t) => {
   const cluster = await RealCluster.start(t, 3);

@@ -8,10 +8,10 @@ import { type Job, type JobsOptions, Queue, Worker } from 'bullmq';
 import { RedisStore } from 'connect-redis';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
-import { messageOf } from '../../src/base/errors.js';
-import { splitAddress } from '../../src/ports/network.js';
-import { HOST } from './ports.js';
-import { until } from './program.js';
+import { messageOf } from '../../src/base/errors.ts';
+import { splitAddress } from '../../src/ports/network.ts';
+import { HOST } from './ports.ts';
+import { until } from './program.ts';
 
 export const QUEUE = 'jobs';
 export const SESSION_DATABASE = 1;

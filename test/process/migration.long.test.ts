@@ -5,12 +5,12 @@
 import { Queue } from 'bullmq';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
-import type { Event } from '../../cli/transfer/migration/follow/status.js';
-import { splitAddress } from '../../src/ports/network.js';
-import { type Dump, differingKeys, dump, send, startSource, wordsOf } from '../cli/migration/rig.js';
-import { testWith } from '../clients/tools.js';
-import { FaultProxy } from '../support/fault-proxy.js';
-import { RealCluster } from '../support/real-cluster.js';
+import type { Event } from '../../cli/transfer/migration/follow/status.ts';
+import { splitAddress } from '../../src/ports/network.ts';
+import { type Dump, differingKeys, dump, send, startSource, wordsOf } from '../cli/migration/rig.ts';
+import { testWith } from '../clients/tools.ts';
+import { FaultProxy } from '../support/fault-proxy.ts';
+import { RealCluster } from '../support/real-cluster.ts';
 import {
   Application,
   GROUP,
@@ -20,8 +20,8 @@ import {
   SESSION_DATABASE,
   STREAM,
   startWorker,
-} from './migrating-application.js';
-import { type Program, startProgram, until } from './program.js';
+} from './migrating-application.ts';
+import { type Program, startProgram, until } from './program.ts';
 
 /** As in a managed service. */
 const MANAGED = ['CONFIG', 'PSYNC', 'SYNC'].flatMap((command) => ['--rename-command', command, '']);

@@ -5,12 +5,12 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { inLong } from '../support/long.js';
-import { RealCluster, type RealNode } from '../support/real-cluster.js';
-import { until } from './program.js';
-import { stopAndCompare, untilInSync } from './replica-data.js';
-import { Writers } from './writers.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { inLong } from '../support/long.ts';
+import { RealCluster, type RealNode } from '../support/real-cluster.ts';
+import { until } from './program.ts';
+import { stopAndCompare, untilInSync } from './replica-data.ts';
+import { Writers } from './writers.ts';
 
 const LOAD = { writers: 4, keysEach: 50, deleteEvery: 11, pauseMs: 10 };
 /** So many that the slots move part by part. */

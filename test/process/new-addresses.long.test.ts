@@ -1,8 +1,8 @@
 /** Real nodes that all restart at other addresses form their cluster again. */
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { freeBasePort, freePorts, HOST } from './ports.js';
-import { run, startProgram, until } from './program.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { freeBasePort, freePorts, HOST } from './ports.ts';
+import { run, startProgram, until } from './program.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 

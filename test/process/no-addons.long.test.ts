@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { writeLevel } from '../support/level-store.js';
-import { projectRoot } from '../support/project-root.js';
+import { writeLevel } from '../support/level-store.ts';
+import { projectRoot } from '../support/project-root.ts';
 
 /** Starts the bundled server in a process that cannot load native modules. */
 async function startWithoutAddons(options: object): Promise<string> {

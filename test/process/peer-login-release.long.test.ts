@@ -2,10 +2,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { SECRET } from '../support/peer-login.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
-import type { ProgramName } from './program.js';
+import { SECRET } from '../support/peer-login.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { testWithRelease } from '../support/released-build.ts';
+import type { ProgramName } from './program.ts';
 
 await testWithRelease(
   t,

@@ -2,17 +2,17 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { ownSupport } from '../../src/membership/config/feature-level.js';
-import { CONFIG_PULL, JOIN } from '../../src/membership/rpcs.js';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import type { Body } from '../../src/wire/body.js';
-import { HELLO, PEER_PROOF, RING, WELCOME } from '../../src/wire/message-type.js';
-import { brief, FrameClient } from '../support/frame-client.js';
-import { challengeOf, logInAsPeer, OTHER_SECRET, proofOf, sendChallenge } from '../support/peer-login.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { freePorts, HOST } from './ports.js';
-import { run, until } from './program.js';
+import { ownSupport } from '../../src/membership/config/feature-level.ts';
+import { CONFIG_PULL, JOIN } from '../../src/membership/rpcs.ts';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { HELLO, PEER_PROOF, RING, WELCOME } from '../../src/wire/message-type.ts';
+import { brief, FrameClient } from '../support/frame-client.ts';
+import { challengeOf, logInAsPeer, OTHER_SECRET, proofOf, sendChallenge } from '../support/peer-login.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { freePorts, HOST } from './ports.ts';
+import { run, until } from './program.ts';
 
 const WELCOMED = `type ${WELCOME}?`;
 

@@ -1,10 +1,10 @@
 /** Loopback ports for tests of real servers. Tests and benchmarks share one allocator, because they run side by side. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
-import { HOST } from '../../bench/servers/free-ports.js';
-import { isPortFree } from '../../cli/dev/ports.js';
+import { HOST } from '../../bench/servers/free-ports.ts';
+import { isPortFree } from '../../cli/dev/ports.ts';
 
-export { freeAddresses, freeBasePort, freePorts, HOST } from '../../bench/servers/free-ports.js';
+export { freeAddresses, freeBasePort, freePorts, HOST } from '../../bench/servers/free-ports.ts';
 
 /** Whether the port can be listened on now. */
 export function isFree(port: number): Promise<boolean> {

@@ -1,9 +1,9 @@
 /** Three real nodes lose power together under load, and only two return. `fixtures/power-cut.ts` imitates the machines. */
 import t, { type Test } from 'tap';
-import { type KvClient, KvError } from '../../src/client/index.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { freePorts, HOST } from './ports.js';
-import { until } from './program.js';
+import { type KvClient, KvError } from '../../src/client/index.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { freePorts, HOST } from './ports.ts';
+import { until } from './program.ts';
 
 const MACHINE = { NODE_OPTIONS: `--import=${new URL('./fixtures/power-cut.js', import.meta.url)}` };
 const NAMES = ['n1', 'n2', 'n3'];

@@ -2,13 +2,13 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import t from 'tap';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { brief, FrameClient } from '../support/frame-client.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
-import { type ProgramName, run, until } from './program.js';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { brief, FrameClient } from '../support/frame-client.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { testWithRelease } from '../support/released-build.ts';
+import { type ProgramName, run, until } from './program.ts';
 
 /** Stops a node, and returns one on the same address and data that does not run yet. */
 async function replaced(cluster: RealCluster, name: string, program: ProgramName) {

@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import t from 'tap';
-import { RealCluster } from '../support/real-cluster.js';
-import { HOST } from './ports.js';
+import { RealCluster } from '../support/real-cluster.ts';
+import { HOST } from './ports.ts';
 
 const WRITE_INTERVAL_MS = 100;
 /** A count instead of a time, so that a stalled machine cannot exceed it. The linger for silent clients is 300 writes. */

@@ -2,8 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
-import { messageOf } from '../../src/base/errors.js';
-import { splitAddress } from '../../src/ports/network.js';
+import { messageOf } from '../../src/base/errors.ts';
+import { splitAddress } from '../../src/ports/network.ts';
 
 const ADD_PAUSE_MS = 100;
 /** Longer than the pause, so that each fault finds jobs in progress. */

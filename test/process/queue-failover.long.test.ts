@@ -5,10 +5,10 @@
  * @runsAlone a busy machine would exceed the clients' timeouts, and move them before the fault.
  */
 import t, { type Test } from 'tap';
-import { inFull } from '../support/long.js';
-import { RealCluster, type RealNode } from '../support/real-cluster.js';
-import { run, until } from './program.js';
-import { Ledger, startBullmq, startConsumerGroup } from './queue-applications.js';
+import { inFull } from '../support/long.ts';
+import { RealCluster, type RealNode } from '../support/real-cluster.ts';
+import { run, until } from './program.ts';
+import { Ledger, startBullmq, startConsumerGroup } from './queue-applications.ts';
 
 const JOBS_PER_STEP = 3;
 const QUEUES = [

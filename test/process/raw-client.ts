@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { Test } from 'tap';
-import { decodeBody } from '../../src/wire/body.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { ERROR } from '../../src/wire/message-type.js';
-import { FrameLog, rawFrame, type SeenFrame } from '../support/wire.js';
-import { until } from './program.js';
+import { decodeBody } from '../../src/wire/body.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { ERROR } from '../../src/wire/message-type.ts';
+import { FrameLog, rawFrame, type SeenFrame } from '../support/wire.ts';
+import { until } from './program.ts';
 
 const NO_BYTES = new Uint8Array(0);
 

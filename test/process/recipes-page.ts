@@ -1,7 +1,7 @@
 /** Turns `cli/docs/recipes.md` into modules in a user's project, with a program that uses them all. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { codeBlocks, readPage } from '../docs/pages.js';
+import { codeBlocks, readPage } from '../docs/pages.ts';
 
 const PROGRAM = `
 import { deepStrictEqual as same, ok } from 'node:assert';

@@ -1,11 +1,11 @@
 /** Redis transactions on three real nodes: under contention, beside plain writes, at a large size, and when a coordinator is killed. */
 // @runsAlone because 50 queued transactions must each meet their deadline.
 import t, { type Test } from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { encodeCommand, RespClient, type Word } from '../clients/resp-client.js';
-import { show } from '../clients/resp-reply.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { until } from './program.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { encodeCommand, RespClient, type Word } from '../clients/resp-client.ts';
+import { show } from '../clients/resp-reply.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { until } from './program.ts';
 
 const CLIENTS = 50;
 const TRANSFERS_PER_CLIENT = 10;

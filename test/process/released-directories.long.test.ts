@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
-import { RealCluster, type RealNode } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
+import { RealCluster, type RealNode } from '../support/real-cluster.ts';
+import { testWithRelease } from '../support/released-build.ts';
 
 /** With it, a release refuses a directory that has been converted. */
 const LEVEL = ['--storage', 'level'];

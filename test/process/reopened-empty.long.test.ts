@@ -4,10 +4,10 @@
  */
 import { rm } from 'node:fs/promises';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type KvClient, KvError } from '../../src/client/index.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { until } from './program.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type KvClient, KvError } from '../../src/client/index.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { until } from './program.ts';
 
 const KEYS = Array.from({ length: 500 }, (_, i) => `key:${i}`);
 const FILLER = Buffer.from(Array.from({ length: 20_000 }, byteOf(new SeededRandom(1))));

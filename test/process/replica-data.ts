@@ -1,15 +1,15 @@
-import type { RingView } from '../../src/client/index.js';
-import { SystemClock } from '../../src/os/system-clock.js';
-import type { Log } from '../../src/ports/log.js';
-import type { StorageEngine } from '../../src/ports/storage-engine.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { buildRing, type Ring } from '../../src/ring/ring.js';
-import { openEngine } from '../../src/server/open-engine.js';
-import { hintRange, keyOfEngineKey, slotOfEngineKey, slotRange } from '../../src/storage/keyspace.js';
-import { checkRecord, isTombstone } from '../../src/version/record.js';
-import { IS_FULL } from '../support/long.js';
-import type { RealCluster } from '../support/real-cluster.js';
-import { until } from './program.js';
+import type { RingView } from '../../src/client/index.ts';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import type { Log } from '../../src/ports/log.ts';
+import type { StorageEngine } from '../../src/ports/storage-engine.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { buildRing, type Ring } from '../../src/ring/ring.ts';
+import { openEngine } from '../../src/server/open-engine.ts';
+import { hintRange, keyOfEngineKey, slotOfEngineKey, slotRange } from '../../src/storage/keyspace.ts';
+import { checkRecord, isTombstone } from '../../src/version/record.ts';
+import { IS_FULL } from '../support/long.ts';
+import type { RealCluster } from '../support/real-cluster.ts';
+import { until } from './program.ts';
 
 const CHUNK = 1000;
 const DIFFERENCES_SHOWN = 10;

@@ -2,13 +2,13 @@
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { BackupWriter } from '../../cli/backup/writer.js';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { packRecords } from '../../src/wire/backup-records.js';
-import { mapField } from '../../src/wire/body.js';
-import { numbered, record } from '../cli/restore/rig.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { run, startProgram, until } from './program.js';
+import { BackupWriter } from '../../cli/backup/writer.ts';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { packRecords } from '../../src/wire/backup-records.ts';
+import { mapField } from '../../src/wire/body.ts';
+import { numbered, record } from '../cli/restore/rig.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { run, startProgram, until } from './program.ts';
 
 const BLOCKS = 500;
 const BLOCK_KEYS = 20;

@@ -2,9 +2,9 @@
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { connect, KvError } from '../../src/client/index.js';
-import { PATIENT, RealCluster, type RealNode } from '../support/real-cluster.js';
-import { Program, until } from './program.js';
+import { connect, KvError } from '../../src/client/index.ts';
+import { PATIENT, RealCluster, type RealNode } from '../support/real-cluster.ts';
+import { Program, until } from './program.ts';
 
 const ALWAYS = ['--fsync', 'always'];
 

@@ -5,11 +5,11 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { inFull } from '../support/long.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { stopAndCompare, untilInSync } from './replica-data.js';
-import { Writers } from './writers.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { inFull } from '../support/long.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { stopAndCompare, untilInSync } from './replica-data.ts';
+import { Writers } from './writers.ts';
 
 const NODES = inFull(5, 4);
 const KILLS = Number(process.env.QUORAL_KILLS ?? inFull(2 * NODES, 2));

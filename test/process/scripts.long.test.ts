@@ -1,10 +1,10 @@
 /** Scripts on real nodes: a hot key, a flood of endless loops, and the HTTP routes. */
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import { encodeCommand, RespClient } from '../clients/resp-client.js';
-import { show } from '../clients/resp-reply.js';
-import { formHttpCluster } from './http-cluster.js';
-import { until } from './program.js';
+import { encodeCommand, RespClient } from '../clients/resp-client.ts';
+import { show } from '../clients/resp-reply.ts';
+import { formHttpCluster } from './http-cluster.ts';
+import { until } from './program.ts';
 
 const LIMITER = `local n = redis.call('incr', KEYS[1])
   if n == 1 then redis.call('pexpire', KEYS[1], ARGV[1]) end

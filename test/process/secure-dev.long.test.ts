@@ -4,9 +4,9 @@ import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { connect } from '../../src/client/index.js';
-import { freeBasePort, freePorts, HOST } from './ports.js';
-import { type Program, run, startProgram, until } from './program.js';
+import { connect } from '../../src/client/index.ts';
+import { freeBasePort, freePorts, HOST } from './ports.ts';
+import { type Program, run, startProgram, until } from './program.ts';
 
 const BENCH = join(import.meta.dirname, '../../bench/main.js') as `/${string}`;
 const PATIENT = { timeoutMs: 10_000, connectTimeoutMs: 10_000 };

@@ -2,12 +2,12 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { makeTrialCertificates } from '../../cli/tls/certificates.js';
-import { type ConnectOptions, connect } from '../../src/client/index.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { HOST } from './ports.js';
-import { run, until } from './program.js';
-import { Writers } from './writers.js';
+import { makeTrialCertificates } from '../../cli/tls/certificates.ts';
+import { type ConnectOptions, connect } from '../../src/client/index.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { HOST } from './ports.ts';
+import { run, until } from './program.ts';
+import { Writers } from './writers.ts';
 
 t.test('a cluster is secured and its credentials are rotated, and no request fails', async (t) => {
   const cluster = await RealCluster.start(t, 3);

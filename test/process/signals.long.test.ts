@@ -1,13 +1,13 @@
 /** A node that stops for a while without ending: SIGSTOP is what a suspended machine looks like to the others. */
 import t from 'tap';
-import { connect, type Member } from '../../src/client/index.js';
-import { GET, VALUE } from '../../src/wire/message-type.js';
-import { inFull } from '../support/long.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { BOUND_MS, until } from './program.js';
-import { RawClient } from './raw-client.js';
-import { stopAndCompare, untilInSync } from './replica-data.js';
-import { Writers } from './writers.js';
+import { connect, type Member } from '../../src/client/index.ts';
+import { GET, VALUE } from '../../src/wire/message-type.ts';
+import { inFull } from '../support/long.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { BOUND_MS, until } from './program.ts';
+import { RawClient } from './raw-client.ts';
+import { stopAndCompare, untilInSync } from './replica-data.ts';
+import { Writers } from './writers.ts';
 
 const NODES = inFull(5, 3);
 /** Except in the full form, the pause ends when the others have given the node up. */

@@ -2,9 +2,9 @@
 import { cp } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { RealCluster, type RealNode } from '../support/real-cluster.js';
-import { freePorts, HOST } from './ports.js';
-import { startProgram } from './program.js';
+import { RealCluster, type RealNode } from '../support/real-cluster.ts';
+import { freePorts, HOST } from './ports.ts';
+import { startProgram } from './program.ts';
 
 /** Longer than every dial timeout. */
 const SLOW_MS = 4000;

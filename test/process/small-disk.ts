@@ -7,7 +7,7 @@ import { appendFile, mkdtemp, rm, rmdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import type { RealNode } from '../support/real-cluster.js';
+import type { RealNode } from '../support/real-cluster.ts';
 
 const MIB = 1024 * 1024;
 const DISK_BYTES = 192 * MIB;

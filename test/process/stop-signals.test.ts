@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { freePorts, HOST, isFree } from './ports.js';
-import { until } from './program.js';
+import { freePorts, HOST, isFree } from './ports.ts';
+import { until } from './program.ts';
 
 const KVD = join(import.meta.dirname, '../../cli/kvd.js');
 

@@ -8,11 +8,11 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { inFull } from '../support/long.js';
-import { skip } from '../support/skip.js';
-import { crashEngine } from './fixtures/crash-engine.js';
-import { crashCounter, crashKey } from './fixtures/storage-crash-data.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { inFull } from '../support/long.ts';
+import { skip } from '../support/skip.ts';
+import { crashEngine } from './fixtures/crash-engine.ts';
+import { crashCounter, crashKey } from './fixtures/storage-crash-data.ts';
 
 const ROUNDS = Number(process.env.ROUNDS ?? inFull(20, 6));
 const writer = join(import.meta.dirname, 'fixtures/storage-writer.js');

@@ -4,10 +4,10 @@
 import { readdir } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { KvClient } from '../../src/client/index.js';
-import { rewriteAsLevel } from '../support/level-store.js';
-import { RealCluster } from '../support/real-cluster.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { KvClient } from '../../src/client/index.ts';
+import { rewriteAsLevel } from '../support/level-store.ts';
+import { RealCluster } from '../support/real-cluster.ts';
 
 const KEYS = 16_000;
 const LIVES_MAX = 40;

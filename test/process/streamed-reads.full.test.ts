@@ -1,11 +1,11 @@
 /** The peak memory of real nodes that stream a million members. */
 import { connect } from 'node:net';
 import t from 'tap';
-import { processMib } from '../../bench/servers/process-memory.js';
-import { encodePart } from '../../src/collections/parts.js';
-import { scoreKey } from '../../src/collections/score-key.js';
-import { splitAddress } from '../../src/ports/network.js';
-import { RealCluster } from '../support/real-cluster.js';
+import { processMib } from '../../bench/servers/process-memory.ts';
+import { encodePart } from '../../src/collections/parts.ts';
+import { scoreKey } from '../../src/collections/score-key.ts';
+import { splitAddress } from '../../src/ports/network.ts';
+import { RealCluster } from '../support/real-cluster.ts';
 
 const SIZE = 1_000_000;
 const PART_SIZE = 10_000;

@@ -4,12 +4,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { prepareSecureFiles } from '../../cli/dev/secure-files.js';
-import { startNode } from '../../cli/embed.js';
-import { shellWord } from '../../cli/text/shell-word.js';
-import { closedWith, scratchDirectory } from '../support/embedded.js';
-import { projectRoot } from '../support/project-root.js';
-import { skip } from '../support/skip.js';
+import { prepareSecureFiles } from '../../cli/dev/secure-files.ts';
+import { startNode } from '../../cli/embed.ts';
+import { shellWord } from '../../cli/text/shell-word.ts';
+import { closedWith, scratchDirectory } from '../support/embedded.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { skip } from '../support/skip.ts';
 
 /** A window title, a colour, a one-character CSI, a backspace and a bidirectional override. */
 const CONTROLS = ['\x1b]0;title\x07', '\x1b[35m', '\x9b2J', '\b', '\u202e'];

@@ -1,12 +1,12 @@
 /** A running cluster of the last release switches to TLS with two rolling restarts, and loses no request. */
 import { join } from 'node:path';
 import t from 'tap';
-import { connect } from '../../src/client/index.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
-import { newAuthority, tlsFlags, writePem } from '../support/tls.js';
-import { run } from './program.js';
-import { Writers } from './writers.js';
+import { connect } from '../../src/client/index.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { testWithRelease } from '../support/released-build.ts';
+import { newAuthority, tlsFlags, writePem } from '../support/tls.ts';
+import { run } from './program.ts';
+import { Writers } from './writers.ts';
 
 await testWithRelease(
   t,

@@ -1,11 +1,11 @@
 /** Transfers between a few accounts by Redis clients on every node, as MULTI and as scripts, while the nodes restart. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
-import { messageOf } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { encodeCommand, RespClient } from '../clients/resp-client.js';
-import { show } from '../clients/resp-reply.js';
-import { until } from './program.js';
+import { messageOf } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { encodeCommand, RespClient } from '../clients/resp-client.ts';
+import { show } from '../clients/resp-reply.ts';
+import { until } from './program.ts';
 
 const ACCOUNTS = ['account:0', 'account:1', 'account:2'];
 /** Per client and stage. */

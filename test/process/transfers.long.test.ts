@@ -1,8 +1,8 @@
 /** Fifty clients of the library transfer between ten accounts on real nodes, with the default options. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { KvClient } from '../../src/client/index.js';
-import { RealCluster } from '../support/real-cluster.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { KvClient } from '../../src/client/index.ts';
+import { RealCluster } from '../support/real-cluster.ts';
 
 const CLIENTS = 50;
 const ACCOUNTS = Array.from({ length: 10 }, (_, i) => `account:${i}`);

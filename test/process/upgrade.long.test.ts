@@ -2,19 +2,19 @@
 
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { SOFTWARE } from '../../src/base/software.js';
-import { versionOf } from '../../src/gateway/redis/redis-version.js';
-import { FEATURE_LEVEL_MAX, FLOOR_LEVEL } from '../../src/membership/config/feature-level.js';
-import { IS_LONG, inLong } from '../support/long.js';
-import { projectRoot } from '../support/project-root.js';
-import { type Launch, ProxiedCluster } from '../support/proxied-cluster.js';
-import { RealCluster } from '../support/real-cluster.js';
-import { testWithRelease } from '../support/released-build.js';
-import { CounterLoad } from './counter-load.js';
-import { type ProgramName, run, until } from './program.js';
-import { stopAndCompare, untilInSync } from './replica-data.js';
-import { TransferLoad } from './transfer-load.js';
-import { Writers } from './writers.js';
+import { SOFTWARE } from '../../src/base/software.ts';
+import { versionOf } from '../../src/gateway/redis/redis-version.ts';
+import { FEATURE_LEVEL_MAX, FLOOR_LEVEL } from '../../src/membership/config/feature-level.ts';
+import { IS_LONG, inLong } from '../support/long.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { type Launch, ProxiedCluster } from '../support/proxied-cluster.ts';
+import { RealCluster } from '../support/real-cluster.ts';
+import { testWithRelease } from '../support/released-build.ts';
+import { CounterLoad } from './counter-load.ts';
+import { type ProgramName, run, until } from './program.ts';
+import { stopAndCompare, untilInSync } from './replica-data.ts';
+import { TransferLoad } from './transfer-load.ts';
+import { Writers } from './writers.ts';
 
 const NAMES = ['n1', 'n2', 'n3'];
 const CURRENT: Launch = { program: 'kvd', options: [] };

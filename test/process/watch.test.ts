@@ -1,9 +1,9 @@
 /** Three real nodes, of which the one that serves the watchers is killed with kill −9. */
 import t from 'tap';
-import { connect } from '../../src/client/index.js';
-import { Follower } from '../client/watch-rig.js';
-import { PATIENT, RealCluster } from '../support/real-cluster.js';
-import { startProgram, until } from './program.js';
+import { connect } from '../../src/client/index.ts';
+import { Follower } from '../client/watch-rig.ts';
+import { PATIENT, RealCluster } from '../support/real-cluster.ts';
+import { startProgram, until } from './program.ts';
 
 t.test('the library and kvcli continue their watches on another node', async (t) => {
   const cluster = await RealCluster.start(t, 3);

@@ -4,8 +4,8 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { KvClient } from '../../src/client/index.js';
-import { until } from './program.js';
+import type { KvClient } from '../../src/client/index.ts';
+import { until } from './program.ts';
 
 /** Null deletes the key. */
 type Write = readonly [key: string, value: string | null];

@@ -3,8 +3,8 @@
  * wrote. A write that may have happened leaves two values possible until a read decides.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { KvError } from '../../src/client/index.js';
-import { until } from './program.js';
+import type { KvError } from '../../src/client/index.ts';
+import { until } from './program.ts';
 
 /** What is written to and read: the library, or a client of another protocol. */
 export interface Store {

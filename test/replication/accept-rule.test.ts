@@ -3,7 +3,7 @@ import {
   type AcceptFacts,
   type AcceptVerdict,
   decideAccept,
-} from '../../src/replication/replica/accept-rule.js';
+} from '../../src/replication/replica/accept-rule.ts';
 
 /** A coordinator's write of a newer version to a healthy replica. */
 const USUAL: AcceptFacts = {

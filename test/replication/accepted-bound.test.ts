@@ -1,5 +1,5 @@
 import t from 'tap';
-import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
+import { AcceptedBound } from '../../src/replication/replica/accepted-bound.ts';
 
 const TEN_SECONDS = 10_000 * 4096;
 

@@ -1,12 +1,12 @@
 /** Queueing and backpressure of atomic operations. */
 
 import t from 'tap';
-import type { AtomicBatch } from '../../src/replication/atomic/batch.js';
-import { AtomicQueues } from '../../src/replication/atomic/queues.js';
-import { KeyRef } from '../../src/ring/key-ref.js';
-import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
-import { WorkBudget } from '../../src/scheduling/work-budget.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import type { AtomicBatch } from '../../src/replication/atomic/batch.ts';
+import { AtomicQueues } from '../../src/replication/atomic/queues.ts';
+import { KeyRef } from '../../src/ring/key-ref.ts';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.ts';
+import { WorkBudget } from '../../src/scheduling/work-budget.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 function keyOf(name: string): KeyRef {
   const key = new KeyRef();

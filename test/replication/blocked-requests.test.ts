@@ -1,14 +1,14 @@
 /** A request that has waited for a transaction starts again as the same request. */
 
 import t from 'tap';
-import { wholeOf } from '../../src/base/bytes.js';
-import type { AtomicOperation } from '../../src/replication/atomic/operation.js';
-import { BlockedRequests } from '../../src/replication/coordinator/blocked-requests.js';
-import type { Responder } from '../../src/replication/peer.js';
-import { KeyRef } from '../../src/ring/key-ref.js';
-import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { wholeOf } from '../../src/base/bytes.ts';
+import type { AtomicOperation } from '../../src/replication/atomic/operation.ts';
+import { BlockedRequests } from '../../src/replication/coordinator/blocked-requests.ts';
+import type { Responder } from '../../src/replication/peer.ts';
+import { KeyRef } from '../../src/ring/key-ref.ts';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const PATIENT = NODE_TERMS.with({ timeout: 'patient' });
 

@@ -1,10 +1,10 @@
 /** How many cache misses are loaded at once. */
 import t from 'tap';
-import { latin1 } from '../../src/base/bytes.js';
-import { ColdReads } from '../../src/replication/replica/cold-reads.js';
-import { COLD } from '../../src/storage/records/record-store.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { keyRef, replicaRig } from './replica-rig.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { ColdReads } from '../../src/replication/replica/cold-reads.ts';
+import { COLD } from '../../src/storage/records/record-store.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { keyRef, replicaRig } from './replica-rig.ts';
 
 /** A key is its record's size in KiB. */
 function rig() {

@@ -1,8 +1,8 @@
 /** Detection of contended keys, which are forwarded to their first live replica. */
 import t from 'tap';
-import { ContendedKeys } from '../../src/replication/coordinator/contended-keys.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { keyRef } from './replica-rig.js';
+import { ContendedKeys } from '../../src/replication/coordinator/contended-keys.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { keyRef } from './replica-rig.ts';
 
 t.test('a key is contended for ten seconds after repeated conflicts', async (t) => {
   const clock = new VirtualClock();

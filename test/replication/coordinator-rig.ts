@@ -1,24 +1,24 @@
 /** A coordinator over scripted replicas. */
 
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
-import { FlushFences } from '../../src/replication/coordinator/flush-fences.js';
-import { Coordinator } from '../../src/replication/coordinator.js';
-import type { Hints } from '../../src/replication/hints/hints.js';
-import type { PageLoader } from '../../src/replication/pages/page-loader.js';
-import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
-import type { HeldVersions } from '../../src/replication/replica/held-versions.js';
-import type { Replica } from '../../src/replication/replica/replica.js';
-import { ReplyTimes } from '../../src/replication/reply-times.js';
-import { RoundTrips } from '../../src/replication/round-trips.js';
-import { MemoryBudget } from '../../src/scheduling/memory/budget.js';
-import { WorkBudget } from '../../src/scheduling/work-budget.js';
-import { HybridClock } from '../../src/version/hybrid-clock.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { Flusher, Outbox } from '../../src/wire/outbox.js';
-import { RecordedLog } from '../storage/fixtures/recorded-log.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { FrameLog, RecordingConnection, type SeenFrame } from '../support/wire.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.ts';
+import { FlushFences } from '../../src/replication/coordinator/flush-fences.ts';
+import { Coordinator } from '../../src/replication/coordinator.ts';
+import type { Hints } from '../../src/replication/hints/hints.ts';
+import type { PageLoader } from '../../src/replication/pages/page-loader.ts';
+import type { Placement, ReplicaPeer } from '../../src/replication/peer.ts';
+import type { HeldVersions } from '../../src/replication/replica/held-versions.ts';
+import type { Replica } from '../../src/replication/replica/replica.ts';
+import { ReplyTimes } from '../../src/replication/reply-times.ts';
+import { RoundTrips } from '../../src/replication/round-trips.ts';
+import { MemoryBudget } from '../../src/scheduling/memory/budget.ts';
+import { WorkBudget } from '../../src/scheduling/work-budget.ts';
+import { HybridClock } from '../../src/version/hybrid-clock.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { Flusher, Outbox } from '../../src/wire/outbox.ts';
+import { RecordedLog } from '../storage/fixtures/recorded-log.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { FrameLog, RecordingConnection, type SeenFrame } from '../support/wire.ts';
 
 export type Peer = { -readonly [Field in keyof ReplicaPeer]: ReplicaPeer[Field] };
 

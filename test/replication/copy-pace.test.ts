@@ -1,6 +1,6 @@
 import t from 'tap';
-import { CopyPace } from '../../src/replication/moving/copy-pace.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { CopyPace } from '../../src/replication/moving/copy-pace.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 /** Copies slots of so many bytes, one in every 100 ms. */
 function copy(clock: VirtualClock, pace: CopyPace, slots: number, bytes: number): void {

@@ -1,13 +1,13 @@
 /** When a corrupt record is fetched from the other replicas, and what is put in its place. */
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import type { Coordinator } from '../../src/replication/coordinator.js';
-import { CorruptRecovery } from '../../src/replication/recovery/corrupt-recovery.js';
-import type { Replica } from '../../src/replication/replica/replica.js';
-import type { KeyRef } from '../../src/ring/key-ref.js';
-import { RecordedLog } from '../storage/fixtures/recorded-log.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { keyRef } from './replica-rig.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import type { Coordinator } from '../../src/replication/coordinator.ts';
+import { CorruptRecovery } from '../../src/replication/recovery/corrupt-recovery.ts';
+import type { Replica } from '../../src/replication/replica/replica.ts';
+import type { KeyRef } from '../../src/ring/key-ref.ts';
+import { RecordedLog } from '../storage/fixtures/recorded-log.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { keyRef } from './replica-rig.ts';
 
 /** Above all that the damaged record can have been. */
 const BOUND = 7;

@@ -1,7 +1,7 @@
 /** A definite error means that a write has no effect, on a virtual cluster. */
 import t from 'tap';
-import { slotOfEngineKey } from '../../src/storage/keyspace.js';
-import { Cluster } from '../support/cluster.js';
+import { slotOfEngineKey } from '../../src/storage/keyspace.ts';
+import { Cluster } from '../support/cluster.ts';
 
 const STEP_MS = 0.2;
 const HUNG_MS = 20_000;

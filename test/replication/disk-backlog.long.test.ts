@@ -1,8 +1,8 @@
 /** The other replicas keep the cluster going while one disk hangs, so nothing but that replica can bound what waits for the disk. */
 import t from 'tap';
-import { HintCredit } from '../../src/replication/hints/hint-credit.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { HintCredit } from '../../src/replication/hints/hint-credit.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 const BACKLOG = { bytes: 20_000, waitMs: 200 };
 const HANG_MS = 60_000;

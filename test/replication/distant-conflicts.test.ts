@@ -1,12 +1,12 @@
 /** Conflicts that distance or a move would drag out until the deadline, tested against scripted replicas. */
 
 import t from 'tap';
-import { Reply } from '../../src/replication/reply.js';
-import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
-import { REPLICA_APPLY, REPLICA_PROMISE } from '../../src/wire/message-type.js';
-import type { SeenFrame } from '../support/wire.js';
-import { coordinating } from './coordinator-rig.js';
-import { keyRef } from './replica-rig.js';
+import { Reply } from '../../src/replication/reply.ts';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.ts';
+import { REPLICA_APPLY, REPLICA_PROMISE } from '../../src/wire/message-type.ts';
+import type { SeenFrame } from '../support/wire.ts';
+import { coordinating } from './coordinator-rig.ts';
+import { keyRef } from './replica-rig.ts';
 
 const ROUND_TRIP_MS = 300;
 const reply = new Reply();

@@ -1,9 +1,9 @@
 /** When an atomic operation may skip the prepare round. */
 import t from 'tap';
-import { FastPath, type FastPathBase } from '../../src/replication/atomic/fast-path.js';
-import { CHAIN_LENGTH, chainNode, numberedNode, type Version } from '../../src/version/version.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { keyRef } from './replica-rig.js';
+import { FastPath, type FastPathBase } from '../../src/replication/atomic/fast-path.ts';
+import { CHAIN_LENGTH, chainNode, numberedNode, type Version } from '../../src/version/version.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { keyRef } from './replica-rig.ts';
 
 const EPOCH = 3;
 const KEY = keyRef('k');

@@ -1,24 +1,24 @@
 /** Credit, and what becomes of single hints: the pieces of hinted handoff without a cluster. */
 import t from 'tap';
-import { type ErrorCode, KvError } from '../../src/base/errors.js';
-import { CREDIT_MS, CREDIT_TOTAL, HintCredit } from '../../src/replication/hints/hint-credit.js';
-import { HINT_DONE, HINT_KEPT, HintReceiver } from '../../src/replication/hints/hint-receiver.js';
-import { HINT, HINT_RECORDS_MAX, HINTS_OFFER } from '../../src/replication/hints/rpcs.js';
-import type { Replica } from '../../src/replication/replica/replica.js';
-import type { ReplicaClient } from '../../src/replication/replica/replica-client.js';
-import { Reply } from '../../src/replication/reply.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import type { KeyRef } from '../../src/ring/key-ref.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { Scheduler } from '../../src/scheduling/scheduler.js';
-import { engineKey } from '../../src/storage/keyspace.js';
-import { HybridClock } from '../../src/version/hybrid-clock.js';
-import { encodeRecord } from '../../src/version/record.js';
-import type { RecordRef } from '../../src/version/record-ref.js';
-import { packTime } from '../../src/version/version.js';
-import type { Body } from '../../src/wire/body.js';
-import { serveRpc } from '../support/peer-rpcs.js';
-import { VIRTUAL_START_MS, VirtualClock } from '../support/virtual-clock.js';
+import { type ErrorCode, KvError } from '../../src/base/errors.ts';
+import { CREDIT_MS, CREDIT_TOTAL, HintCredit } from '../../src/replication/hints/hint-credit.ts';
+import { HINT_DONE, HINT_KEPT, HintReceiver } from '../../src/replication/hints/hint-receiver.ts';
+import { HINT, HINT_RECORDS_MAX, HINTS_OFFER } from '../../src/replication/hints/rpcs.ts';
+import type { Replica } from '../../src/replication/replica/replica.ts';
+import type { ReplicaClient } from '../../src/replication/replica/replica-client.ts';
+import { Reply } from '../../src/replication/reply.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import type { KeyRef } from '../../src/ring/key-ref.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { Scheduler } from '../../src/scheduling/scheduler.ts';
+import { engineKey } from '../../src/storage/keyspace.ts';
+import { HybridClock } from '../../src/version/hybrid-clock.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import type { RecordRef } from '../../src/version/record-ref.ts';
+import { packTime } from '../../src/version/version.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { serveRpc } from '../support/peer-rpcs.ts';
+import { VIRTUAL_START_MS, VirtualClock } from '../support/virtual-clock.ts';
 
 const hasher = await loadKeyHasher();
 

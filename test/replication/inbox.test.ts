@@ -1,9 +1,9 @@
 /** Writes and prepare requests that wait for their key's record while the files are cold. */
 import t from 'tap';
-import { encodeRecord } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { NO_VERSION } from '../../src/version/version.js';
-import { keyRef, replicaRig, WordsClient } from './replica-rig.js';
+import { encodeRecord } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
+import { keyRef, replicaRig, WordsClient } from './replica-rig.ts';
 
 const KEY = keyRef('k');
 

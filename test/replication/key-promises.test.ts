@@ -1,21 +1,21 @@
 /** How promises to proposers affect what a replica accepts and replies. */
 
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { FULL_VOTE_LEVEL } from '../../src/membership/config/feature-level.js';
-import { EMPTY_PLACEMENT } from '../../src/node/placement.js';
-import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
-import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.js';
-import { ReplicaClient } from '../../src/replication/replica/replica-client.js';
-import type { Reply } from '../../src/replication/reply.js';
-import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
-import type { KeyRef } from '../../src/ring/key-ref.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { testStorage } from '../storage/fixtures/test-storage.js';
-import { SAME_HASH } from '../support/colliding-keys.js';
-import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from './replica-rig.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { FULL_VOTE_LEVEL } from '../../src/membership/config/feature-level.ts';
+import { EMPTY_PLACEMENT } from '../../src/node/placement.ts';
+import type { Placement, ReplicaPeer } from '../../src/replication/peer.ts';
+import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.ts';
+import { ReplicaClient } from '../../src/replication/replica/replica-client.ts';
+import type { Reply } from '../../src/replication/reply.ts';
+import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.ts';
+import type { KeyRef } from '../../src/ring/key-ref.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { testStorage } from '../storage/fixtures/test-storage.ts';
+import { SAME_HASH } from '../support/colliding-keys.ts';
+import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from './replica-rig.ts';
 
 function record(time: number, value: string, hashLo = HASH_LO): RecordRef {
   const bytes = new TextEncoder().encode(value);

@@ -1,9 +1,9 @@
 /** When a member counts as lagging: as a table of intervals, and on a virtual cluster. */
 import t from 'tap';
-import { Lag } from '../../src/replication/lag.js';
-import { SLOWNESS } from '../simulation/slow/slowness.js';
-import { addressOf, Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
+import { Lag } from '../../src/replication/lag.ts';
+import { SLOWNESS } from '../simulation/slow/slowness.ts';
+import { addressOf, Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
 
 const INTERVAL_MS = 500;
 

@@ -1,7 +1,7 @@
 /** The delay before a read is hedged. */
 import t from 'tap';
-import { hedgeDelayMs, observeLatency } from '../../src/replication/coordinator/latency.js';
-import type { ReplicaPeer } from '../../src/replication/peer.js';
+import { hedgeDelayMs, observeLatency } from '../../src/replication/coordinator/latency.ts';
+import type { ReplicaPeer } from '../../src/replication/peer.ts';
 
 function peer(latencyMs: number): ReplicaPeer {
   return { name: 'b', address: 'b:1', isSelf: false, isLive: true, latencyMs, roundTripMs: 0 } as ReplicaPeer;

@@ -3,7 +3,7 @@
  * and finishes them in a later turn. Times are in milliseconds.
  */
 import t from 'tap';
-import { LoadLimit } from '../../src/replication/coordinator/admission/load-limit.js';
+import { LoadLimit } from '../../src/replication/coordinator/admission/load-limit.ts';
 
 const BUDGET = 2000;
 const BEGIN = 0.02;

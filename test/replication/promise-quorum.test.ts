@@ -6,8 +6,8 @@ import {
   REJECTED,
   WAIT,
   WRITE_BACK,
-} from '../../src/replication/atomic/promise-quorum.js';
-import { NO_VERSION, type Version } from '../../src/version/version.js';
+} from '../../src/replication/atomic/promise-quorum.ts';
+import { NO_VERSION, type Version } from '../../src/version/version.ts';
 
 const OLD: Version = { time: 10, node: 2 };
 const NEW: Version = { time: 20, node: 4 };

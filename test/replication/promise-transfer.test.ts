@@ -1,14 +1,14 @@
 /** The transfer of outstanding promises from previous owners to new ones. */
 import t from 'tap';
-import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
-import type { KeyPromises, TransferredPromise } from '../../src/replication/replica/acceptor/key-promises.js';
+import { BARRIER } from '../../src/replication/recovery/recovery-reports.ts';
+import type { KeyPromises, TransferredPromise } from '../../src/replication/replica/acceptor/key-promises.ts';
 import {
   promisesBySlot,
   promisesToTransfer,
-} from '../../src/replication/replica/acceptor/promise-transfer.js';
-import type { Slot } from '../../src/ring/slot.js';
-import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
-import { readResult } from '../../src/wire/peer-rpc.js';
+} from '../../src/replication/replica/acceptor/promise-transfer.ts';
+import type { Slot } from '../../src/ring/slot.ts';
+import { type Body, decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { readResult } from '../../src/wire/peer-rpc.ts';
 
 const [SLOT, OTHER_SLOT] = [5 as Slot, 6 as Slot];
 

@@ -1,14 +1,14 @@
 /** The messages that a proposer sends, tested against scripted replicas. */
 
 import t from 'tap';
-import { readU64, viewOf } from '../../src/base/bytes.js';
-import type { KeyState } from '../../src/ops/key-view.js';
-import { Reply } from '../../src/replication/reply.js';
-import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { REPLICA_APPLY, REPLICA_PROMISE } from '../../src/wire/message-type.js';
-import { type CoordinatorRig, coordinating } from './coordinator-rig.js';
-import { keyRef } from './replica-rig.js';
+import { readU64, viewOf } from '../../src/base/bytes.ts';
+import type { KeyState } from '../../src/ops/key-view.ts';
+import { Reply } from '../../src/replication/reply.ts';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { REPLICA_APPLY, REPLICA_PROMISE } from '../../src/wire/message-type.ts';
+import { type CoordinatorRig, coordinating } from './coordinator-rig.ts';
+import { keyRef } from './replica-rig.ts';
 
 const reply = new Reply();
 /** In a REPLICA_PROMISE. */

@@ -7,7 +7,7 @@ import {
   ReadQuorum,
   WAIT,
   WRITE_BACK,
-} from '../../src/replication/coordinator/read-quorum.js';
+} from '../../src/replication/coordinator/read-quorum.ts';
 
 const NAMES = { [WAIT]: 'WAIT', [RESPOND]: 'ANSWER', [FETCH]: 'FETCH', [WRITE_BACK]: 'SETTLE' };
 

@@ -1,15 +1,15 @@
 /** Which nodes a recovery read asks, and what a failed read reports, tested against scripted replicas. */
 
 import t from 'tap';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
-import type { Responder } from '../../src/replication/peer.js';
-import { Reply } from '../../src/replication/reply.js';
-import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { decodeRecord } from '../support/decoded-record.js';
-import { coordinating, type Peer } from './coordinator-rig.js';
-import { HASH_LO, keyRef } from './replica-rig.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.ts';
+import type { Responder } from '../../src/replication/peer.ts';
+import { Reply } from '../../src/replication/reply.ts';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { decodeRecord } from '../support/decoded-record.ts';
+import { coordinating, type Peer } from './coordinator-rig.ts';
+import { HASH_LO, keyRef } from './replica-rig.ts';
 
 const reply = new Reply();
 

@@ -2,26 +2,26 @@
 
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { wholeOf } from '../../src/base/bytes.js';
-import { definite } from '../../src/base/errors.js';
-import { encodeValue } from '../../src/collections/collection.js';
-import { foundIn, requireString } from '../../src/ops/key-view.js';
-import { AtomicBatch, VoidRun } from '../../src/replication/atomic/batch.js';
-import type { AtomicOperation } from '../../src/replication/atomic/operation.js';
+import { wholeOf } from '../../src/base/bytes.ts';
+import { definite } from '../../src/base/errors.ts';
+import { encodeValue } from '../../src/collections/collection.ts';
+import { foundIn, requireString } from '../../src/ops/key-view.ts';
+import { AtomicBatch, VoidRun } from '../../src/replication/atomic/batch.ts';
+import type { AtomicOperation } from '../../src/replication/atomic/operation.ts';
 import {
   decodeReceipts,
   encodeReceipts,
   RECEIPTS_BYTES_MAX,
-} from '../../src/replication/atomic/receipts/receipt-codec.js';
-import { ReceiptTable } from '../../src/replication/atomic/receipts/receipt-table.js';
-import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
-import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
-import { Ticket, WorkBudget } from '../../src/scheduling/work-budget.js';
-import { receiptsStart, valueStart } from '../../src/version/record.js';
-import { NO_VERSION } from '../../src/version/version.js';
-import type { RequestId } from '../../src/wire/request-id.js';
-import { fc } from '../support/fast-check.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+} from '../../src/replication/atomic/receipts/receipt-codec.ts';
+import { ReceiptTable } from '../../src/replication/atomic/receipts/receipt-table.ts';
+import { OwnRecord } from '../../src/replication/coordinator/own-record.ts';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.ts';
+import { Ticket, WorkBudget } from '../../src/scheduling/work-budget.ts';
+import { receiptsStart, valueStart } from '../../src/version/record.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
+import type { RequestId } from '../../src/wire/request-id.ts';
+import { fc } from '../support/fast-check.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const TEXT = {
   encode: (text: string) => new TextEncoder().encode(text),

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { KeyEntry, RecentKeys } from '../../src/replication/recent-keys.js';
-import { fc } from '../support/fast-check.js';
+import { KeyEntry, RecentKeys } from '../../src/replication/recent-keys.ts';
+import { fc } from '../support/fast-check.ts';
 
 t.test('behaves like a map in the order of last use, also where hashes share their lower half', async (t) => {
   const action = fc.tuple(fc.boolean(), fc.nat(3), fc.constantFrom(0, 1, 64, 65, 0x80000000, 0xffffffff));

@@ -1,10 +1,10 @@
 /** Which versions a replica remembers, and when it is unsure. */
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { RecentRepairs } from '../../src/replication/replica/recent-repairs.js';
-import { type Slot, slotStart } from '../../src/ring/slot.js';
-import { fc } from '../support/fast-check.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { RecentRepairs } from '../../src/replication/replica/recent-repairs.ts';
+import { type Slot, slotStart } from '../../src/ring/slot.ts';
+import { fc } from '../support/fast-check.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 t.test('a version is remembered for the request lifetime', async (t) => {
   const clock = new VirtualClock();

@@ -1,14 +1,14 @@
 /** The daily reading of all records, over a stub store. */
 import t from 'tap';
-import type { StorageEngine } from '../../src/ports/storage-engine.js';
-import { RecordScrub, type RecordScrubOptions } from '../../src/replication/recovery/record-scrub.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { BUSY_RATE, SCRUB_SHARE, Scheduler } from '../../src/scheduling/scheduler.js';
-import { RecordedLog } from '../storage/fixtures/recorded-log.js';
-import { testStorage } from '../storage/fixtures/test-storage.js';
-import { Cluster } from '../support/cluster.js';
-import { numberedKeys, writeKeys } from '../support/many-keys.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import type { StorageEngine } from '../../src/ports/storage-engine.ts';
+import { RecordScrub, type RecordScrubOptions } from '../../src/replication/recovery/record-scrub.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { BUSY_RATE, SCRUB_SHARE, Scheduler } from '../../src/scheduling/scheduler.ts';
+import { RecordedLog } from '../storage/fixtures/recorded-log.ts';
+import { testStorage } from '../storage/fixtures/test-storage.ts';
+import { Cluster } from '../support/cluster.ts';
+import { numberedKeys, writeKeys } from '../support/many-keys.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const HOUR_MS = 3_600_000;
 

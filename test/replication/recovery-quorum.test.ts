@@ -1,12 +1,12 @@
 /** From whom a replica that has forgotten something must have heard before it votes again. */
 import t from 'tap';
-import type { RecoveryReport } from '../../src/replication/anti-entropy/vouching.js';
+import type { RecoveryReport } from '../../src/replication/anti-entropy/vouching.ts';
 import {
   type Loss,
   type RecoveryDecision,
   RecoveryQuorum,
   type RecoverySituation,
-} from '../../src/replication/recovery/recovery-quorum.js';
+} from '../../src/replication/recovery/recovery-quorum.ts';
 
 function decide(
   words: readonly RecoveryReport[],

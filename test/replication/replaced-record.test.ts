@@ -1,10 +1,10 @@
 /** Whether a delete removed a value, from APPLIED replies as they cross a peer link. */
 import t from 'tap';
-import { LinkClient, readReply } from '../../src/links/reply-frames.js';
-import { ReplacedRecord } from '../../src/replication/coordinator/replaced-record.js';
-import { Reply } from '../../src/replication/reply.js';
-import type { HybridClock } from '../../src/version/hybrid-clock.js';
-import { withFrame, written } from '../support/wire.js';
+import { LinkClient, readReply } from '../../src/links/reply-frames.ts';
+import { ReplacedRecord } from '../../src/replication/coordinator/replaced-record.ts';
+import { Reply } from '../../src/replication/reply.ts';
+import type { HybridClock } from '../../src/version/hybrid-clock.ts';
+import { withFrame, written } from '../support/wire.ts';
 
 const CLOCK = { current: () => 1 } as HybridClock;
 const value = (time: number, node = 0) => new Reply().applied(true, time, node);

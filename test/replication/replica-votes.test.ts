@@ -1,12 +1,12 @@
 /** A replica's replies on non-voting slots, and for versions below the tombstone GC watermark. */
 import t from 'tap';
-import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.js';
-import { SLOT_COUNT, type Slot } from '../../src/ring/slot.js';
-import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.js';
-import { engineKey } from '../../src/storage/keyspace.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { type ReplicaRig, replicaRig } from './replica-rig.js';
+import { NonVotingSlots } from '../../src/replication/replica/non-voting-slots.ts';
+import { SLOT_COUNT, type Slot } from '../../src/ring/slot.ts';
+import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.ts';
+import { engineKey } from '../../src/storage/keyspace.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { type ReplicaRig, replicaRig } from './replica-rig.ts';
 
 const SLOT = 0 as Slot;
 

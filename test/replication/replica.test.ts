@@ -1,15 +1,15 @@
 /** What a replica accepts, how it replies otherwise, and that every reply waits for the log. */
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import type { PageRef } from '../../src/collections/tree/page-source.js';
-import { AcceptedBound } from '../../src/replication/replica/accepted-bound.js';
-import { LocalRecords } from '../../src/replication/replica/local-records.js';
-import type { ReplicaOptions } from '../../src/replication/replica/replica-options.js';
-import { CORRUPT, MISSING } from '../../src/storage/records/record-store.js';
-import { encodeRecord, expiredForm } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../src/wire/message-type.js';
-import { type ReplicaRig, replicaRig } from './replica-rig.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import type { PageRef } from '../../src/collections/tree/page-source.ts';
+import { AcceptedBound } from '../../src/replication/replica/accepted-bound.ts';
+import { LocalRecords } from '../../src/replication/replica/local-records.ts';
+import type { ReplicaOptions } from '../../src/replication/replica/replica-options.ts';
+import { CORRUPT, MISSING } from '../../src/storage/records/record-store.ts';
+import { encodeRecord, expiredForm } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../src/wire/message-type.ts';
+import { type ReplicaRig, replicaRig } from './replica-rig.ts';
 
 function record(time: number, value: string | undefined, node = 2, expiryMs = 0): Uint8Array {
   const bytes = new TextEncoder().encode(value ?? '');

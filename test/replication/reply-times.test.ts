@@ -1,9 +1,9 @@
 /** Replica response times, sampled one request at a time. */
 import t from 'tap';
-import { isBetterToAsk } from '../../src/replication/coordinator/latency.js';
-import type { ReplicaPeer } from '../../src/replication/peer.js';
-import { ReplyTimes } from '../../src/replication/reply-times.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { isBetterToAsk } from '../../src/replication/coordinator/latency.ts';
+import type { ReplicaPeer } from '../../src/replication/peer.ts';
+import { ReplyTimes } from '../../src/replication/reply-times.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 t.test('only the reply to the sampled request is timed', async (t) => {
   const clock = new VirtualClock();

@@ -1,11 +1,11 @@
 /** Request ids are never 0, late replies match nothing, and an id is reused only after very many others. */
 import t from 'tap';
-import type { Request } from '../../src/replication/coordinator/request.js';
+import type { Request } from '../../src/replication/coordinator/request.ts';
 import {
   type InFlight,
   REQUEST_ID_LIMIT,
   RequestTable,
-} from '../../src/replication/coordinator/request-table.js';
+} from '../../src/replication/coordinator/request-table.ts';
 
 /** Only what the table touches. */
 function request(): Request {

@@ -1,8 +1,8 @@
 /** Round-trip estimates follow the network, and not pauses or queues. */
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { RoundTripEstimate } from '../../src/links/round-trip-estimate.js';
-import { RoundTrips } from '../../src/replication/round-trips.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { RoundTripEstimate } from '../../src/links/round-trip-estimate.ts';
+import { RoundTrips } from '../../src/replication/round-trips.ts';
 
 function sample(estimate: RoundTripEstimate, samples: readonly number[], isQueueing = false): number {
   for (const ms of samples) {

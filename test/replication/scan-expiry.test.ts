@@ -1,9 +1,9 @@
 /** A scan commits an expiry before it omits the key. Otherwise a node whose clock is behind could still return the key. */
 import t from 'tap';
-import { SCAN } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { read } from '../support/copies.js';
-import { RespClient } from '../support/resp-client.js';
+import { SCAN } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { read } from '../support/copies.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const TTL_MS = 2000;
 const SKEW_MS = 400;

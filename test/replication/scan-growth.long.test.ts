@@ -1,11 +1,11 @@
 /** The work of a scan per key does not depend on the size of a slot or of the cluster. Counts log entries read. */
 import t, { type Test } from 'tap';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { EntryReader } from '../../src/storage/log/entry-reader.js';
-import { SCAN } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { EntryReader } from '../../src/storage/log/entry-reader.ts';
+import { SCAN } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const hasher = await loadKeyHasher();
 

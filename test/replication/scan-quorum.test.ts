@@ -1,15 +1,15 @@
 /** Which runs a page of a scan waits for. Each member holds one key, its own name, so the page shows whose runs have counted. */
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { definite, type KvError } from '../../src/base/errors.js';
-import { pause } from '../../src/ports/pause.js';
-import { scanPage } from '../../src/replication/ranges/by-slot/scan-page.js';
-import type { RangeMember } from '../../src/replication/ranges/run-quorum.js';
-import type { ScanRangeResult } from '../../src/replication/replica/scan-range.js';
-import type { Slot } from '../../src/ring/slot.js';
-import { engineKey } from '../../src/storage/keyspace.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import { definite, type KvError } from '../../src/base/errors.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { scanPage } from '../../src/replication/ranges/by-slot/scan-page.ts';
+import type { RangeMember } from '../../src/replication/ranges/run-quorum.ts';
+import type { ScanRangeResult } from '../../src/replication/replica/scan-range.ts';
+import type { Slot } from '../../src/ring/slot.ts';
+import { engineKey } from '../../src/storage/keyspace.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const EMPTY = new Uint8Array(0);
 const RECORD = encodeRecord({ time: 1, node: 2, tombstone: false, expiryMs: 0, value: EMPTY }, 0);

@@ -1,6 +1,6 @@
 /** One scan run of a replica's records, over a stub store. */
 import t from 'tap';
-import { type RunIterator, scanRange } from '../../src/replication/replica/scan-range.js';
+import { type RunIterator, scanRange } from '../../src/replication/replica/scan-range.ts';
 
 function storeOf(iterator: { next(count: number): Promise<Uint8Array[][]> }) {
   const rest = {

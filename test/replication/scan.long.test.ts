@@ -1,12 +1,12 @@
 /** Cluster-wide scans return every key that existed throughout exactly once. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { RecordStore } from '../../src/storage/records/record-store.js';
-import type { Body } from '../../src/wire/body.js';
-import { SCAN } from '../../src/wire/message-type.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { addressOf, Cluster } from '../support/cluster.js';
-import { brief, type FrameClient } from '../support/frame-client.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { RecordStore } from '../../src/storage/records/record-store.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { SCAN } from '../../src/wire/message-type.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { addressOf, Cluster } from '../support/cluster.ts';
+import { brief, type FrameClient } from '../support/frame-client.ts';
 
 interface ScanOptions {
   readonly limit?: number;

@@ -1,16 +1,16 @@
 /** Each replica's part in collecting tombstones: what goes is what all have agreed on, and nothing that arrived since. */
 import t from 'tap';
-import { DueWork, READS_PER_KEY_MAX } from '../../src/replication/tombstones/due-work.js';
-import { SlotCollection } from '../../src/replication/tombstones/slot-collection.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { KeyRef } from '../../src/ring/key-ref.js';
-import { SLOT_COUNT, type Slot, slotOf } from '../../src/ring/slot.js';
-import { Scheduler } from '../../src/scheduling/scheduler.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { EXPIRED_BIT } from '../../src/version/version.js';
-import { FLAG_VERSION_ONLY } from '../../src/wire/message-type.js';
-import { type ReplicaRig, replicaRig } from './replica-rig.js';
+import { DueWork, READS_PER_KEY_MAX } from '../../src/replication/tombstones/due-work.ts';
+import { SlotCollection } from '../../src/replication/tombstones/slot-collection.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { KeyRef } from '../../src/ring/key-ref.ts';
+import { SLOT_COUNT, type Slot, slotOf } from '../../src/ring/slot.ts';
+import { Scheduler } from '../../src/scheduling/scheduler.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { EXPIRED_BIT } from '../../src/version/version.ts';
+import { FLAG_VERSION_ONLY } from '../../src/wire/message-type.ts';
+import { type ReplicaRig, replicaRig } from './replica-rig.ts';
 
 const hasher = await loadKeyHasher();
 const HORIZON = 20;

@@ -1,11 +1,11 @@
 /** When a node that has taken slots over says so. How it gets there is for the explorer and the simulator. */
 
 import t from 'tap';
-import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.js';
-import { SlotIntake, type SlotIntakeOptions } from '../../src/replication/moving/slot-intake.js';
-import type { Placement, ReplicaPeer } from '../../src/replication/peer.js';
-import type { Slot } from '../../src/ring/slot.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.ts';
+import { SlotIntake, type SlotIntakeOptions } from '../../src/replication/moving/slot-intake.ts';
+import type { Placement, ReplicaPeer } from '../../src/replication/peer.ts';
+import type { Slot } from '../../src/ring/slot.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const ALL_PARTS = 2 ** 16 - 1;
 const SILENT_SLOT = 2100 as Slot;

@@ -1,9 +1,9 @@
 /** How long a request to several members waits, on a virtual clock. */
 import t from 'tap';
-import { pause } from '../../src/ports/pause.js';
-import { RoundTrips } from '../../src/replication/round-trips.js';
-import { Stragglers } from '../../src/replication/stragglers.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { pause } from '../../src/ports/pause.ts';
+import { RoundTrips } from '../../src/replication/round-trips.ts';
+import { Stragglers } from '../../src/replication/stragglers.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 t.test('the wait for the other members starts once there are enough replies', async (t) => {
   // The members reply after these times. `!` marks a stalled one.

@@ -1,6 +1,6 @@
 /** When waiting for an absent member is expensive. */
 import t from 'tap';
-import { isExpensive } from '../../src/replication/absence/waiting-cost.js';
+import { isExpensive } from '../../src/replication/absence/waiting-cost.ts';
 
 const MIB = 1024 * 1024;
 

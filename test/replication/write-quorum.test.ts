@@ -8,7 +8,7 @@ import {
   WAIT,
   type WriteDecision,
   WriteQuorum,
-} from '../../src/replication/coordinator/write-quorum.js';
+} from '../../src/replication/coordinator/write-quorum.ts';
 
 interface Case {
   readonly name: string;

@@ -1,15 +1,15 @@
 /** The outcome of a write that needs a resend, tested against scripted replicas. */
 
 import t from 'tap';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { PARTS } from '../../src/membership/config/move.js';
-import type { Responder } from '../../src/replication/peer.js';
-import type { Inbox } from '../../src/replication/replica/inbox.js';
-import { Reply } from '../../src/replication/reply.js';
-import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
-import { REPLICA_APPLY } from '../../src/wire/message-type.js';
-import { coordinating } from './coordinator-rig.js';
-import { keyRef } from './replica-rig.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { PARTS } from '../../src/membership/config/move.ts';
+import type { Responder } from '../../src/replication/peer.ts';
+import type { Inbox } from '../../src/replication/replica/inbox.ts';
+import { Reply } from '../../src/replication/reply.ts';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.ts';
+import { REPLICA_APPLY } from '../../src/wire/message-type.ts';
+import { coordinating } from './coordinator-rig.ts';
+import { keyRef } from './replica-rig.ts';
 
 function writing({ coordinator, peers, sent } = coordinating(2), w = 2, timeoutMs = 1000) {
   let answer = '';

@@ -1,10 +1,10 @@
 /** The library of 0.8.0 sends a random `id` instead of a request id on a connection whose WELCOME had no clock. */
 import t from 'tap';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { parseClock } from '../../src/wire/request-id.js';
-import { stampAbove } from '../../src/wire/request-issuer.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { parseClock } from '../../src/wire/request-id.ts';
+import { stampAbove } from '../../src/wire/request-issuer.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
 
 t.test('a CHANGE with an `id` is refused with a clock, whose stamp the node accepts', async (t) => {
   const cluster = await Cluster.formed();

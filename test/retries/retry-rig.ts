@@ -1,11 +1,11 @@
 /** A virtual cluster with one key, a library client, and the faults that decide where each attempt of a retried operation gets to. */
-import { KvError } from '../../src/base/errors.js';
-import type { KvClient } from '../../src/client/kv-client.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import type { Connection, Network } from '../../src/ports/network.js';
-import { connected } from '../client/on-cluster.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import { KvError } from '../../src/base/errors.ts';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import type { Connection, Network } from '../../src/ports/network.ts';
+import { connected } from '../client/on-cluster.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 export const KEY = 'key';
 /** The host of the client whose operation is retried. */

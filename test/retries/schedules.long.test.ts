@@ -5,8 +5,8 @@
  * A, B and C are the key's replicas in preference order: the library sends its first attempt to A.
  */
 import t, { type Test } from 'tap';
-import type { KvClient } from '../../src/client/kv-client.js';
-import { CLIENT, KEY, outcomeOf, RetryRig } from './retry-rig.js';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import { CLIENT, KEY, outcomeOf, RetryRig } from './retry-rig.ts';
 
 interface Schedule {
   readonly name: string;

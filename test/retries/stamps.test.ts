@@ -1,10 +1,10 @@
 /** What stamps cost and bound, with the client library on a virtual cluster. */
 import t from 'tap';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { packTime } from '../../src/version/version.js';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { longTest } from '../support/long-test.js';
-import { CLIENT, KEY, outcomeOf, RetryRig } from './retry-rig.js';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { packTime } from '../../src/version/version.ts';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { longTest } from '../support/long-test.ts';
+import { CLIENT, KEY, outcomeOf, RetryRig } from './retry-rig.ts';
 
 const roundsOf = (rig: RetryRig, action: () => Promise<unknown>) =>
   rig.counted(rig.a, 'atomicRounds', () => rig.outcome(action()));

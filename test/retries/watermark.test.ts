@@ -3,11 +3,11 @@
  * a power loss give up their GC watermarks, and must keep the watermark nevertheless.
  */
 import t from 'tap';
-import { type Body, frameBody } from '../../src/wire/body.js';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { sampleOf } from '../support/long.js';
-import { withFrame } from '../support/wire.js';
-import { CLIENT, KEY, RetryRig } from './retry-rig.js';
+import { type Body, frameBody } from '../../src/wire/body.ts';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { sampleOf } from '../support/long.ts';
+import { withFrame } from '../support/wire.ts';
+import { CLIENT, KEY, RetryRig } from './retry-rig.ts';
 
 /** Until replicas have dropped the key's last promise, which a restart would otherwise resolve with a new tombstone. */
 const PROMISE_DROPPED_MS = 30_000;

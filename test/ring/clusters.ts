@@ -1,9 +1,9 @@
 /** Clusters for the tests of the ring, and what is measured on them. */
 
-import type { KeyHasher } from '../../src/ring/hash.js';
-import { buildRing, type Ring, type RingMember } from '../../src/ring/ring.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { fc } from '../support/fast-check.js';
+import type { KeyHasher } from '../../src/ring/hash.ts';
+import { buildRing, type Ring, type RingMember } from '../../src/ring/ring.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { fc } from '../support/fast-check.ts';
 
 /** n1, n2, … of weight 1, in one zone. */
 export function equalMembers(count: number): RingMember[] {

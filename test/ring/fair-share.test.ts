@@ -1,8 +1,8 @@
 import { test } from 'tap';
-import { fairShares, ZONE_STRETCH } from '../../src/ring/fair-share.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { fc } from '../support/fast-check.js';
-import { anyMembers } from './clusters.js';
+import { fairShares, ZONE_STRETCH } from '../../src/ring/fair-share.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { fc } from '../support/fast-check.ts';
+import { anyMembers } from './clusters.ts';
 
 /** Weights by zone → shares, as parts of all slots. */
 // biome-ignore format: one case a line

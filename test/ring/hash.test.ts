@@ -5,9 +5,9 @@
 
 import { test } from 'tap';
 import xxhash from 'xxhash-wasm';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { fc } from '../support/fast-check.js';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { fc } from '../support/fast-check.ts';
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const bytes = (length: number, step: number) => Uint8Array.from({ length }, (_, i) => i * step);

@@ -4,12 +4,12 @@
  */
 
 import { test } from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import type { RingMember } from '../../src/ring/ring.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { longTest } from '../support/long-test.js';
-import { equalMembers, membersInZones, movedReplicas } from './clusters.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import type { RingMember } from '../../src/ring/ring.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { longTest } from '../support/long-test.ts';
+import { equalMembers, membersInZones, movedReplicas } from './clusters.ts';
 
 const hasher = await loadKeyHasher();
 

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { test } from 'tap';
-import { fairShares } from '../../src/ring/fair-share.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { buildRing, MEMBERS_MAX, type Ring, type RingMember, WEIGHT_MAX } from '../../src/ring/ring.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import { fc } from '../support/fast-check.js';
-import { inLong } from '../support/long.js';
+import { fairShares } from '../../src/ring/fair-share.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { buildRing, MEMBERS_MAX, type Ring, type RingMember, WEIGHT_MAX } from '../../src/ring/ring.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import { fc } from '../support/fast-check.ts';
+import { inLong } from '../support/long.ts';
 import {
   anyMembers,
   equalMembers,
@@ -13,7 +13,7 @@ import {
   ownerNames,
   slotsSharingZones,
   weightedMembers,
-} from './clusters.js';
+} from './clusters.ts';
 
 const hasher = await loadKeyHasher();
 const anyReplicas = fc.integer({ min: 1, max: 5 });

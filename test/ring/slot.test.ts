@@ -1,5 +1,5 @@
 import { test } from 'tap';
-import { isSlot, SLOT_COUNT, type Slot, slotOf, slotStart } from '../../src/ring/slot.js';
+import { isSlot, SLOT_COUNT, type Slot, slotOf, slotStart } from '../../src/ring/slot.ts';
 
 test('there are 4096 slots', async (t) => t.equal(SLOT_COUNT, 4096));
 

@@ -1,6 +1,6 @@
 import { test } from 'tap';
-import { KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
-import { buildTokens, TOKENS_PER_WEIGHT, tokenCount } from '../../src/ring/tokens.js';
+import { KeyHasher, loadKeyHasher } from '../../src/ring/hash.ts';
+import { buildTokens, TOKENS_PER_WEIGHT, tokenCount } from '../../src/ring/tokens.ts';
 
 test('a member has tokens in proportion to its weight, and one if it has any', async (t) => {
   const table: [weight: number, tokens: number][] = [

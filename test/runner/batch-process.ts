@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import { pathToFileURL } from 'node:url';
-import { processTreeCpuMs } from './process-cpu.js';
+import { processTreeCpuMs } from './process-cpu.ts';
 
 const paths = process.argv.splice(2);
 // tap names its temporary directories after the command line, which it reads when it is loaded.

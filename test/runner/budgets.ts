@@ -1,8 +1,8 @@
 /** Keeps the suites within their time. Never raise a budget: a test that enters a full suite displaces another. */
-import { columnOf, DURATIONS_PATH, type Durations, seconds } from './durations.js';
-import { type Job, occupancyMs } from './schedule.js';
-import { divide, jobsOf } from './suites.js';
-import type { TestFile } from './test-files.js';
+import { columnOf, DURATIONS_PATH, type Durations, seconds } from './durations.ts';
+import { type Job, occupancyMs } from './schedule.ts';
+import { divide, jobsOf } from './suites.ts';
+import type { TestFile } from './test-files.ts';
 
 /** In CPU time. Two slow cores take two minutes for the first, and with the other steps 35 minutes for the gate and 25 for a part. */
 const QUICK_MS_MAX = 220_000;

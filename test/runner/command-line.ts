@@ -2,12 +2,12 @@
 import { execFileSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import type { Form } from '../support/long.js';
-import { projectRoot } from '../support/project-root.js';
-import type { Durations } from './durations.js';
-import type { Job } from './schedule.js';
-import { divide, isAffected, jobOf, jobsOf } from './suites.js';
-import type { TestFile } from './test-files.js';
+import type { Form } from '../support/long.ts';
+import { projectRoot } from '../support/project-root.ts';
+import type { Durations } from './durations.ts';
+import type { Job } from './schedule.ts';
+import { divide, isAffected, jobOf, jobsOf } from './suites.ts';
+import type { TestFile } from './test-files.ts';
 
 export const USAGE = `usage: [QUORAL_TESTS=long|full] npm test -- [options] [WORD...]
   WORD         the files whose paths contain it, whatever their suite

@@ -1,8 +1,8 @@
 /** Reads and writes `durations.tsv`: for each test file, the suites that run it and its recorded cost in each form. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Form } from '../support/long.js';
-import { projectRoot } from '../support/project-root.js';
+import type { Form } from '../support/long.ts';
+import { projectRoot } from '../support/project-root.ts';
 
 export interface Cost {
   /** Including the processes that the file starts. */

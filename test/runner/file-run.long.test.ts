@@ -1,8 +1,8 @@
 /** What `npm test` says of one file that fails, and of one that does not. */
 import { join } from 'node:path';
 import t from 'tap';
-import { projectRoot } from '../support/project-root.js';
-import { runFiles } from './file-run.js';
+import { projectRoot } from '../support/project-root.ts';
+import { runFiles } from './file-run.ts';
 
 const FOLDER = join(projectRoot(), 'dist/test');
 

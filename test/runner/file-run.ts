@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
-import { FORM, type Form, inFull } from '../support/long.js';
-import type { Cost } from './durations.js';
+import { FORM, type Form, inFull } from '../support/long.ts';
+import type { Cost } from './durations.ts';
 
 export interface TestRun {
   /** The first file, and the number of others. */

@@ -1,8 +1,8 @@
 /** How the runner classifies, groups and starts test files. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
-import { type Job, planBatches, runWithin } from './schedule.js';
-import { findTestFiles } from './test-files.js';
+import { type Job, planBatches, runWithin } from './schedule.ts';
+import { findTestFiles } from './test-files.ts';
 
 function file(name: string, cpu: number, wall: number, traits: Partial<Job> = {}): Job {
   const cost = { cpuMs: cpu * 1000, wallMs: wall * 1000 };

@@ -4,9 +4,9 @@
  * Real-time tests wait for much of their time, but fail if they starve. They start only while their recorded demand fits the cores.
  * All other tests are CPU-bound, and no delay can fail them. Each takes one core.
  */
-import type { Form } from '../support/long.js';
-import type { Cost } from './durations.js';
-import type { TestFile } from './test-files.js';
+import type { Form } from '../support/long.ts';
+import type { Cost } from './durations.ts';
+import type { TestFile } from './test-files.ts';
 
 /** A test file in one form. */
 export interface Job extends TestFile {

@@ -1,10 +1,10 @@
 /** Which files a run takes, and that the budgets can fail. */
 import t from 'tap';
-import type { Form } from '../support/long.js';
-import { checkBudgets, findOverruns } from './budgets.js';
-import { planRun } from './command-line.js';
-import { formatDurations, parseDurations } from './durations.js';
-import { isAffected, jobOf } from './suites.js';
+import type { Form } from '../support/long.ts';
+import { checkBudgets, findOverruns } from './budgets.ts';
+import { planRun } from './command-line.ts';
+import { formatDurations, parseDurations } from './durations.ts';
+import { isAffected, jobOf } from './suites.ts';
 
 const table = (...rows: string[]) => parseDurations(['header', ...rows].join('\n'));
 const file = (name: string) => ({

@@ -1,8 +1,8 @@
 /** Decides which test files a run takes, and in which form. `src/docs/testing.md` describes the suites. */
-import type { Form } from '../support/long.js';
-import { type Cost, columnOf, type Durations, EMPTY_ROW, type Row } from './durations.js';
-import { type Job, occupancyMs } from './schedule.js';
-import type { TestFile } from './test-files.js';
+import type { Form } from '../support/long.ts';
+import { type Cost, columnOf, type Durations, EMPTY_ROW, type Row } from './durations.ts';
+import { type Job, occupancyMs } from './schedule.ts';
+import type { TestFile } from './test-files.ts';
 
 /** `gate` is what `.ci/run` adds to `quick`. */
 export type Suite = 'quick' | 'gate' | 'extended' | 'full';

@@ -1,7 +1,7 @@
 /** Finds the test files, and derives from their source how each must be run. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { projectRoot } from '../support/project-root.js';
+import { projectRoot } from '../support/project-root.ts';
 
 export interface TestFile {
   /** The path below `test/`, without `.test.ts`. */
@@ -19,48 +19,57 @@ export interface TestFile {
 }
 
 export const COMPILED_TESTS = join(projectRoot(), 'dist/test');
+const SOURCES = join(projectRoot(), 'test');
+const VALUE_IMPORT = /(?:^(?:import|export) (?!type )(?:[\w\s,{}*]+ from )?|\bawait import\()'(.+?)'/gm;
+/** Imports end in `.ts`, so such a literal names a file of the build. */
+const BUILT_FILE = /\.c?js['`]|\bdist\//;
 const REAL_TIME_IMPORT =
   /^node:(child_process|net|tls|https?)$|\/os\/(system-clock|tcp-network|node-http)|\/server\/serve|\/cli\/embed|\/bench\//;
 const REAL_TIMER = /^import .*\bsetTimeout\b|(?<![.\w])setTimeout\(/m;
 
 export function findTestFiles(): TestFile[] {
-  const sources = join(projectRoot(), 'test');
   // The sources decide, because the compiler leaves the output of a renamed file behind.
-  const paths = readdirSync(sources, { recursive: true, encoding: 'utf8' })
+  const paths = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
     .map((path) => path.replaceAll('\\', '/'))
     .filter((path) => path.endsWith('.test.ts') && !path.includes('fixtures/'));
   return paths.sort().map((path) => {
     const name = path.slice(0, -'.test.ts'.length);
-    const source = readFileSync(join(sources, path), 'utf8');
+    const source = readFileSync(join(SOURCES, path), 'utf8');
     return {
       name,
       isFull: name.endsWith('.full'),
       isFuzz: /^import \{ (fc|FUZZ_SEED) \}/m.test(source),
-      isRealTime: usesRealTime(join(COMPILED_TESTS, `${name}.test.js`)),
+      isRealTime: usesRealTime(join(SOURCES, path)),
       hasOwnProcess: source.includes('@ownProcess'),
       runsAlone: source.includes('@runsAlone'),
     };
   });
 }
 
-const realTimeModules = new Map<string, boolean>();
+const usesRealTime = inAnyModule(
+  (code, imports) => REAL_TIMER.test(code) || imports.some((name) => REAL_TIME_IMPORT.test(name)),
+);
+const namesBuiltFile = inAnyModule((code) => BUILT_FILE.test(code));
 
-/** Follows the imports among the compiled tests and their support modules. */
-function usesRealTime(path: string): boolean {
-  const known = realTimeModules.get(path);
-  if (known !== undefined) return known;
-  realTimeModules.set(path, false);
-  if (!path.startsWith(COMPILED_TESTS) || !existsSync(path)) return false;
-  const code = readFileSync(path, 'utf8');
-  const imports = [...code.matchAll(/(?:^(?:import .*|\}) from |\bimport\()"(.+?)"/gm)].map(
-    ([, name]) => name!,
-  );
-  const result =
-    REAL_TIMER.test(code) ||
-    imports.some(
-      (name) =>
-        REAL_TIME_IMPORT.test(name) || (name.startsWith('.') && usesRealTime(join(dirname(path), name))),
-    );
-  realTimeModules.set(path, result);
-  return result;
+/** Whether the test with this source file may start programs, which exist only in a build. */
+export function needsBuild(path: string): boolean {
+  return usesRealTime(path) || namesBuiltFile(path);
+}
+
+/** @returns whether a file meets the condition, or any support module that it imports. */
+function inAnyModule(
+  meets: (code: string, imports: readonly string[]) => boolean,
+): (path: string) => boolean {
+  const known = new Map<string, boolean>();
+  return function check(path): boolean {
+    if (known.has(path) || !path.startsWith(SOURCES) || !existsSync(path)) return known.get(path) === true;
+    known.set(path, false);
+    const code = readFileSync(path, 'utf8');
+    const imports = Array.from(code.matchAll(VALUE_IMPORT), ([, name]) => name!);
+    const isMet =
+      meets(code, imports) ||
+      imports.some((name) => name.startsWith('.') && check(join(dirname(path), name)));
+    known.set(path, isMet);
+    return isMet;
+  };
 }

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { type Latencies, SHARE_MAX, SHARE_MIN, WINDOW_MS } from '../../src/scheduling/busy-share.js';
-import { BUSY_RATE, Scheduler, type TaskName } from '../../src/scheduling/scheduler.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { type Latencies, SHARE_MAX, SHARE_MIN, WINDOW_MS } from '../../src/scheduling/busy-share.ts';
+import { BUSY_RATE, Scheduler, type TaskName } from '../../src/scheduling/scheduler.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 /** Estimated at one millisecond. */
 const STEP = { read: 250 };

@@ -1,9 +1,9 @@
 /** How the work budget shares turns, on its own. */
 import t from 'tap';
-import { spend } from '../../src/base/work-meter.js';
-import { pause } from '../../src/ports/pause.js';
-import { POSTPONED, Ticket, WORK_LIMITS, WorkBudget } from '../../src/scheduling/work-budget.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { spend } from '../../src/base/work-meter.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { POSTPONED, Ticket, WORK_LIMITS, WorkBudget } from '../../src/scheduling/work-budget.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const { atomicSteps, turnSteps } = WORK_LIMITS;
 

@@ -1,14 +1,14 @@
 /** What passes between the engine and its caller. */
 
 import t, { type Test } from 'tap';
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { installedLuaBinary } from '../../src/os/lua-binary.js';
-import { systemCrypto } from '../../src/os/system-crypto.js';
-import { LuaEngine } from '../../src/scripting/lua-engine.js';
-import type { ScriptValue } from '../../src/scripting/script.js';
-import type { RequestArguments } from '../../src/wire/resp/request-arguments.js';
-import { fc } from '../support/fast-check.js';
-import { answer, engine, run, show } from './rig.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import { installedLuaBinary } from '../../src/os/lua-binary.ts';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
+import { LuaEngine } from '../../src/scripting/lua-engine.ts';
+import type { ScriptValue } from '../../src/scripting/script.ts';
+import type { RequestArguments } from '../../src/wire/resp/request-arguments.ts';
+import { fc } from '../support/fast-check.ts';
+import { answer, engine, run, show } from './rig.ts';
 
 const holds = <T>(t: Test, arbitrary: fc.Arbitrary<T>, isTrue: (value: T) => boolean) =>
   t.resolves(fc.assert(fc.property(arbitrary, isTrue), { numRuns: 100 }));

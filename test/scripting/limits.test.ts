@@ -1,10 +1,10 @@
 /** A script that exceeds a limit is stopped, and the next one runs. Each endless script takes the full budget, so most run only in the long form. */
 import t from 'tap';
-import { latin1Bytes } from '../../src/base/bytes.js';
-import { VALUE_BYTES_MAX } from '../../src/base/limits.js';
-import { COMMAND_STEPS, REPLY_DEPTH_MAX, SCRIPT_STEPS_MAX } from '../../src/scripting/limits.js';
-import { inLong } from '../support/long.js';
-import { answer, engine, run, show } from './rig.js';
+import { latin1Bytes } from '../../src/base/bytes.ts';
+import { VALUE_BYTES_MAX } from '../../src/base/limits.ts';
+import { COMMAND_STEPS, REPLY_DEPTH_MAX, SCRIPT_STEPS_MAX } from '../../src/scripting/limits.ts';
+import { inLong } from '../support/long.ts';
+import { answer, engine, run, show } from './rig.ts';
 
 const STEPS = /^-ERR Script exceeded the limit of 20000000 steps; .* script: \w{40}$/;
 const MEMORY = /^-ERR Script exceeded the memory limit of 64 MiB; /;

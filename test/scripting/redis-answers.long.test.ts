@@ -2,16 +2,16 @@
 
 import { encode } from '@msgpack/msgpack';
 import t from 'tap';
-import { latin1Bytes } from '../../src/base/bytes.js';
-import type { ScriptValue } from '../../src/scripting/script.js';
-import { inWordsOfRedis70 } from '../clients/differential/later-wordings.js';
-import { RespClient } from '../clients/resp-client.js';
-import type { Reply } from '../clients/resp-reply.js';
-import { startRedis } from '../clients/servers.js';
-import { testWith } from '../clients/tools.js';
-import { fc } from '../support/fast-check.js';
-import { REDIS_ANSWERS } from './redis-answers.js';
-import { answer, SETUP, show } from './rig.js';
+import { latin1Bytes } from '../../src/base/bytes.ts';
+import type { ScriptValue } from '../../src/scripting/script.ts';
+import { inWordsOfRedis70 } from '../clients/differential/later-wordings.ts';
+import { RespClient } from '../clients/resp-client.ts';
+import type { Reply } from '../clients/resp-reply.ts';
+import { startRedis } from '../clients/servers.ts';
+import { testWith } from '../clients/tools.ts';
+import { fc } from '../support/fast-check.ts';
+import { REDIS_ANSWERS } from './redis-answers.ts';
+import { answer, SETUP, show } from './rig.ts';
 
 function scriptValueOf(reply: Reply): ScriptValue {
   switch (reply.kind) {

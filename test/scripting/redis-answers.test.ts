@@ -1,7 +1,7 @@
 /** The engine answers as Redis 7.0 does. */
 import t from 'tap';
-import { REDIS_ANSWERS } from './redis-answers.js';
-import { answer } from './rig.js';
+import { REDIS_ANSWERS } from './redis-answers.ts';
+import { answer } from './rig.ts';
 
 for (const [topic, cases] of Object.entries(REDIS_ANSWERS))
   t.test(topic, async (t) => {

@@ -1,16 +1,16 @@
 /** Runs Lua source in the engine, with canned commands, and shows replies as one line of text. */
 
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { installedLuaBinary } from '../../src/os/lua-binary.js';
-import { systemCrypto } from '../../src/os/system-crypto.js';
-import { LuaEngine } from '../../src/scripting/lua-engine.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import { installedLuaBinary } from '../../src/os/lua-binary.ts';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
+import { LuaEngine } from '../../src/scripting/lua-engine.ts';
 import {
   CompileError,
   type RunRequest,
   type RunResult,
   type ScriptValue,
-} from '../../src/scripting/script.js';
-import type { RequestArguments } from '../../src/wire/resp/request-arguments.js';
+} from '../../src/scripting/script.ts';
+import type { RequestArguments } from '../../src/wire/resp/request-arguments.ts';
 
 export const engine = new LuaEngine({ luaBinary: installedLuaBinary, crypto: systemCrypto });
 

@@ -1,12 +1,12 @@
 /** A script reaches nothing outside of its own run. */
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
-import { latin1Bytes } from '../../src/base/bytes.js';
-import { installedLuaBinary } from '../../src/os/lua-binary.js';
-import { Machine } from '../../src/scripting/interpreter/machine.js';
-import { Sandbox } from '../../src/scripting/sandbox.js';
-import { collectGarbage } from '../support/collect-garbage.js';
-import { answer, engine, REQUEST, run, show } from './rig.js';
+import { latin1Bytes } from '../../src/base/bytes.ts';
+import { installedLuaBinary } from '../../src/os/lua-binary.ts';
+import { Machine } from '../../src/scripting/interpreter/machine.ts';
+import { Sandbox } from '../../src/scripting/sandbox.ts';
+import { collectGarbage } from '../support/collect-garbage.ts';
+import { answer, engine, REQUEST, run, show } from './rig.ts';
 
 t.test('these are all the globals', async (t) => {
   t.equal(

@@ -1,9 +1,9 @@
 /** Lua interns similar long strings in linear time, and equal strings stay equal. */
 import t from 'tap';
-import { installedLuaBinary } from '../../src/os/lua-binary.js';
-import { stringHashInsertions } from '../../src/scripting/interpreter/string-hash.js';
-import { inLong } from '../support/long.js';
-import { answer, run } from './rig.js';
+import { installedLuaBinary } from '../../src/os/lua-binary.ts';
+import { stringHashInsertions } from '../../src/scripting/interpreter/string-hash.ts';
+import { inLong } from '../support/long.ts';
+import { answer, run } from './rig.ts';
 
 /** The steps for each string of a reply, if the strings differ only by what `mark` writes. */
 function stepsPerString(count: number, length: number, mark: (bytes: Buffer, index: number) => void): number {

@@ -2,10 +2,10 @@
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
-import { readPassword } from '../../cli/access.js';
-import { prepareSecureFiles } from '../../cli/dev/secure-files.js';
-import { type LogEntry, startNode } from '../../cli/embed.js';
-import { clientOf, closedWith, scratchDirectory } from '../support/embedded.js';
+import { readPassword } from '../../cli/access.ts';
+import { prepareSecureFiles } from '../../cli/dev/secure-files.ts';
+import { type LogEntry, startNode } from '../../cli/embed.ts';
+import { clientOf, closedWith, scratchDirectory } from '../support/embedded.ts';
 
 async function securedNode(t: Test) {
   const files = await prepareSecureFiles(scratchDirectory(t), Date.now());

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { availableBytes, usedBytesIn } from '../../src/os/process-memory.js';
-import { adviseOnAllocator, cacheSizes, followContainer } from '../../src/server/memory-limit.js';
+import { availableBytes, usedBytesIn } from '../../src/os/process-memory.ts';
+import { adviseOnAllocator, cacheSizes, followContainer } from '../../src/server/memory-limit.ts';
 
 const MIB = 1024 * 1024;
 const log = { level: 'error', debug() {}, info() {}, warn() {}, audit() {}, error() {} } as const;

@@ -2,8 +2,8 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { defaultOptions, type ServerOptions } from '../../src/options/table.js';
-import { requirePassword } from '../../src/server/require-password.js';
+import { defaultOptions, type ServerOptions } from '../../src/options/table.ts';
+import { requirePassword } from '../../src/server/require-password.ts';
 
 const root = t.testdir();
 const LOOPBACK = ['127.0.0.1:1', '127.8.9.1:1', 'localhost:1', '[::1]:1', '[::ffff:127.0.0.1]:1'];

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { type HttpSettings, httpAddressOf, serveHttp } from '../../src/server/serve-http.js';
-import { freePorts, HOST } from '../process/ports.js';
+import { type HttpSettings, httpAddressOf, serveHttp } from '../../src/server/serve-http.ts';
+import { freePorts, HOST } from '../process/ports.ts';
 
 const settings: HttpSettings = {
   listen: '10.0.0.1:7400',

@@ -4,12 +4,12 @@ import { readdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
-import { type LogEntry, startCluster, startNode } from '../../cli/embed.js';
-import { readStatus } from '../../src/base/node-status.js';
-import { splitAddress } from '../../src/ports/network.js';
-import { ownConditionTexts } from '../monitoring/condition-texts.js';
-import { clientOf, closedWith, scratchDirectory } from '../support/embedded.js';
-import { inNetworkNamespace } from '../support/network-namespace.js';
+import { type LogEntry, startCluster, startNode } from '../../cli/embed.ts';
+import { readStatus } from '../../src/base/node-status.ts';
+import { splitAddress } from '../../src/ports/network.ts';
+import { ownConditionTexts } from '../monitoring/condition-texts.ts';
+import { clientOf, closedWith, scratchDirectory } from '../support/embedded.ts';
+import { inNetworkNamespace } from '../support/network-namespace.ts';
 
 /** Sends inline commands, and returns all replies. */
 async function redis(host: string, port: number, ...commands: string[]): Promise<string> {

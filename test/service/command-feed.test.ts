@@ -1,10 +1,10 @@
 /** The lines of the command feed, and what it sends to a peer. */
 import t from 'tap';
-import { CommandFeed } from '../../src/service/command-feed/command-feed.js';
-import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/service/command-feed/rpcs.js';
-import type { Link } from '../../src/service/pubsub/link.js';
-import { monitorJson, monitorLine, type Word } from '../../src/wire/resp/monitor-line.js';
-import { parse } from '../../src/wire/schema.js';
+import { CommandFeed } from '../../src/service/command-feed/command-feed.ts';
+import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/service/command-feed/rpcs.ts';
+import type { Link } from '../../src/service/pubsub/link.ts';
+import { monitorJson, monitorLine, type Word } from '../../src/wire/resp/monitor-line.ts';
+import { parse } from '../../src/wire/schema.ts';
 
 const lineOf = (...words: Word[]) => monitorLine(1500, '[::1]:9', { database: 2, words });
 

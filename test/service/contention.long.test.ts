@@ -1,7 +1,7 @@
 /** Writes of any kind to one hot key through several nodes neither fail nor starve each other, with a node down too. */
 import t from 'tap';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const KEY = 'hot';
 const INCR = ['INCR', KEY];

@@ -1,19 +1,19 @@
 /** A long write to one key reaches the worker on every route: from the library, in a pipeline, and forwarded. */
 import t from 'tap';
-import type { KvError } from '../../src/base/errors.js';
-import { pause } from '../../src/ports/pause.js';
-import { BatchPages } from '../../src/replication/atomic/batch-pages.js';
-import { bytesOfPages } from '../../src/replication/pages/batches.js';
-import { LongQueue } from '../../src/transactions/long/queue.js';
-import { CHANGE } from '../../src/wire/message-type.js';
-import { clientOf } from '../cli/restore/rig.js';
-import { kvcli } from '../cli/virtual-kvcli.js';
-import { times } from '../pages/request-rig.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { codeOf } from '../support/code-of.js';
-import { RespClient } from '../support/resp-client.js';
-import { countersOn } from '../transactions/rig.js';
-import { Rig } from './transfers/rig.js';
+import type { KvError } from '../../src/base/errors.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { BatchPages } from '../../src/replication/atomic/batch-pages.ts';
+import { bytesOfPages } from '../../src/replication/pages/batches.ts';
+import { LongQueue } from '../../src/transactions/long/queue.ts';
+import { CHANGE } from '../../src/wire/message-type.ts';
+import { clientOf } from '../cli/restore/rig.ts';
+import { kvcli } from '../cli/virtual-kvcli.ts';
+import { times } from '../pages/request-rig.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { codeOf } from '../support/code-of.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { countersOn } from '../transactions/rig.ts';
+import { Rig } from './transfers/rig.ts';
 
 const NODES = ['a', 'b', 'c', 'd'];
 const JOB = 'job'.padEnd(1000, '.');

@@ -1,8 +1,8 @@
 /** The quorum probe while a member resyncs. */
 import t from 'tap';
-import { PARTS } from '../../src/membership/config/move.js';
-import type { Placement } from '../../src/replication/peer.js';
-import { hasAllQuorums } from '../../src/service/cluster/own-reach.js';
+import { PARTS } from '../../src/membership/config/move.ts';
+import type { Placement } from '../../src/replication/peer.ts';
+import { hasAllQuorums } from '../../src/service/cluster/own-reach.ts';
 
 function hasQuorums(down: string, partBehind: number | undefined): boolean {
   const owners = [...'abc'].map((name) => ({ name, isLive: name !== down }));

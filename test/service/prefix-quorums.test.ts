@@ -1,11 +1,11 @@
 /** Scans and watches of a prefix need no more replicas from the ordered keys than they do by slot. */
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
-import { FAILING_MS_MAX } from '../../src/service/watch/limits.js';
-import { listerOn } from '../replication/listing/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { sessionAt, WatchRecorder } from '../support/watch-recorder.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import { ClusterReads } from '../../src/service/cluster/cluster-reads.ts';
+import { FAILING_MS_MAX } from '../../src/service/watch/limits.ts';
+import { listerOn } from '../replication/listing/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { sessionAt, WatchRecorder } from '../support/watch-recorder.ts';
 
 const KEYS = ['p:0', 'p:1', 'p:2'];
 

@@ -1,20 +1,20 @@
 /** Operations on a prefix or a database read the ordered keys, and fall back to the slot scan. */
 import t, { type Test } from 'tap';
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import { storedKey } from '../../src/base/databases.js';
-import type { ScanOptions } from '../../src/client/index.js';
-import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
-import { decodeCursor, encodeCursor, slotCursor } from '../../src/service/scan/cursor.js';
-import type { ScanRequest } from '../../src/service/scan/scan-order.js';
-import { OrderedKeys } from '../../src/storage/ordered/ordered-keys.js';
-import { RecordStore } from '../../src/storage/records/record-store.js';
-import { connected } from '../client/on-cluster.js';
-import { HttpRig } from '../gateway/http/rig.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { IS_LONG, inLong } from '../support/long.js';
-import { longTest } from '../support/long-test.js';
-import { RespClient } from '../support/resp-client.js';
-import { sessionAt, WatchRecorder } from '../support/watch-recorder.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import { storedKey } from '../../src/base/databases.ts';
+import type { ScanOptions } from '../../src/client/index.ts';
+import { ClusterReads } from '../../src/service/cluster/cluster-reads.ts';
+import { decodeCursor, encodeCursor, slotCursor } from '../../src/service/scan/cursor.ts';
+import type { ScanRequest } from '../../src/service/scan/scan-order.ts';
+import { OrderedKeys } from '../../src/storage/ordered/ordered-keys.ts';
+import { RecordStore } from '../../src/storage/records/record-store.ts';
+import { connected } from '../client/on-cluster.ts';
+import { HttpRig } from '../gateway/http/rig.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { IS_LONG, inLong } from '../support/long.ts';
+import { longTest } from '../support/long-test.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { sessionAt, WatchRecorder } from '../support/watch-recorder.ts';
 
 const { read } = OrderedKeys.prototype;
 const { iterate } = RecordStore.prototype;

@@ -1,19 +1,19 @@
 /** The pub/sub service against a peer link that a test controls. */
 import t from 'tap';
-import { definite, indefinite } from '../../src/base/errors.js';
-import { WorkBudget } from '../../src/scheduling/work-budget.js';
-import { DeliveryQueue } from '../../src/service/pubsub/delivery-queue.js';
-import { MISSED_BYTES_MAX, type Missed } from '../../src/service/pubsub/missed-topics.js';
-import { PubSub } from '../../src/service/pubsub/pubsub.js';
-import { LINK_BACKLOG_BYTES_MAX } from '../../src/service/pubsub/remote-node.js';
-import { INTEREST, MISSED, PUBLISH } from '../../src/service/pubsub/rpcs.js';
-import { TopicLog } from '../../src/service/pubsub/topic-log.js';
-import type { Message } from '../../src/service/pubsub/topics.js';
-import type { Body } from '../../src/wire/body.js';
-import { Flusher } from '../../src/wire/outbox.js';
-import { parse } from '../../src/wire/schema.js';
-import { callOver, serveRpc } from '../support/peer-rpcs.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { definite, indefinite } from '../../src/base/errors.ts';
+import { WorkBudget } from '../../src/scheduling/work-budget.ts';
+import { DeliveryQueue } from '../../src/service/pubsub/delivery-queue.ts';
+import { MISSED_BYTES_MAX, type Missed } from '../../src/service/pubsub/missed-topics.ts';
+import { PubSub } from '../../src/service/pubsub/pubsub.ts';
+import { LINK_BACKLOG_BYTES_MAX } from '../../src/service/pubsub/remote-node.ts';
+import { INTEREST, MISSED, PUBLISH } from '../../src/service/pubsub/rpcs.ts';
+import { TopicLog } from '../../src/service/pubsub/topic-log.ts';
+import type { Message } from '../../src/service/pubsub/topics.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { Flusher } from '../../src/wire/outbox.ts';
+import { parse } from '../../src/wire/schema.ts';
+import { callOver, serveRpc } from '../support/peer-rpcs.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const MESSAGE: Message = { kind: 'channel', channel: 'c', payload: Buffer.from('m') };
 const IS_FULL = Object.getOwnPropertyDescriptor(DeliveryQueue.prototype, 'isFull')!;

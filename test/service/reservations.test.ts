@@ -1,7 +1,7 @@
 /** The order in which reservations are granted, and when they end. */
 import t from 'tap';
-import { type Grant, Reservations } from '../../src/service/reservations.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { type Grant, Reservations } from '../../src/service/reservations.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 function rig() {
   const clock = new VirtualClock();

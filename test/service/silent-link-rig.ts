@@ -1,9 +1,9 @@
 /** A virtual cluster whose link between `a` and `b` falls silent, and workloads that count. `a` is every forwarding target. */
-import { pause } from '../../src/ports/pause.js';
-import { connected } from '../client/on-cluster.js';
-import { show } from '../clients/resp-reply.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
+import { pause } from '../../src/ports/pause.ts';
+import { connected } from '../client/on-cluster.ts';
+import { show } from '../clients/resp-reply.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 export const SILENCES = {
   'from b to a': ({ network }: Cluster) => network.cutOneWay('b', 'a'),

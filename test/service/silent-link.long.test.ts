@@ -1,9 +1,9 @@
 /** Requests while the link between two of three nodes is silent. The third node and either of the two are a majority. */
 import t from 'tap';
-import { show } from '../clients/resp-reply.js';
-import { sampleOf } from '../support/long.js';
-import { RespClient } from '../support/resp-client.js';
-import { clusterWithKey, countThrough, SILENCES, type Silence, WORKLOADS } from './silent-link-rig.js';
+import { show } from '../clients/resp-reply.ts';
+import { sampleOf } from '../support/long.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { clusterWithKey, countThrough, SILENCES, type Silence, WORKLOADS } from './silent-link-rig.ts';
 
 /** From a round trip of 10 ms on, members count as distant. So do those of a busy machine. */
 const DISTANT = { delayMs: [8, 9.6] } as const;

@@ -1,11 +1,11 @@
 /** Space reports on virtual clusters, with limits so low that a few thousand keys are sampled. */
 import t, { type Test } from 'tap';
-import { withGrowth } from '../../cli/text/space-text.js';
-import type { SpaceReport } from '../../src/wire/requests/space.js';
-import { HttpRig } from '../gateway/http/rig.js';
-import type { ClusterOptions } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { AccessRig, PASSWORD } from './access/rig.js';
+import { withGrowth } from '../../cli/text/space-text.ts';
+import type { SpaceReport } from '../../src/wire/requests/space.ts';
+import { HttpRig } from '../gateway/http/rig.ts';
+import type { ClusterOptions } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { AccessRig, PASSWORD } from './access/rig.ts';
 
 const surveyLimits = { exactKeys: 400, sampleKeys: 250 };
 

@@ -1,11 +1,11 @@
 /** Whatever skips a key because of a delete that reached one replica must first commit that delete. */
 import t from 'tap';
-import { Fence } from '../../src/service/flush/fence.js';
-import { listerOn, numberedKeys } from '../replication/listing/rig.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { writeOnly } from '../support/unfinished-writes.js';
-import { bytes, get, sessionOn } from '../transactions/rig.js';
+import { Fence } from '../../src/service/flush/fence.ts';
+import { listerOn, numberedKeys } from '../replication/listing/rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { writeOnly } from '../support/unfinished-writes.ts';
+import { bytes, get, sessionOn } from '../transactions/rig.ts';
 
 const redis = (line: string) => async (cluster: Cluster) =>
   (await RespClient.connect(cluster, 'a')).run(...line.split(' '));

@@ -1,10 +1,10 @@
 /** The checkers expect every key on its first owners, so the simulated operator must really have undone its changes. */
 import t from 'tap';
-import { memberNamed } from '../../src/membership/config/cluster-config.js';
-import { Cluster } from '../support/cluster.js';
-import { Admin } from './admin.js';
-import type { Stage } from './fault.js';
-import type { WorkloadContext } from './workload.js';
+import { memberNamed } from '../../src/membership/config/cluster-config.ts';
+import { Cluster } from '../support/cluster.ts';
+import { Admin } from './admin.ts';
+import type { Stage } from './fault.ts';
+import type { WorkloadContext } from './workload.ts';
 
 t.test('the operator undoes a change that the first node has not stored yet', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd'] });

@@ -2,14 +2,14 @@
  * An operator who changes the cluster while everything goes on: weights, N, members that leave and come back as new ones, and second
  * thoughts. In a mix, it also changes R and W, replaces members and removes them by force. In the end everything is as it was.
  */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { Body } from '../../src/wire/body.js';
-import { CHANGE_CLUSTER, RING } from '../../src/wire/message-type.js';
-import { type Answer, brief } from '../support/frame-client.js';
-import type { Stage } from './fault.js';
-import { mayForget, startAgain } from './forgetting-faults.js';
-import { REPLICAS_ADDED_MAX } from './options.js';
-import type { WorkloadContext } from './workload.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { CHANGE_CLUSTER, RING } from '../../src/wire/message-type.ts';
+import { type Answer, brief } from '../support/frame-client.ts';
+import type { Stage } from './fault.ts';
+import { mayForget, startAgain } from './forgetting-faults.ts';
+import { REPLICAS_ADDED_MAX } from './options.ts';
+import type { WorkloadContext } from './workload.ts';
 
 interface SeenMember {
   readonly zone: string;

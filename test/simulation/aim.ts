@@ -2,15 +2,15 @@
  * Aims the faults of a random run at the steps of procedures. Every step of a recovery, a move, a collection or a flush sends a peer
  * RPC, or writes something other than a record. The rarer a kind of step has been lately, the likelier a fault strikes at once.
  */
-import { latin1 } from '../../src/base/bytes.js';
-import type { NodeParts } from '../../src/node/node-parts.js';
-import { pause } from '../../src/ports/pause.js';
-import { isSlot } from '../../src/ring/slot.js';
-import { GroupCommitter } from '../../src/storage/commit/group-committer.js';
-import { slotOfEngineKey } from '../../src/storage/keyspace.js';
-import { pick, type Stage } from './fault.js';
-import { beforeCalls } from './peer-calls.js';
-import { patch, undoAll } from './planted/planted-bug.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import type { NodeParts } from '../../src/node/node-parts.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { isSlot } from '../../src/ring/slot.ts';
+import { GroupCommitter } from '../../src/storage/commit/group-committer.ts';
+import { slotOfEngineKey } from '../../src/storage/keyspace.ts';
+import { pick, type Stage } from './fault.ts';
+import { beforeCalls } from './peer-calls.ts';
+import { patch, undoAll } from './planted/planted-bug.ts';
 
 export interface AimOptions {
   /** With a random stream of its own. */

@@ -1,17 +1,17 @@
 /** Takes backups through random nodes during a run. It reads each one slowly, so that faults and moves overlap it. */
 
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { Collection } from '../../src/collections/collection.js';
-import { collectionToJson } from '../../src/collections/json.js';
-import { unpackRecords } from '../../src/wire/backup-records.js';
-import type { Body } from '../../src/wire/body.js';
-import { BACKUP } from '../../src/wire/message-type.js';
-import { type Answer, brief, LOST } from '../support/frame-client.js';
-import { valueText } from '../support/watch-recorder.js';
-import type { TakenBackup } from './checkers/backups.js';
-import { cellsIn } from './fields/cells.js';
-import { nameOf } from './values.js';
-import type { WorkloadContext } from './workload.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { Collection } from '../../src/collections/collection.ts';
+import { collectionToJson } from '../../src/collections/json.ts';
+import { unpackRecords } from '../../src/wire/backup-records.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { BACKUP } from '../../src/wire/message-type.ts';
+import { type Answer, brief, LOST } from '../support/frame-client.ts';
+import { valueText } from '../support/watch-recorder.ts';
+import type { TakenBackup } from './checkers/backups.ts';
+import { cellsIn } from './fields/cells.ts';
+import { nameOf } from './values.ts';
+import type { WorkloadContext } from './workload.ts';
 
 const TIMEOUT_MS = 20_000;
 const PAGE_ATTEMPTS = 3;

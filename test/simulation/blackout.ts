@@ -3,11 +3,11 @@
  * (`beyond/`), so they are killed and lose their commit counters, as containers do: nothing is lost, but each node must recover.
  * A minority may stay away for longer than a recovery takes, or for the rest of the faults.
  */
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { hashedKey } from '../../src/ring/key-ref.js';
-import { isAbove, NO_VERSION, type Version } from '../../src/version/version.js';
-import { fault, pick, type Stage, type Struck, shuffled } from './fault.js';
-import { isWhole, mayEnd, mayForget, startAgain, whileLosing } from './forgetting-faults.js';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { hashedKey } from '../../src/ring/key-ref.ts';
+import { isAbove, NO_VERSION, type Version } from '../../src/version/version.ts';
+import { fault, pick, type Stage, type Struck, shuffled } from './fault.ts';
+import { isWhole, mayEnd, mayForget, startAgain, whileLosing } from './forgetting-faults.ts';
 
 const hasher = await loadKeyHasher();
 const POLL_MS = 2;

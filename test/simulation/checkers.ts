@@ -1,27 +1,27 @@
 /** What must hold after every run. One checker, one promise. */
 
-import { findViolation, type Operation } from '../support/linearizability.js';
-import { withExpiryWindows } from '../support/transaction-history.js';
-import { findBackupProblems } from './checkers/backups.js';
-import { findGrowth } from './checkers/growth.js';
-import { findPageProblems, findTooFewListings } from './checkers/listings.js';
-import { findLostWrites } from './checkers/lost-writes.js';
-import { findReplicaDifferences } from './checkers/replicas.js';
-import { findScanProblems } from './checkers/scans.js';
-import { findReturned } from './checkers/stay-away.js';
+import { findViolation, type Operation } from '../support/linearizability.ts';
+import { withExpiryWindows } from '../support/transaction-history.ts';
+import { findBackupProblems } from './checkers/backups.ts';
+import { findGrowth } from './checkers/growth.ts';
+import { findPageProblems, findTooFewListings } from './checkers/listings.ts';
+import { findLostWrites } from './checkers/lost-writes.ts';
+import { findReplicaDifferences } from './checkers/replicas.ts';
+import { findScanProblems } from './checkers/scans.ts';
+import { findReturned } from './checkers/stay-away.ts';
 import {
   findExposedIntents,
   findFracturedReads,
   findTornBackup,
   findUnserializable,
   historiesByKey,
-} from './checkers/transactions.js';
-import { findReusedVersions } from './checkers/unique-versions.js';
-import { findSetbacks } from './checkers/version-order.js';
-import { findDisorder, findUncommitted, findUnserializableWatches } from './checkers/watches.js';
-import { findStaleReads } from './checkers/weak-reads.js';
-import { CELLS } from './fields/cells.js';
-import type { Checker, FinishedRun, Settled } from './finished-run.js';
+} from './checkers/transactions.ts';
+import { findReusedVersions } from './checkers/unique-versions.ts';
+import { findSetbacks } from './checkers/version-order.ts';
+import { findDisorder, findUncommitted, findUnserializableWatches } from './checkers/watches.ts';
+import { findStaleReads } from './checkers/weak-reads.ts';
+import { CELLS } from './fields/cells.ts';
+import type { Checker, FinishedRun, Settled } from './finished-run.ts';
 
 const linearizability: Checker = {
   name: 'linearizability',

@@ -1,14 +1,14 @@
 /** Builds the machines and the network of a run from its options. No node is started yet. */
-import type { NodeOptions } from '../../src/node/options.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { Regions } from '../support/regions.js';
-import { distancesOf } from './distances.js';
-import { orderedOptionsOf } from './listings/workload.js';
-import { type SimulationOptions, TINY_CACHE_BYTES } from './options.js';
-import { outageOptionsOf } from './outages/workload.js';
-import { pageOptionsOf } from './pages/page-watch.js';
-import { largeOptionsOf } from './transactions/large.js';
-import { watchLimitsOf } from './watches.js';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { Regions } from '../support/regions.ts';
+import { distancesOf } from './distances.ts';
+import { orderedOptionsOf } from './listings/workload.ts';
+import { type SimulationOptions, TINY_CACHE_BYTES } from './options.ts';
+import { outageOptionsOf } from './outages/workload.ts';
+import { pageOptionsOf } from './pages/page-watch.ts';
+import { largeOptionsOf } from './transactions/large.ts';
+import { watchLimitsOf } from './watches.ts';
 
 /** The size of the last node's disk, in runs that fill it. */
 const DISK_BYTES = 1024 * 1024 * 1024;

@@ -1,5 +1,5 @@
 /** How the scenarios begin in which a deleted value could come back. */
-import type { World } from './scenario.js';
+import type { World } from './scenario.ts';
 
 const HOUR_MS = 3_600_000;
 /** What was written so long ago is synced under `everysec`. */

@@ -1,11 +1,11 @@
 /** The options of `npm run sim`, and the shortest command that repeats a run. */
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { parseLatencyMs } from '../../cli/dev/latency.js';
-import { type Cell, cellsMatching } from './aimed/cells.js';
-import { FAULT_NAMES } from './faults.js';
-import { MIXES, WORKLOADS } from './mix.js';
-import { drawOptions, type GivenOptions } from './options.js';
+import { parseLatencyMs } from '../../cli/dev/latency.ts';
+import { type Cell, cellsMatching } from './aimed/cells.ts';
+import { FAULT_NAMES } from './faults.ts';
+import { MIXES, WORKLOADS } from './mix.ts';
+import { drawOptions, type GivenOptions } from './options.ts';
 
 export const USAGE = `npm run sim -- [options]
   --seed 42               one run (the default: seed 1)

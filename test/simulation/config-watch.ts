@@ -5,12 +5,12 @@ import {
   type Member,
   memberNamed,
   parseConfig,
-} from '../../src/membership/config/cluster-config.js';
-import { SlotOwners } from '../../src/membership/config/slot-owners.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { CLUSTER_KEY } from '../../src/storage/keyspace.js';
-import { type Body, decodeBody, mapField } from '../../src/wire/body.js';
-import type { Cluster } from '../support/cluster.js';
+} from '../../src/membership/config/cluster-config.ts';
+import { SlotOwners } from '../../src/membership/config/slot-owners.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { CLUSTER_KEY } from '../../src/storage/keyspace.ts';
+import { type Body, decodeBody, mapField } from '../../src/wire/body.ts';
+import type { Cluster } from '../support/cluster.ts';
 
 const hasher = await loadKeyHasher();
 

@@ -6,8 +6,8 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { FAULT_NAMES } from './faults.js';
-import { simulate } from './simulator.js';
+import { FAULT_NAMES } from './faults.ts';
+import { simulate } from './simulator.ts';
 
 const SECONDS = 10;
 const SEEDS = [3, 17];

@@ -2,8 +2,8 @@
  * Faults of a disk under a running node, and an operator's restore. The node learns of such damage late, so it counts as the one node
  * that may lose data until it votes again with intact records.
  */
-import type { LogDisk } from '../support/log-disk.js';
-import { type Fault, fault, type Stage, type Struck, shuffled, someNode } from './fault.js';
+import type { LogDisk } from '../support/log-disk.ts';
+import { type Fault, fault, type Stage, type Struck, shuffled, someNode } from './fault.ts';
 import {
   isWhole,
   mayForget,
@@ -11,8 +11,8 @@ import {
   noteDamage,
   startAgain,
   whileLosing,
-} from './forgetting-faults.js';
-import { setFlags } from './restarts.js';
+} from './forgetting-faults.ts';
+import { setFlags } from './restarts.ts';
 
 const NAMES_MAX = 6;
 const SLOW_READ_MS_MAX = 100;

@@ -1,6 +1,6 @@
 /** Spreads the hosts of a run with `--latency` over regions. */
-import type { Random } from '../../src/ports/random.js';
-import type { Regions } from '../support/regions.js';
+import type { Random } from '../../src/ports/random.ts';
+import type { Regions } from '../support/regions.ts';
 
 /**
  * The delay that distance adds to a message between two hosts. In odd seeds the workloads' library and Redis clients are in regions too, and use

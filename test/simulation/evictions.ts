@@ -1,10 +1,10 @@
 /** Has random nodes evict the ordinary clients' keys, as a full cache would. An eviction enters the history as a delete. */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { pause, within } from '../../src/ports/pause.js';
-import { chooseVictims } from '../support/evictor.js';
-import { randomStream } from '../support/random-stream.js';
-import { pick } from './fault.js';
-import type { WorkloadContext } from './workload.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { pause, within } from '../../src/ports/pause.ts';
+import { chooseVictims } from '../support/evictor.ts';
+import { randomStream } from '../support/random-stream.ts';
+import { pick } from './fault.ts';
+import type { WorkloadContext } from './workload.ts';
 
 const EVERY_MS = 1500;
 /** A victim is sampled some time before it is deleted. */

@@ -1,6 +1,6 @@
 /** What a fault is, what it works on, and how it chooses its target. */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import type { Cluster } from '../support/cluster.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { Cluster } from '../support/cluster.ts';
 
 /** What a fault works on. */
 export interface Stage {

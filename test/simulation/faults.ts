@@ -6,13 +6,13 @@
  * time, and unless `fsync` is `always` one machine at a time loses its power or its disk. Whole majorities may be cut off, stopped
  * or without disk: then operations fail, but what is answered is right.
  */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { randomStream } from '../support/random-stream.js';
-import { BLACKOUT } from './blackout.js';
-import { DISK_FAULTS } from './disk-faults.js';
-import { type Fault, fault, type Stage, type Struck, shuffled, someNode } from './fault.js';
-import { FORGETTING_FAULTS, mayFailWrites, NEW_ADDRESS, startAgain } from './forgetting-faults.js';
-import { pickWeighted } from './weighted.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { randomStream } from '../support/random-stream.ts';
+import { BLACKOUT } from './blackout.ts';
+import { DISK_FAULTS } from './disk-faults.ts';
+import { type Fault, fault, type Stage, type Struck, shuffled, someNode } from './fault.ts';
+import { FORGETTING_FAULTS, mayFailWrites, NEW_ADDRESS, startAgain } from './forgetting-faults.ts';
+import { pickWeighted } from './weighted.ts';
 
 const HOUR_MS = 3_600_000;
 const LONG_MS = 14_000;

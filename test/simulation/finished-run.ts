@@ -3,16 +3,16 @@
  * A checker is given one, and says in plain sentences what is wrong with it.
  */
 
-import type { TakenBackup } from './checkers/backups.js';
-import type { Growth } from './checkers/growth.js';
-import type { ListedPage } from './checkers/listings.js';
-import type { StoredRecords } from './checkers/replicas.js';
-import type { Scan } from './checkers/scans.js';
-import type { Glimpse, RecordedTransaction } from './checkers/transactions.js';
-import type { Circumstances, Sighting } from './checkers/version-order.js';
-import type { RecordedWatch } from './checkers/watches.js';
-import type { QuorumOperation } from './checkers/weak-reads.js';
-import type { Group } from './transactions/groups.js';
+import type { TakenBackup } from './checkers/backups.ts';
+import type { Growth } from './checkers/growth.ts';
+import type { ListedPage } from './checkers/listings.ts';
+import type { StoredRecords } from './checkers/replicas.ts';
+import type { Scan } from './checkers/scans.ts';
+import type { Glimpse, RecordedTransaction } from './checkers/transactions.ts';
+import type { Circumstances, Sighting } from './checkers/version-order.ts';
+import type { RecordedWatch } from './checkers/watches.ts';
+import type { QuorumOperation } from './checkers/weak-reads.ts';
+import type { Group } from './transactions/groups.ts';
 
 export interface Checker {
   readonly name: string;

@@ -2,14 +2,14 @@
  * Redis clients that use a database of their own, and flush it now and then. A flush is a delete of each key, so the keys' histories
  * must be linearizable. The other workloads cannot share the database: their checkers count on keys that nothing deletes.
  */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { pause, within } from '../../src/ports/pause.js';
-import { findViolation, type Operation } from '../support/linearizability.js';
-import { randomStream } from '../support/random-stream.js';
-import { RespClient } from '../support/resp-client.js';
-import { pick } from './fault.js';
-import type { Values } from './values.js';
-import type { WorkloadContext } from './workload.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { pause, within } from '../../src/ports/pause.ts';
+import { findViolation, type Operation } from '../support/linearizability.ts';
+import { randomStream } from '../support/random-stream.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { pick } from './fault.ts';
+import type { Values } from './values.ts';
+import type { WorkloadContext } from './workload.ts';
 
 export const FLUSH_CLIENTS = 3;
 export const FLUSHED_KEYS = ['flushed0', 'flushed1', 'flushed2', 'flushed3'];

@@ -1,10 +1,10 @@
 /** Faults must leave an intact copy of every key, since no store survives the loss of all. */
 import t from 'tap';
-import { definite } from '../../src/base/errors.js';
-import { CLOCK_KEY } from '../../src/storage/keyspace.js';
-import { Cluster } from '../support/cluster.js';
-import type { Stage } from './fault.js';
-import { FORGETTING_FAULTS } from './forgetting-faults.js';
+import { definite } from '../../src/base/errors.ts';
+import { CLOCK_KEY } from '../../src/storage/keyspace.ts';
+import { Cluster } from '../support/cluster.ts';
+import type { Stage } from './fault.ts';
+import { FORGETTING_FAULTS } from './forgetting-faults.ts';
 
 const TRIES = 30;
 

@@ -5,8 +5,8 @@
  * One node at a time may forget, and no key may lose more than a minority of its stored records, but for one that
  * every replica holds alike.
  */
-import { addressOf } from '../support/cluster.js';
-import { type Fault, fault, pick, type Stage, type Struck, someNode } from './fault.js';
+import { addressOf } from '../support/cluster.ts';
+import { type Fault, fault, pick, type Stage, type Struck, someNode } from './fault.ts';
 
 const FAILED = 'input/output error';
 /** How long a start is let go on that is going to fail. */

@@ -1,23 +1,23 @@
 /** Looks once a second how full the tables of every running node are, and says how full the load may make them. */
 
-import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import type { Cluster } from '../support/cluster.js';
-import { findLasting, type GaugeSample, type Gauges, type Growth } from './checkers/growth.js';
-import { FIELD_CLIENTS } from './fields/workload.js';
-import { FLUSH_CLIENTS } from './flushes.js';
-import type { History } from './history.js';
-import type { Keys } from './keys.js';
-import { LIST_CLIENTS } from './list-client.js';
-import { LISTING_CLIENTS } from './listings/workload.js';
-import type { SimulationOptions } from './options.js';
-import { PUBSUB_CLIENTS } from './publishers.js';
-import { QUEUE_CLIENTS } from './queues/workload.js';
-import { RETIRING_CLIENTS } from './retirements.js';
-import { GROUPS } from './transactions/groups.js';
-import { TRANSACTION_CLIENTS } from './transactions/workload.js';
-import { WATCHERS } from './watches.js';
-import { BATCH_MAX } from './workload.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { findLasting, type GaugeSample, type Gauges, type Growth } from './checkers/growth.ts';
+import { FIELD_CLIENTS } from './fields/workload.ts';
+import { FLUSH_CLIENTS } from './flushes.ts';
+import type { History } from './history.ts';
+import type { Keys } from './keys.ts';
+import { LIST_CLIENTS } from './list-client.ts';
+import { LISTING_CLIENTS } from './listings/workload.ts';
+import type { SimulationOptions } from './options.ts';
+import { PUBSUB_CLIENTS } from './publishers.ts';
+import { QUEUE_CLIENTS } from './queues/workload.ts';
+import { RETIRING_CLIENTS } from './retirements.ts';
+import { GROUPS } from './transactions/groups.ts';
+import { TRANSACTION_CLIENTS } from './transactions/workload.ts';
+import { WATCHERS } from './watches.ts';
+import { BATCH_MAX } from './workload.ts';
 
 const EVERY_MS = 1000;
 /** Longer than a commit, and out of step with a node's periodic work. */

@@ -1,13 +1,13 @@
 /** What the clients saw, per key, and their answers counted by outcome. */
-import { majority } from '../../src/membership/config/cluster-config.js';
-import { NO_VERSION, type Version } from '../../src/version/version.js';
-import type { Answer } from '../support/frame-client.js';
-import type { Operation } from '../support/linearizability.js';
-import type { ListedPage } from './checkers/listings.js';
-import type { Scan } from './checkers/scans.js';
-import type { Glimpse, RecordedTransaction } from './checkers/transactions.js';
-import type { Sighting } from './checkers/version-order.js';
-import type { QuorumOperation } from './checkers/weak-reads.js';
+import { majority } from '../../src/membership/config/cluster-config.ts';
+import { NO_VERSION, type Version } from '../../src/version/version.ts';
+import type { Answer } from '../support/frame-client.ts';
+import type { Operation } from '../support/linearizability.ts';
+import type { ListedPage } from './checkers/listings.ts';
+import type { Scan } from './checkers/scans.ts';
+import type { Glimpse, RecordedTransaction } from './checkers/transactions.ts';
+import type { Sighting } from './checkers/version-order.ts';
+import type { QuorumOperation } from './checkers/weak-reads.ts';
 
 /** Operations are counted in stretches of this length. */
 const STRETCH_MS = 1000;

@@ -1,12 +1,12 @@
 /** The keys of a run, by what is done to them. */
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { SAME_HASH } from '../support/colliding-keys.js';
-import { HASH_KEYS } from './fields/cells.js';
-import type { SimulationOptions } from './options.js';
-import { doomedKeys } from './outages/keys.js';
-import { JOB_KEYS } from './queues/layout.js';
-import { groupsOf } from './transactions/groups.js';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { SAME_HASH } from '../support/colliding-keys.ts';
+import { HASH_KEYS } from './fields/cells.ts';
+import type { SimulationOptions } from './options.ts';
+import { doomedKeys } from './outages/keys.ts';
+import { JOB_KEYS } from './queues/layout.ts';
+import { groupsOf } from './transactions/groups.ts';
 
 const QUEUE_KEYS = 24;
 /** Two neighbours in the part that moves first, and a slot of another part. */

@@ -2,9 +2,9 @@
  * A write that a watcher's node hears of too early. Replica `a` stores it and notifies `w`, whose read is answered by `b` and
  * `c`. Then `w` loses `b`, and the write commits there. No further notification can reach `w`.
  */
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { sessionAt, WatchRecorder } from '../support/watch-recorder.js';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { sessionAt, WatchRecorder } from '../support/watch-recorder.ts';
 
 /** @returns what the watcher shows before the commit and long after it, and the write's outcome. */
 export async function lateCommit(seed: number, pattern: string): Promise<string[]> {

@@ -2,8 +2,8 @@
  * A second watcher joins a prefix on node `w` right after a write was acknowledged, and before `w` knows of that write.
  * Each function returns the value in that watcher's first listing, which must be `new`.
  */
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { sessionAt, WatchRecorder } from '../support/watch-recorder.js';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { sessionAt, WatchRecorder } from '../support/watch-recorder.ts';
 
 /** The notifications are on slow links. */
 export async function joinBeforeNotification(seed: number): Promise<string | undefined> {

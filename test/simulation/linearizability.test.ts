@@ -3,8 +3,8 @@
  * explained by one register per key. `QUORAL_SEEDS` sets how many runs, `QUORAL_SEED` where they begin.
  */
 import t from 'tap';
-import { inFull, inLong, sampleOf } from '../support/long.js';
-import { ALL_FAULTS, type Outcome, runWorkload, type WorkloadOptions } from '../support/workload.js';
+import { inFull, inLong, sampleOf } from '../support/long.ts';
+import { ALL_FAULTS, type Outcome, runWorkload, type WorkloadOptions } from '../support/workload.ts';
 
 const SEEDS = Number(process.env.QUORAL_SEEDS ?? inFull(30, inLong(12, 6)));
 const FIRST_SEED = Number(process.env.QUORAL_SEED ?? 1);

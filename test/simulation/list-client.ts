@@ -1,12 +1,12 @@
 /** A Redis client that uses a list as a register with appends: its value is the concatenation of its elements. */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { markOf } from '../support/appends.js';
-import { brief } from '../support/frame-client.js';
-import type { Operation } from '../support/linearizability.js';
-import { pick } from './fault.js';
-import { itemsOf, numberOf, RedisPort, textOf } from './redis-port.js';
-import type { Values } from './values.js';
-import type { WorkloadContext } from './workload.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { markOf } from '../support/appends.ts';
+import { brief } from '../support/frame-client.ts';
+import type { Operation } from '../support/linearizability.ts';
+import { pick } from './fault.ts';
+import { itemsOf, numberOf, RedisPort, textOf } from './redis-port.ts';
+import type { Values } from './values.ts';
+import type { WorkloadContext } from './workload.ts';
 
 export const LIST_CLIENTS = 2;
 export const LIST_KEY = 'list0';

@@ -1,7 +1,7 @@
 /** Steps for the scenarios in which replicas lose a counter that holds 1000. An increment must return 1001 or fail. */
-import type { Cluster, ClusterOptions } from '../support/cluster.js';
-import { increment, isVoting } from './restarts.js';
-import type { World } from './scenario.js';
+import type { Cluster, ClusterOptions } from '../support/cluster.ts';
+import { increment, isVoting } from './restarts.ts';
+import type { World } from './scenario.ts';
 
 export const COUNTER = 'counter';
 /** Longer than the waits of replica recovery and of corruption repair together. */

@@ -2,17 +2,17 @@
  * `npm run sim`: runs seeds, prints what came of them, and for each that fails how to repeat it. Ends with 1 when one
  * failed, with 2 when it was told nonsense.
  */
-import { exploreSeeds } from '../explorer/report.js';
-import { collectGarbage } from '../support/collect-garbage.js';
-import { CELLS } from './aimed/cells.js';
-import { aimedRuns, runCells } from './aimed/report.js';
-import { runBeyondSeeds } from './beyond/report.js';
-import { type CommandLine, commandOf, freshSeed, parseCommandLine, USAGE } from './command-line.js';
-import { measureShares, recordSeeds } from './planted/known-seeds.js';
-import { failureText, line, listText, Report } from './report.js';
-import { runScenario, SCENARIOS } from './scenarios/index.js';
-import { simulate } from './simulator.js';
-import { printSizes } from './sizes.js';
+import { exploreSeeds } from '../explorer/report.ts';
+import { collectGarbage } from '../support/collect-garbage.ts';
+import { CELLS } from './aimed/cells.ts';
+import { aimedRuns, runCells } from './aimed/report.ts';
+import { runBeyondSeeds } from './beyond/report.ts';
+import { type CommandLine, commandOf, freshSeed, parseCommandLine, USAGE } from './command-line.ts';
+import { measureShares, recordSeeds } from './planted/known-seeds.ts';
+import { failureText, line, listText, Report } from './report.ts';
+import { runScenario, SCENARIOS } from './scenarios/index.ts';
+import { simulate } from './simulator.ts';
+import { printSizes } from './sizes.ts';
 
 const FAILURES_MAX = 5;
 

@@ -3,14 +3,14 @@
  * (swarm testing), so that a rare order of two or three of them comes up within a run.
  */
 
-import { LATENCY_MS_MAX } from '../../cli/dev/latency.js';
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { randomStream } from '../support/random-stream.js';
-import { pick } from './fault.js';
-import { FAULT_NAMES } from './faults.js';
-import type { GivenOptions } from './options.js';
-import { PLAIN_STRING_BYTES_MAX } from './pages/page-watch.js';
+import { LATENCY_MS_MAX } from '../../cli/dev/latency.ts';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { randomStream } from '../support/random-stream.ts';
+import { pick } from './fault.ts';
+import { FAULT_NAMES } from './faults.ts';
+import type { GivenOptions } from './options.ts';
+import { PLAIN_STRING_BYTES_MAX } from './pages/page-watch.ts';
 
 /** `dense`: a small cluster with many short faults. `broad`: any cluster, with long faults and more workloads. */
 export const MIXES = ['dense', 'broad'] as const;

@@ -1,5 +1,5 @@
-import { Coordinator } from '../../src/replication/coordinator.js';
-import type { Scenario } from './scenario.js';
+import { Coordinator } from '../../src/replication/coordinator.ts';
+import type { Scenario } from './scenario.ts';
 
 /** A run in which no atomic operation gets through that would put a damaged record right at once: it has to be done the slow way. */
 export function neverWrittenAgain(run: Scenario['run']): Scenario['run'] {

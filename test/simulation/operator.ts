@@ -1,14 +1,14 @@
 /** An operator who asks nodes to compare what they keep with the others, as `kvcli repair` does, whatever goes on. */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { pause } from '../../src/ports/pause.js';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
-import type { Body } from '../../src/wire/body.js';
-import { REPAIR } from '../../src/wire/message-type.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { REPAIR } from '../../src/wire/message-type.ts';
 
-import { type Answer, brief } from '../support/frame-client.js';
-import { roundTripMs } from './options.js';
-import type { WatchedSlots } from './slot-watch.js';
-import type { WorkloadContext } from './workload.js';
+import { type Answer, brief } from '../support/frame-client.ts';
+import { roundTripMs } from './options.ts';
+import type { WatchedSlots } from './slot-watch.ts';
+import type { WorkloadContext } from './workload.ts';
 
 /** A node compares one slot, or all, with one peer after the other, and gives each of them up when it does not answer. */
 const TIMEOUT_MS = 60_000;

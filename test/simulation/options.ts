@@ -2,10 +2,10 @@
  * What a run is made of. Everything is drawn from the seed, so that many seeds try many shapes of clusters, loads and
  * faults; whatever is given explicitly stays as given, and changes nothing else that is drawn.
  */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { FsyncPolicy } from '../../src/storage/commit/group-committer.js';
-import { BASIC_FAULT_NAMES } from './faults.js';
-import { drawMix, type Limits, type Mix } from './mix.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { FsyncPolicy } from '../../src/storage/commit/group-committer.ts';
+import { BASIC_FAULT_NAMES } from './faults.ts';
+import { drawMix, type Limits, type Mix } from './mix.ts';
 
 export interface SimulationOptions {
   readonly seed: number;

@@ -1,8 +1,8 @@
 /** Intercepts the peer RPCs of all nodes in this process, just before they are sent. */
-import { PeerLink } from '../../src/links/peer-link.js';
-import { type Body, decodeBody, encodeBody } from '../../src/wire/body.js';
-import { type PeerRpc, readRequest } from '../../src/wire/peer-rpc.js';
-import { patch } from './planted/planted-bug.js';
+import { PeerLink } from '../../src/links/peer-link.ts';
+import { type Body, decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { type PeerRpc, readRequest } from '../../src/wire/peer-rpc.ts';
+import { patch } from './planted/planted-bug.ts';
 
 export interface Call {
   readonly rpc: PeerRpc;

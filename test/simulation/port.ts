@@ -3,16 +3,16 @@
  * another node after a failure; and the client library, which does all that itself. The third is `redis-port.ts`.
  */
 
-import { KvError } from '../../src/base/errors.js';
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { type KvClient, openClient } from '../../src/client/kv-client.js';
-import type { ConnectOptions } from '../../src/client/options/options.js';
-import type { Clock } from '../../src/ports/clock.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import type { Body } from '../../src/wire/body.js';
-import { SCAN } from '../../src/wire/message-type.js';
-import { addressOf, type Cluster } from '../support/cluster.js';
-import type { Answer, AppendOptions, AskOptions, FrameClient, SetOptions } from '../support/frame-client.js';
+import { KvError } from '../../src/base/errors.ts';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type KvClient, openClient } from '../../src/client/kv-client.ts';
+import type { ConnectOptions } from '../../src/client/options/options.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { SCAN } from '../../src/wire/message-type.ts';
+import { addressOf, type Cluster } from '../support/cluster.ts';
+import type { Answer, AppendOptions, AskOptions, FrameClient, SetOptions } from '../support/frame-client.ts';
 
 export interface Port {
   /** For the transcript: what it talks to. */

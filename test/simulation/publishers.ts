@@ -2,15 +2,15 @@
  * Redis clients on different nodes that increment shared counters and publish in one transaction, and subscribers that record what arrives.
  * They run once during the faults, and once after the recovery, when the order of messages is guaranteed.
  */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { pause, within } from '../../src/ports/pause.js';
-import type { Reply } from '../clients/resp-reply.js';
-import { randomStream } from '../support/random-stream.js';
-import { RespClient } from '../support/resp-client.js';
-import { findMisorderedMessages, findWrongMessages, type Published } from './checkers/messages.js';
-import { pick } from './fault.js';
-import { errorAnswer, itemsOf, numberOf, textOf } from './redis-port.js';
-import type { WorkloadContext } from './workload.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { pause, within } from '../../src/ports/pause.ts';
+import type { Reply } from '../clients/resp-reply.ts';
+import { randomStream } from '../support/random-stream.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { findMisorderedMessages, findWrongMessages, type Published } from './checkers/messages.ts';
+import { pick } from './fault.ts';
+import { errorAnswer, itemsOf, numberOf, textOf } from './redis-port.ts';
+import type { WorkloadContext } from './workload.ts';
 
 const PUBLISHERS = 3;
 const SUBSCRIBERS = 2;

@@ -1,8 +1,8 @@
 /** b recovers a lost log tail while d hands over its slots. d purges them between its report and b's next request. */
-import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
-import { ReplicaRecovery } from '../../src/replication/recovery/replica-recovery.js';
-import { Audit } from '../support/audit/audit.js';
-import { Cluster } from '../support/cluster.js';
+import { BARRIER } from '../../src/replication/recovery/recovery-reports.ts';
+import { ReplicaRecovery } from '../../src/replication/recovery/replica-recovery.ts';
+import { Audit } from '../support/audit/audit.ts';
+import { Cluster } from '../support/cluster.ts';
 import {
   countStored,
   inFirstPart,
@@ -10,9 +10,9 @@ import {
   readKeys,
   slotOfKey,
   writeKeys,
-} from '../support/many-keys.js';
-import { beforeCalls } from './peer-calls.js';
-import { patch, undoAll } from './planted/planted-bug.js';
+} from '../support/many-keys.ts';
+import { beforeCalls } from './peer-calls.ts';
+import { patch, undoAll } from './planted/planted-bug.ts';
 
 /** Long enough for the periodic fsync. */
 const SYNCED_MS = 1100;

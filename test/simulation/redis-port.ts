@@ -2,15 +2,15 @@
  * A simulated client that speaks the Redis protocol: one connection, on which everything is a pipeline. An error reply says in
  * words whether the command may have happened; a connection that ends, or is too slow, leaves all that it owes unknown.
  */
-import { defaultTimeoutMs } from '../../src/base/limits.js';
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { NO_VERSION } from '../../src/version/version.js';
-import type { Reply } from '../clients/resp-reply.js';
-import type { Cluster } from '../support/cluster.js';
-import { type Answer, type AskOptions, LOST, REFUSED, type SetOptions } from '../support/frame-client.js';
-import { RespClient } from '../support/resp-client.js';
-import { GRACE_MS, isNodesFault, type Port, SCAN_TRIES, withPatience } from './port.js';
-import type { Failure } from './transactions/port.js';
+import { defaultTimeoutMs } from '../../src/base/limits.ts';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
+import type { Reply } from '../clients/resp-reply.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { type Answer, type AskOptions, LOST, REFUSED, type SetOptions } from '../support/frame-client.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { GRACE_MS, isNodesFault, type Port, SCAN_TRIES, withPatience } from './port.ts';
+import type { Failure } from './transactions/port.ts';
 
 /** DEL looks first and deletes then, and what is pipelined on one key waits for each other. */
 const patienceMsAt = (roundTripMs: number): number => 2 * defaultTimeoutMs(roundTripMs) + GRACE_MS;

@@ -1,14 +1,14 @@
 /** What people are shown of a run that failed: what is wrong, the operations it is about, and how to see it again. */
 import t from 'tap';
-import { longTest } from '../support/long-test.js';
-import { commandOf, parseCommandLine } from './command-line.js';
-import { FAULT_NAMES } from './faults.js';
-import type { GivenOptions } from './options.js';
-import { readsAskOne } from './planted/quorum-bugs.js';
-import { failureText, listText } from './report.js';
-import type { SimulationResult } from './result.js';
-import { SCENARIOS } from './scenarios/index.js';
-import { simulate } from './simulator.js';
+import { longTest } from '../support/long-test.ts';
+import { commandOf, parseCommandLine } from './command-line.ts';
+import { FAULT_NAMES } from './faults.ts';
+import type { GivenOptions } from './options.ts';
+import { readsAskOne } from './planted/quorum-bugs.ts';
+import { failureText, listText } from './report.ts';
+import type { SimulationResult } from './result.ts';
+import { SCENARIOS } from './scenarios/index.ts';
+import { simulate } from './simulator.ts';
 
 const SEEDS_MAX = 10;
 const GIVEN: GivenOptions = { nodes: 3, clients: 8, virtualSeconds: 10, faults: ['slow-link', 'one-way'] };

@@ -1,11 +1,11 @@
 /** What people see of runs: a line each, a summary of all, and for one that failed how to repeat it and what led there. */
-import type { Operation } from '../support/linearizability.js';
-import { commandOf } from './command-line.js';
-import { FAULTS } from './faults.js';
-import { WORKLOADS } from './mix.js';
-import type { GivenOptions } from './options.js';
-import type { SimulationResult } from './result.js';
-import { SCENARIOS } from './scenarios/index.js';
+import type { Operation } from '../support/linearizability.ts';
+import { commandOf } from './command-line.ts';
+import { FAULTS } from './faults.ts';
+import { WORKLOADS } from './mix.ts';
+import type { GivenOptions } from './options.ts';
+import type { SimulationResult } from './result.ts';
+import { SCENARIOS } from './scenarios/index.ts';
 
 /** Failures and operations of one key that are shown. */
 const FAILURES_SHOWN_MAX = 20;

@@ -1,9 +1,9 @@
 /** Steps around the restart of a node that has lost data, for scenarios and for the runs beyond the tolerated faults. */
-import { REMEMBER } from '../../src/replication/recovery/log-history.js';
-import { CHANGE, typeName } from '../../src/wire/message-type.js';
-import { addressOf, type Cluster } from '../support/cluster.js';
-import type { Answer, FrameClient } from '../support/frame-client.js';
-import { MessageWatch } from './transcript.js';
+import { REMEMBER } from '../../src/replication/recovery/log-history.ts';
+import { CHANGE, typeName } from '../../src/wire/message-type.ts';
+import { addressOf, type Cluster } from '../support/cluster.ts';
+import type { Answer, FrameClient } from '../support/frame-client.ts';
+import { MessageWatch } from './transcript.ts';
 
 export function increment(client: FrameClient, key: string): Promise<Answer> {
   return client.call(CHANGE, { op: 'increment' }, key);

@@ -1,6 +1,6 @@
 /** What a run reports. */
-import type { Operation } from '../support/linearizability.js';
-import type { SimulationOptions } from './options.js';
+import type { Operation } from '../support/linearizability.ts';
+import type { SimulationOptions } from './options.ts';
 
 export interface SimulationResult {
   readonly options: SimulationOptions;

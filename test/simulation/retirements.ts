@@ -2,9 +2,9 @@
  * Writes keys once, and later deletes them for good. The other clients write their keys again within seconds, which would overwrite a
  * deleted value that has returned.
  */
-import { pause } from '../../src/ports/pause.js';
-import type { Values } from './values.js';
-import { Client, type WorkloadContext } from './workload.js';
+import { pause } from '../../src/ports/pause.ts';
+import type { Values } from './values.ts';
+import { Client, type WorkloadContext } from './workload.ts';
 
 export const RETIRING_CLIENTS = 2;
 const CLIENT = 800;

@@ -4,15 +4,15 @@
  * with exact counts; it holds under every seed.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { OWNERS, SCAN } from '../../src/wire/message-type.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
+import { OWNERS, SCAN } from '../../src/wire/message-type.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
 import {
   type Answer,
   type AskOptions,
   brief,
   type FrameClient,
   type SetOptions,
-} from '../support/frame-client.js';
+} from '../support/frame-client.ts';
 
 export interface Scenario {
   /** As its file is named, and as `--scenario` takes it. */

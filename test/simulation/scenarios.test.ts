@@ -2,10 +2,10 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { inLong } from '../support/long.js';
-import { projectRoot } from '../support/project-root.js';
-import { play } from './scenario.js';
-import { runScenario, SCENARIOS } from './scenarios/index.js';
+import { inLong } from '../support/long.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { play } from './scenario.ts';
+import { runScenario, SCENARIOS } from './scenarios/index.ts';
 
 t.test('one file for each scenario, named like it, and none is left out', async (t) => {
   const files = readdirSync(join(projectRoot(), 'test/simulation/scenarios'))

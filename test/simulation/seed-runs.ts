@@ -1,10 +1,10 @@
 /** Runs the simulator on fixed seeds. Each kind of run has its own test file, so that they can run in parallel. */
 import type { Test } from 'tap';
-import { inLong } from '../support/long.js';
-import { FAULT_NAMES } from './faults.js';
-import type { GivenOptions } from './options.js';
-import { failureText, Report } from './report.js';
-import { simulate } from './simulator.js';
+import { inLong } from '../support/long.ts';
+import { FAULT_NAMES } from './faults.ts';
+import type { GivenOptions } from './options.ts';
+import { failureText, Report } from './report.ts';
+import { simulate } from './simulator.ts';
 
 export const LENGTH: GivenOptions = inLong({}, { virtualSeconds: 20 });
 export const ALL_FAULTS: GivenOptions = { ...LENGTH, faults: FAULT_NAMES };

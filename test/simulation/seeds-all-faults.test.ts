@@ -1,14 +1,14 @@
 /** Runs of the simulator with the seeds of `simulator.txt` and all faults. */
 import t from 'tap';
-import { LoggedVersions } from '../../src/storage/records/logged-versions.js';
-import { coveringSeeds } from '../support/covering-seeds.js';
-import { IS_LONG } from '../support/long.js';
-import { longTest } from '../support/long-test.js';
-import { sampledSeeds } from '../support/seeds.js';
-import { FAULT_NAMES } from './faults.js';
-import { TINY_CACHE_BYTES } from './options.js';
-import { patch } from './planted/planted-bug.js';
-import { ALL_FAULTS, runAll } from './seed-runs.js';
+import { LoggedVersions } from '../../src/storage/records/logged-versions.ts';
+import { coveringSeeds } from '../support/covering-seeds.ts';
+import { IS_LONG } from '../support/long.ts';
+import { longTest } from '../support/long-test.ts';
+import { sampledSeeds } from '../support/seeds.ts';
+import { FAULT_NAMES } from './faults.ts';
+import { TINY_CACHE_BYTES } from './options.ts';
+import { patch } from './planted/planted-bug.ts';
+import { ALL_FAULTS, runAll } from './seed-runs.ts';
 
 /** Faults that lose data have preconditions, which other faults often spoil. One that strikes less often gets its own run. */
 const STRIKES_MIN = 3;

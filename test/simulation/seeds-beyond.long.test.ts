@@ -1,9 +1,9 @@
 /** Runs beyond the tolerated faults, with the seeds of `beyond.txt`. */
 import t from 'tap';
-import { coveringSeeds } from '../support/covering-seeds.js';
-import { IS_LONG } from '../support/long.js';
-import { sampledSeeds } from '../support/seeds.js';
-import { type BeyondTotals, checkedShare, runBeyondSeeds } from './beyond/report.js';
+import { coveringSeeds } from '../support/covering-seeds.ts';
+import { IS_LONG } from '../support/long.ts';
+import { sampledSeeds } from '../support/seeds.ts';
+import { type BeyondTotals, checkedShare, runBeyondSeeds } from './beyond/report.ts';
 
 const FAULTS = [
   'corrupt-record',

@@ -1,11 +1,11 @@
 /** Runs of the simulator with TTLs on hash fields: the seeds of `fields.txt`. */
 import t from 'tap';
-import { coveringSeeds } from '../support/covering-seeds.js';
-import { fixedSeeds } from '../support/seeds.js';
-import { CLOCK_FAULTS, FAULT_NAMES } from './faults.js';
-import { failureText } from './report.js';
-import { runAll } from './seed-runs.js';
-import { simulate } from './simulator.js';
+import { coveringSeeds } from '../support/covering-seeds.ts';
+import { fixedSeeds } from '../support/seeds.ts';
+import { CLOCK_FAULTS, FAULT_NAMES } from './faults.ts';
+import { failureText } from './report.ts';
+import { runAll } from './seed-runs.ts';
+import { simulate } from './simulator.ts';
 
 const SMALL = {
   fields: true,

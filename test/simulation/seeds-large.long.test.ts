@@ -1,16 +1,16 @@
 /** Runs of the simulator with large and long transactions, under all faults and with backups: the seeds of `large.txt`. */
 import t from 'tap';
-import { ReplyStreams } from '../../src/service/reads/reply-streams.js';
-import { LargeAttempt } from '../../src/transactions/large/large-attempt.js';
-import { LongQueue } from '../../src/transactions/long/queue.js';
-import { RecordTrees } from '../../src/transactions/protocol/record-trees.js';
-import { coveringSeeds } from '../support/covering-seeds.js';
-import { fixedSeeds } from '../support/seeds.js';
-import type { GivenOptions } from './options.js';
-import { patch } from './planted/planted-bug.js';
-import { failureText } from './report.js';
-import { ALL_FAULTS } from './seed-runs.js';
-import { simulate } from './simulator.js';
+import { ReplyStreams } from '../../src/service/reads/reply-streams.ts';
+import { LargeAttempt } from '../../src/transactions/large/large-attempt.ts';
+import { LongQueue } from '../../src/transactions/long/queue.ts';
+import { RecordTrees } from '../../src/transactions/protocol/record-trees.ts';
+import { coveringSeeds } from '../support/covering-seeds.ts';
+import { fixedSeeds } from '../support/seeds.ts';
+import type { GivenOptions } from './options.ts';
+import { patch } from './planted/planted-bug.ts';
+import { failureText } from './report.ts';
+import { ALL_FAULTS } from './seed-runs.ts';
+import { simulate } from './simulator.ts';
 
 const PATHS = {
   'large attempts': [LargeAttempt.prototype, 'decide'],

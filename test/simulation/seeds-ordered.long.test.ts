@@ -1,10 +1,10 @@
 /** Runs of the simulator with listings, with the seeds of `ordered.txt`. */
 import t from 'tap';
-import { sampledSeeds } from '../support/seeds.js';
-import { FAULT_NAMES } from './faults.js';
-import type { GivenOptions } from './options.js';
-import { failureText } from './report.js';
-import { simulate } from './simulator.js';
+import { sampledSeeds } from '../support/seeds.ts';
+import { FAULT_NAMES } from './faults.ts';
+import type { GivenOptions } from './options.ts';
+import { failureText } from './report.ts';
+import { simulate } from './simulator.ts';
 
 const LISTINGS_MIN = 10;
 

@@ -1,10 +1,10 @@
 /** Runs of the simulator with long outages, with the seeds of `outages.txt`. */
 import t from 'tap';
-import { sampledSeeds } from '../support/seeds.js';
-import { FAULT_NAMES } from './faults.js';
-import type { GivenOptions } from './options.js';
-import { failureText, Report } from './report.js';
-import { simulate } from './simulator.js';
+import { sampledSeeds } from '../support/seeds.ts';
+import { FAULT_NAMES } from './faults.ts';
+import type { GivenOptions } from './options.ts';
+import { failureText, Report } from './report.ts';
+import { simulate } from './simulator.ts';
 
 t.test('long outages under all faults', async (t) => {
   const report = new Report(() => performance.now());

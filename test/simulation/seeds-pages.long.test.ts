@@ -1,13 +1,13 @@
 /** Runs of the simulator with paged collections: the seeds of `pages.txt`, and a run without faults. */
 import t from 'tap';
-import { PageFetcher } from '../../src/replication/pages/fetcher.js';
-import { coveringSeeds } from '../support/covering-seeds.js';
-import { fixedSeeds } from '../support/seeds.js';
-import type { GivenOptions } from './options.js';
-import { patch } from './planted/planted-bug.js';
-import { failureText, Report } from './report.js';
-import { ALL_FAULTS } from './seed-runs.js';
-import { simulate } from './simulator.js';
+import { PageFetcher } from '../../src/replication/pages/fetcher.ts';
+import { coveringSeeds } from '../support/covering-seeds.ts';
+import { fixedSeeds } from '../support/seeds.ts';
+import type { GivenOptions } from './options.ts';
+import { patch } from './planted/planted-bug.ts';
+import { failureText, Report } from './report.ts';
+import { ALL_FAULTS } from './seed-runs.ts';
+import { simulate } from './simulator.ts';
 
 t.test('under all faults, trees stay complete and no page leaks', async (t) => {
   const { fetchBatch } = PageFetcher.prototype;

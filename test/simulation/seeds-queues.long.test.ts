@@ -1,11 +1,11 @@
 /** Runs of the simulator with blocking pops and streams: the seeds of `queues.txt`, and a run without faults. */
 import t from 'tap';
-import { coveringSeeds } from '../support/covering-seeds.js';
-import { fixedSeeds } from '../support/seeds.js';
-import type { GivenOptions } from './options.js';
-import { failureText, Report } from './report.js';
-import { ALL_FAULTS } from './seed-runs.js';
-import { simulate } from './simulator.js';
+import { coveringSeeds } from '../support/covering-seeds.ts';
+import { fixedSeeds } from '../support/seeds.ts';
+import type { GivenOptions } from './options.ts';
+import { failureText, Report } from './report.ts';
+import { ALL_FAULTS } from './seed-runs.ts';
+import { simulate } from './simulator.ts';
 
 const EVIDENCE = [
   'jobs popped',

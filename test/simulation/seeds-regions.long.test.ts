@@ -1,10 +1,10 @@
 /** Runs of the simulator across regions, with the seeds of `regions.txt`. */
 import t from 'tap';
-import { LATENCY_MS_MAX } from '../../cli/dev/latency.js';
-import { fixedSeeds } from '../support/seeds.js';
-import type { GivenOptions } from './options.js';
-import { failureText } from './report.js';
-import { simulate } from './simulator.js';
+import { LATENCY_MS_MAX } from '../../cli/dev/latency.ts';
+import { fixedSeeds } from '../support/seeds.ts';
+import type { GivenOptions } from './options.ts';
+import { failureText } from './report.ts';
+import { simulate } from './simulator.ts';
 
 /** The fewest successes of each kind, since a history of errors passes every checker. */
 const RUNS: readonly [name: string, given: GivenOptions, successesMin: Record<string, number>][] = [

@@ -1,12 +1,12 @@
 /** Runs of the simulator with transactions: with the seeds of `transactions.txt` in the long form, and without faults. */
 import t from 'tap';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { IS_LONG, inLong } from '../support/long.js';
-import { sampledSeeds } from '../support/seeds.js';
-import type { GivenOptions } from './options.js';
-import { patch } from './planted/planted-bug.js';
-import { ALL_FAULTS, runAll } from './seed-runs.js';
-import { simulate } from './simulator.js';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { IS_LONG, inLong } from '../support/long.ts';
+import { sampledSeeds } from '../support/seeds.ts';
+import type { GivenOptions } from './options.ts';
+import { patch } from './planted/planted-bug.ts';
+import { ALL_FAULTS, runAll } from './seed-runs.ts';
+import { simulate } from './simulator.ts';
 
 const { isUnchanged } = Steps.prototype;
 

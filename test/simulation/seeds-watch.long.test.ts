@@ -1,7 +1,7 @@
 /** Runs of the simulator with watchers, with the seeds of `watch.txt`. */
 import t from 'tap';
-import { sampledSeeds } from '../support/seeds.js';
-import { runAll } from './seed-runs.js';
+import { sampledSeeds } from '../support/seeds.ts';
+import { runAll } from './seed-runs.ts';
 
 for (const seed of sampledSeeds('watch'))
   t.test(`watches, seed ${seed}`, (t) =>

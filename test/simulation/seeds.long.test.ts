@@ -1,10 +1,10 @@
 /** Runs of the simulator with the seeds of `simulator.txt` and the faults that they draw, and one run without faults. */
 import t from 'tap';
-import { longTest } from '../support/long-test.js';
-import { sampledSeeds } from '../support/seeds.js';
-import type { GivenOptions } from './options.js';
-import { LENGTH, runAll } from './seed-runs.js';
-import { simulate } from './simulator.js';
+import { longTest } from '../support/long-test.ts';
+import { sampledSeeds } from '../support/seeds.ts';
+import type { GivenOptions } from './options.ts';
+import { LENGTH, runAll } from './seed-runs.ts';
+import { simulate } from './simulator.ts';
 
 t.test('fixed seeds, some faults each', (t) => runAll(t, sampledSeeds('simulator', 2), LENGTH));
 

@@ -4,58 +4,58 @@
  * and the checkers look at what is left.
  */
 
-import { slotOfEngineKey } from '../../src/storage/keyspace.js';
-import { NO_VERSION } from '../../src/version/version.js';
-import { OWNERS } from '../../src/wire/message-type.js';
-import { Audit } from '../support/audit/audit.js';
-import type { Cluster } from '../support/cluster.js';
-import type { DecodedRecord } from '../support/decoded-record.js';
-import type { FrameClient } from '../support/frame-client.js';
-import { randomStream } from '../support/random-stream.js';
-import { Admin } from './admin.js';
-import { aimAtSteps } from './aim.js';
-import { BackupTaker } from './backup-taker.js';
-import { reportsBug } from './checkers/logged-bugs.js';
-import { findReplicaDifferences } from './checkers/replicas.js';
-import { ALL_CHECKERS } from './checkers.js';
-import { clusterOf } from './cluster-of.js';
-import { ConfigWatch } from './config-watch.js';
-import { Evictions } from './evictions.js';
-import type { Stage } from './fault.js';
-import { CLOCK_FAULTS, Nemesis } from './faults.js';
-import { FieldWorkload } from './fields/workload.js';
-import type { FinishedRun, Leftovers, Settled } from './finished-run.js';
-import { Flushes } from './flushes.js';
-import { GaugeWatch, limitsOf } from './gauge-watch.js';
-import { History } from './history.js';
-import { type Keys, keysOf } from './keys.js';
-import { LIST_CLIENTS, LIST_KEY, ListClient } from './list-client.js';
-import { flipIndexBits, upgradeNodes } from './listings/index-faults.js';
-import { IndexWatch } from './listings/index-watch.js';
-import { FINAL_QUERIES, ListingWorkload } from './listings/workload.js';
-import { Operator } from './operator.js';
+import { slotOfEngineKey } from '../../src/storage/keyspace.ts';
+import { NO_VERSION } from '../../src/version/version.ts';
+import { OWNERS } from '../../src/wire/message-type.ts';
+import { Audit } from '../support/audit/audit.ts';
+import type { Cluster } from '../support/cluster.ts';
+import type { DecodedRecord } from '../support/decoded-record.ts';
+import type { FrameClient } from '../support/frame-client.ts';
+import { randomStream } from '../support/random-stream.ts';
+import { Admin } from './admin.ts';
+import { aimAtSteps } from './aim.ts';
+import { BackupTaker } from './backup-taker.ts';
+import { reportsBug } from './checkers/logged-bugs.ts';
+import { findReplicaDifferences } from './checkers/replicas.ts';
+import { ALL_CHECKERS } from './checkers.ts';
+import { clusterOf } from './cluster-of.ts';
+import { ConfigWatch } from './config-watch.ts';
+import { Evictions } from './evictions.ts';
+import type { Stage } from './fault.ts';
+import { CLOCK_FAULTS, Nemesis } from './faults.ts';
+import { FieldWorkload } from './fields/workload.ts';
+import type { FinishedRun, Leftovers, Settled } from './finished-run.ts';
+import { Flushes } from './flushes.ts';
+import { GaugeWatch, limitsOf } from './gauge-watch.ts';
+import { History } from './history.ts';
+import { type Keys, keysOf } from './keys.ts';
+import { LIST_CLIENTS, LIST_KEY, ListClient } from './list-client.ts';
+import { flipIndexBits, upgradeNodes } from './listings/index-faults.ts';
+import { IndexWatch } from './listings/index-watch.ts';
+import { FINAL_QUERIES, ListingWorkload } from './listings/workload.ts';
+import { Operator } from './operator.ts';
 import {
   drawOptions,
   type GivenOptions,
   replicasMax,
   roundTripMs,
   type SimulationOptions,
-} from './options.js';
-import { OutageWorkload } from './outages/workload.js';
-import { PageWatch } from './pages/page-watch.js';
-import { Publishers } from './publishers.js';
-import { QueueWorkload } from './queues/workload.js';
-import type { SimulationResult } from './result.js';
-import { Retirements } from './retirements.js';
-import { watchSlots } from './slot-watch.js';
-import { drawSlowCase, findWaits } from './slow/waits.js';
-import { findProvisional, provisionalKeys } from './transactions/at-rest.js';
-import { groupsOf } from './transactions/groups.js';
-import { TransactionWorkload } from './transactions/workload.js';
-import { type LineSink, MessageWatch, Transcript } from './transcript.js';
-import { named, nameOf, Values, valueNamed } from './values.js';
-import { WatchWorkload } from './watches.js';
-import { Client, type Protocol, type WorkloadContext } from './workload.js';
+} from './options.ts';
+import { OutageWorkload } from './outages/workload.ts';
+import { PageWatch } from './pages/page-watch.ts';
+import { Publishers } from './publishers.ts';
+import { QueueWorkload } from './queues/workload.ts';
+import type { SimulationResult } from './result.ts';
+import { Retirements } from './retirements.ts';
+import { watchSlots } from './slot-watch.ts';
+import { drawSlowCase, findWaits } from './slow/waits.ts';
+import { findProvisional, provisionalKeys } from './transactions/at-rest.ts';
+import { groupsOf } from './transactions/groups.ts';
+import { TransactionWorkload } from './transactions/workload.ts';
+import { type LineSink, MessageWatch, Transcript } from './transcript.ts';
+import { named, nameOf, Values, valueNamed } from './values.ts';
+import { WatchWorkload } from './watches.ts';
+import { Client, type Protocol, type WorkloadContext } from './workload.ts';
 
 export interface SimulationHooks {
   /** Takes the lines of the transcript. */

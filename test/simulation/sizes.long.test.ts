@@ -1,7 +1,7 @@
 /** A member of a larger cluster has more to do, but no more than there are more members; `npm run sim -- --sizes` compares larger ones. */
 import t from 'tap';
-import { inLong } from '../support/long.js';
-import { measureSize } from './sizes.js';
+import { inLong } from '../support/long.ts';
+import { measureSize } from './sizes.ts';
 
 const [FEW, MANY] = [5, inLong(15, 10)];
 /** Single frames more or less. */

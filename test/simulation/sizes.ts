@@ -2,9 +2,9 @@
  * What a member costs in clusters of different sizes: nothing of it may grow faster than the number of members. In each, one more joins,
  * and one dies and is removed.
  */
-import { type Body, encodeBody } from '../../src/wire/body.js';
-import { RING } from '../../src/wire/message-type.js';
-import { Cluster } from '../support/cluster.js';
+import { type Body, encodeBody } from '../../src/wire/body.ts';
+import { RING } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
 
 export interface SizeResult {
   readonly members: number;

@@ -1,8 +1,8 @@
 /** Records the slots behind a repair report, which only counts them. */
-import { TreeComparison } from '../../src/replication/anti-entropy/tree-comparison.js';
-import { Maintenance } from '../../src/replication/replica/maintenance.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { patch, undoAll } from './planted/planted-bug.js';
+import { TreeComparison } from '../../src/replication/anti-entropy/tree-comparison.ts';
+import { Maintenance } from '../../src/replication/replica/maintenance.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { patch, undoAll } from './planted/planted-bug.ts';
 
 export interface WatchedSlots {
   /** The slots whose Merkle roots differed in a comparison. */

@@ -1,8 +1,8 @@
 /** The final reads of a run tell a slow reply from a stalled one. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { Cluster } from '../support/cluster.js';
-import { itemsOf, RedisPort } from './redis-port.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { Cluster } from '../support/cluster.ts';
+import { itemsOf, RedisPort } from './redis-port.ts';
 
 const FIELDS = Array.from({ length: 39 }, (_, i) => [`field${i}`, 'value']).flat();
 

@@ -3,11 +3,11 @@
  * hash also covers every piece of bytes that arrived anywhere: two runs with equal hashes were the same run.
  */
 import { createHash } from 'node:crypto';
-import { crc32 } from '../../src/base/crc32.js';
-import type { Clock } from '../../src/ports/clock.js';
-import { HEADER_BYTES, LENGTH_BYTES } from '../../src/wire/frame.js';
-import { typeName } from '../../src/wire/message-type.js';
-import type { VirtualSocket } from '../support/virtual-network.js';
+import { crc32 } from '../../src/base/crc32.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import { HEADER_BYTES, LENGTH_BYTES } from '../../src/wire/frame.ts';
+import { typeName } from '../../src/wire/message-type.ts';
+import type { VirtualSocket } from '../support/virtual-network.ts';
 
 export type LineSink = (line: string) => void;
 

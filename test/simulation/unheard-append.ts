@@ -1,5 +1,5 @@
-import type { Answer } from '../support/frame-client.js';
-import type { World } from './scenario.js';
+import type { Answer } from '../support/frame-client.ts';
+import type { World } from './scenario.ts';
 
 /** Longer than the scenario. */
 const NEVER_MS = 60_000;

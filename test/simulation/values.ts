@@ -2,7 +2,7 @@
  * The values that a run writes. Each is written once, so that a read says which write it saw. A large one is known by a
  * short name that says how long it is; histories and transcripts hold the names only.
  */
-import type { Answer } from '../support/frame-client.js';
+import type { Answer } from '../support/frame-client.ts';
 
 const LARGE = /^v\d+x(\d+)$/;
 /** Characters of a damaged value that are shown. */

@@ -3,21 +3,21 @@
  * node when its watch ends. Some also start over at random, so that listings overlap the faults.
  */
 
-import { latin1 } from '../../src/base/bytes.js';
-import { asKvError } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { QuoralNode } from '../../src/node/node.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import type { WatchEvent } from '../../src/service/watch/events.js';
-import { formatVersion, NO_VERSION } from '../../src/version/version.js';
-import { covers, type Pattern, sessionAt, valueText, WatchRecorder } from '../support/watch-recorder.js';
-import type { RecordedWatch, WatchedState } from './checkers/watches.js';
-import { pick } from './fault.js';
-import type { Keys } from './keys.js';
-import type { SimulationOptions } from './options.js';
-import { withPatience } from './port.js';
-import { nameOf } from './values.js';
-import type { WorkloadContext } from './workload.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { asKvError } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { QuoralNode } from '../../src/node/node.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import type { WatchEvent } from '../../src/service/watch/events.ts';
+import { formatVersion, NO_VERSION } from '../../src/version/version.ts';
+import { covers, type Pattern, sessionAt, valueText, WatchRecorder } from '../support/watch-recorder.ts';
+import type { RecordedWatch, WatchedState } from './checkers/watches.ts';
+import { pick } from './fault.ts';
+import type { Keys } from './keys.ts';
+import type { SimulationOptions } from './options.ts';
+import { withPatience } from './port.ts';
+import { nameOf } from './values.ts';
+import type { WorkloadContext } from './workload.ts';
 
 export const WATCHERS = 8;
 const STEP_MS = 100;

@@ -1,5 +1,5 @@
 /** A choice among things of which some are more likely than others. */
-import type { Random } from '../../src/ports/random.js';
+import type { Random } from '../../src/ports/random.ts';
 
 export function pickWeighted<T extends { readonly weight: number }>(items: readonly T[], random: Random): T {
   let left = random.next() * items.reduce((sum, { weight }) => sum + weight, 0);

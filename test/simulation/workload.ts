@@ -3,23 +3,23 @@
  * retries, quorums of their own. What they saw is kept in a {@link History}; writes whose outcome is unknown as open ones.
  */
 
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { majority } from '../../src/membership/config/cluster-config.js';
-import { NO_VERSION, packTime } from '../../src/version/version.js';
-import { parseClock, requestIdField } from '../../src/wire/request-id.js';
-import { RequestIssuer, stampAbove } from '../../src/wire/request-issuer.js';
-import { markOf } from '../support/appends.js';
-import type { Cluster } from '../support/cluster.js';
-import { type Answer, type AskOptions, brief, type SetOptions } from '../support/frame-client.js';
-import type { Operation } from '../support/linearizability.js';
-import type { History } from './history.js';
-import type { Keys } from './keys.js';
-import type { SimulationOptions } from './options.js';
-import { FramePort, LibraryPort, type Port, type RetriedOperations } from './port.js';
-import { RedisPort } from './redis-port.js';
-import type { Transcript } from './transcript.js';
-import { named, type Values, valueNamed } from './values.js';
-import { pickWeighted } from './weighted.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { majority } from '../../src/membership/config/cluster-config.ts';
+import { NO_VERSION, packTime } from '../../src/version/version.ts';
+import { parseClock, requestIdField } from '../../src/wire/request-id.ts';
+import { RequestIssuer, stampAbove } from '../../src/wire/request-issuer.ts';
+import { markOf } from '../support/appends.ts';
+import type { Cluster } from '../support/cluster.ts';
+import { type Answer, type AskOptions, brief, type SetOptions } from '../support/frame-client.ts';
+import type { Operation } from '../support/linearizability.ts';
+import type { History } from './history.ts';
+import type { Keys } from './keys.ts';
+import type { SimulationOptions } from './options.ts';
+import { FramePort, LibraryPort, type Port, type RetriedOperations } from './port.ts';
+import { RedisPort } from './redis-port.ts';
+import type { Transcript } from './transcript.ts';
+import { named, type Values, valueNamed } from './values.ts';
+import { pickWeighted } from './weighted.ts';
 
 export interface WorkloadContext {
   readonly options: SimulationOptions;

@@ -2,8 +2,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { projectRoot } from '../support/project-root.js';
-import { type Command, commandText, type Instrument } from './instruments.js';
+import { projectRoot } from '../support/project-root.ts';
+import { type Command, commandText, type Instrument } from './instruments.ts';
 
 export interface Failure {
   /** A seed, or the range of a batch that crashed or hung without naming one. */

@@ -1,9 +1,9 @@
 /** Repeats the fixed seeds of the instruments that take one seed per process. The other instruments' tests read their own files. */
 // @runsAlone because the torture test judges availability.
 import t from 'tap';
-import { fixedSeeds } from '../support/seeds.js';
-import { runBatch } from './batch.js';
-import { FUZZ, type Instrument, TORTURE, TORTURE_REGIONS, TORTURE_TOOLS } from './instruments.js';
+import { fixedSeeds } from '../support/seeds.ts';
+import { runBatch } from './batch.ts';
+import { FUZZ, type Instrument, TORTURE, TORTURE_REGIONS, TORTURE_TOOLS } from './instruments.ts';
 
 function repeat(instrument: Instrument, seeds: readonly number[]): void {
   for (const seed of seeds) {

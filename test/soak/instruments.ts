@@ -1,6 +1,6 @@
 /** The randomized tests that `npm run soak` runs, and the command line of each for a seed. */
-import { LATENCY_MS_MAX } from '../../cli/dev/latency.js';
-import { WORKLOADS } from '../simulation/mix.js';
+import { LATENCY_MS_MAX } from '../../cli/dev/latency.ts';
+import { WORKLOADS } from '../simulation/mix.ts';
 
 export interface Command {
   /** Arguments of `node`, run from the project's root. */

@@ -2,11 +2,11 @@
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { messageOf } from '../../src/base/errors.js';
-import { projectRoot } from '../support/project-root.js';
-import { COVERED, Coverage } from './coverage.js';
-import { INSTRUMENTS, type Instrument, instrumentNamed } from './instruments.js';
-import { soak } from './soak.js';
+import { messageOf } from '../../src/base/errors.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { COVERED, Coverage } from './coverage.ts';
+import { INSTRUMENTS, type Instrument, instrumentNamed } from './instruments.ts';
+import { soak } from './soak.ts';
 
 const USAGE = `npm run soak -- [options]
   --minutes 30            start no batch of seeds after this long (default: 30)

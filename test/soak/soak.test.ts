@@ -1,10 +1,10 @@
 /** The soak runner, on stand-in instruments that pass, fail, crash or hang. */
 import t from 'tap';
-import { parseSeeds } from '../support/seeds.js';
-import { runBatch } from './batch.js';
-import { Coverage } from './coverage.js';
-import { type Instrument, instrumentNamed } from './instruments.js';
-import { soak } from './soak.js';
+import { parseSeeds } from '../support/seeds.ts';
+import { runBatch } from './batch.ts';
+import { Coverage } from './coverage.ts';
+import { type Instrument, instrumentNamed } from './instruments.ts';
+import { soak } from './soak.ts';
 
 /** Runs `script` with the first seed of the batch as its argument. */
 function scripted(name: string, script: string, runsAlone = false): Instrument {

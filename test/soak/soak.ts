@@ -1,8 +1,8 @@
 /** Shares a time budget among instruments, runs them on fresh seeds, and reports the seeds that fail. */
-import { freshSeed } from '../simulation/command-line.js';
-import { type Failure, runBatch } from './batch.js';
-import type { Coverage } from './coverage.js';
-import type { Instrument } from './instruments.js';
+import { freshSeed } from '../simulation/command-line.ts';
+import { type Failure, runBatch } from './batch.ts';
+import type { Coverage } from './coverage.ts';
+import type { Instrument } from './instruments.ts';
 
 export interface SoakOptions {
   readonly instruments: readonly Instrument[];

@@ -1,12 +1,12 @@
 import t from 'tap';
-import { viewOf } from '../../src/base/bytes.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { CacheRing } from '../../src/storage/records/cache-ring.js';
-import { RECORD_PREFIX_BYTES } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { fc } from '../support/fast-check.js';
-import { inLong } from '../support/long.js';
-import { longTest } from '../support/long-test.js';
+import { viewOf } from '../../src/base/bytes.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { CacheRing } from '../../src/storage/records/cache-ring.ts';
+import { RECORD_PREFIX_BYTES } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { fc } from '../support/fast-check.ts';
+import { inLong } from '../support/long.ts';
+import { longTest } from '../support/long-test.ts';
 
 /** A key with the hash it is given: tests choose which keys collide. */
 interface Key {

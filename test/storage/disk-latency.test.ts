@@ -1,9 +1,9 @@
 /** Which batch times show a slow disk, and how a node reports one. */
 import t from 'tap';
-import type { ReportedStatus } from '../../src/base/node-status.js';
-import { DiskLatency } from '../../src/storage/commit/disk-latency.js';
-import { ownConditionTexts } from '../monitoring/condition-texts.js';
-import { Cluster } from '../support/cluster.js';
+import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { DiskLatency } from '../../src/storage/commit/disk-latency.ts';
+import { ownConditionTexts } from '../monitoring/condition-texts.ts';
+import { Cluster } from '../support/cluster.ts';
 
 interface Batch {
   readonly ms: number;

@@ -1,17 +1,17 @@
 import t from 'tap';
-import { compareBytes } from '../../src/base/bytes.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { SystemClock } from '../../src/os/system-clock.js';
-import type { EngineEntry, EngineRange, StorageEngine } from '../../src/ports/storage-engine.js';
+import { compareBytes } from '../../src/base/bytes.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import type { EngineEntry, EngineRange, StorageEngine } from '../../src/ports/storage-engine.ts';
 import {
   beginMigration,
   migrateEngine,
   type SourceIterator,
   sourceFingerprint,
-} from '../../src/storage/level/engine-migration.js';
-import { LogEngine } from '../../src/storage/log/log-engine.js';
-import { memoryStore } from '../support/memory-store.js';
-import { VirtualFiles } from '../support/virtual-directory.js';
+} from '../../src/storage/level/engine-migration.ts';
+import { LogEngine } from '../../src/storage/log/log-engine.ts';
+import { memoryStore } from '../support/memory-store.ts';
+import { VirtualFiles } from '../support/virtual-directory.ts';
 
 const clock = new SystemClock();
 

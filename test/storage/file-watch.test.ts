@@ -1,8 +1,8 @@
 /** What the check of a store's files costs, and what it still finds. */
 import t from 'tap';
-import type { Directory, StoredFile } from '../../src/ports/directory.js';
-import { FileWatch } from '../../src/storage/file-watch.js';
-import { checkAtMost } from '../support/cost-bounds.js';
+import type { Directory, StoredFile } from '../../src/ports/directory.ts';
+import { FileWatch } from '../../src/storage/file-watch.ts';
+import { checkAtMost } from '../support/cost-bounds.ts';
 
 /** A store that has been open for a while. `version` stands for the directory's time of change. */
 async function storeOf(count: number) {

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { EngineKey } from '../../src/storage/keyspace.js';
-import { encodeRecord, expiredForm } from '../../src/version/record.js';
-import { packTime } from '../../src/version/version.js';
-import { projectRoot } from '../support/project-root.js';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { EngineKey } from '../../src/storage/keyspace.ts';
+import { encodeRecord, expiredForm } from '../../src/version/record.ts';
+import { packTime } from '../../src/version/version.ts';
+import { projectRoot } from '../support/project-root.ts';
 
 const text = readFileSync(join(projectRoot(), 'src', 'storage', 'FORMAT.md'), 'utf8');
 

@@ -3,11 +3,11 @@ import {
   type CommitListener,
   type FsyncPolicy,
   UNHURRIED_MS,
-} from '../../src/storage/commit/group-committer.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { RecordedLog } from './fixtures/recorded-log.js';
-import { ScriptedEngine } from './fixtures/scripted-engine.js';
-import { testStorage } from './fixtures/test-storage.js';
+} from '../../src/storage/commit/group-committer.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { RecordedLog } from './fixtures/recorded-log.ts';
+import { ScriptedEngine } from './fixtures/scripted-engine.ts';
+import { testStorage } from './fixtures/test-storage.ts';
 
 function setUp(fsync: FsyncPolicy = 'never', batchOpsMax = 1000) {
   const clock = new VirtualClock();

@@ -1,18 +1,18 @@
 /** Hints in the engine and in memory: one for each key, kept over restarts and failures, bounded, and never lost while sent. */
 
 import t from 'tap';
-import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.js';
-import { type Slot, slotOf } from '../../src/ring/slot.js';
-import type { GroupCommitter } from '../../src/storage/commit/group-committer.js';
-import { HintHashes } from '../../src/storage/hints/hint-hashes.js';
-import { HINT_MEMORY_BYTES, type HintedKey, HintStore } from '../../src/storage/hints/hint-store.js';
-import { hintKey, hintPrefix, parseHintKey } from '../../src/storage/keyspace.js';
-import type { Storage } from '../../src/storage/storage.js';
-import { fc } from '../support/fast-check.js';
-import { steadyDisk } from '../support/log-disk.js';
-import { inLong } from '../support/long.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { testStorage } from './fixtures/test-storage.js';
+import { type KeyHasher, loadKeyHasher } from '../../src/ring/hash.ts';
+import { type Slot, slotOf } from '../../src/ring/slot.ts';
+import type { GroupCommitter } from '../../src/storage/commit/group-committer.ts';
+import { HintHashes } from '../../src/storage/hints/hint-hashes.ts';
+import { HINT_MEMORY_BYTES, type HintedKey, HintStore } from '../../src/storage/hints/hint-store.ts';
+import { hintKey, hintPrefix, parseHintKey } from '../../src/storage/keyspace.ts';
+import type { Storage } from '../../src/storage/storage.ts';
+import { fc } from '../support/fast-check.ts';
+import { steadyDisk } from '../support/log-disk.ts';
+import { inLong } from '../support/long.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { testStorage } from './fixtures/test-storage.ts';
 
 const hasher: KeyHasher = await loadKeyHasher();
 const never = (): boolean => false;

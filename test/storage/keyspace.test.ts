@@ -1,7 +1,7 @@
 import t from 'tap';
-import { compareBytes } from '../../src/base/bytes.js';
-import { KEY_BYTES_MAX } from '../../src/base/limits.js';
-import type { Slot } from '../../src/ring/slot.js';
+import { compareBytes } from '../../src/base/bytes.ts';
+import { KEY_BYTES_MAX } from '../../src/base/limits.ts';
+import type { Slot } from '../../src/ring/slot.ts';
 import {
   CLOCK_KEY,
   CLUSTER_KEY,
@@ -15,7 +15,7 @@ import {
   slotOfEngineKey,
   slotRange,
   VITAL_KEYS,
-} from '../../src/storage/keyspace.js';
+} from '../../src/storage/keyspace.ts';
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -2,15 +2,15 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { FileDirectory } from '../../src/os/file-directory.js';
-import { readText } from '../../src/os/text-file.js';
-import type { EngineEntry } from '../../src/ports/storage-engine.js';
-import { hintRange, IDENTITY_KEY, ORDERED_HEAD_KEY, pageRange } from '../../src/storage/keyspace.js';
-import { sizeOf } from '../../src/storage/level/engine-migration.js';
-import { LevelReader } from '../../src/storage/level/level-reader.js';
-import { requireRoom } from '../../src/storage/level/migration-room.js';
-import { damageLog, SILENT_LOG_DAMAGE } from '../support/level-damage.js';
-import { writeLevel, writeMarker } from '../support/level-store.js';
+import { FileDirectory } from '../../src/os/file-directory.ts';
+import { readText } from '../../src/os/text-file.ts';
+import type { EngineEntry } from '../../src/ports/storage-engine.ts';
+import { hintRange, IDENTITY_KEY, ORDERED_HEAD_KEY, pageRange } from '../../src/storage/keyspace.ts';
+import { sizeOf } from '../../src/storage/level/engine-migration.ts';
+import { LevelReader } from '../../src/storage/level/level-reader.ts';
+import { requireRoom } from '../../src/storage/level/migration-room.ts';
+import { damageLog, SILENT_LOG_DAMAGE } from '../support/level-damage.ts';
+import { writeLevel, writeMarker } from '../support/level-store.ts';
 
 const MIB = 1024 * 1024;
 const ENTRIES = Array.from(

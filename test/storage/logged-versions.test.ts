@@ -1,12 +1,12 @@
 /** The versions of uncached records: an entry may be missing, but is never wrong. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { KeyRef } from '../../src/ring/key-ref.js';
-import { LoggedVersions } from '../../src/storage/records/logged-versions.js';
-import { encodeRecord, headerBytes, RECORD_CRC_BYTES, type RecordFields } from '../../src/version/record.js';
-import { VERSION_TIME_MAX } from '../../src/version/version.js';
-import { longTest } from '../support/long-test.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { KeyRef } from '../../src/ring/key-ref.ts';
+import { LoggedVersions } from '../../src/storage/records/logged-versions.ts';
+import { encodeRecord, headerBytes, RECORD_CRC_BYTES, type RecordFields } from '../../src/version/record.ts';
+import { VERSION_TIME_MAX } from '../../src/version/version.ts';
+import { longTest } from '../support/long-test.ts';
 
 const FIELDS = { time: 10, node: 2, tombstone: false, expiryMs: 0, value: new Uint8Array(0) };
 

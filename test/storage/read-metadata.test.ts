@@ -1,8 +1,8 @@
 /** `readMetadata` hides what a disk can cause, and nothing else. */
 import t from 'tap';
-import { AssertionFailure, definite } from '../../src/base/errors.js';
-import { HISTORY_KEY } from '../../src/storage/keyspace.js';
-import { readMetadata } from '../../src/storage/read-metadata.js';
+import { AssertionFailure, definite } from '../../src/base/errors.ts';
+import { HISTORY_KEY } from '../../src/storage/keyspace.ts';
+import { readMetadata } from '../../src/storage/read-metadata.ts';
 
 const readFailingWith = (error: Error) =>
   readMetadata(

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { viewOf } from '../../src/base/bytes.js';
-import { RecordCache } from '../../src/storage/records/record-cache.js';
-import { RecordRef } from '../../src/version/record-ref.js';
+import { viewOf } from '../../src/base/bytes.ts';
+import { RecordCache } from '../../src/storage/records/record-cache.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
 
 const MIB = 1024 * 1024;
 const KEY = Uint8Array.of(1);

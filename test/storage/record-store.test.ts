@@ -1,10 +1,10 @@
 /** What the store answers from: the cache, the queue beside it, the engine, and nothing when the record is corrupt. */
 
 import t from 'tap';
-import { wholeOf } from '../../src/base/bytes.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { flushVersion } from '../../src/replication/coordinator/flush-fences.js';
-import { LoggedVersions } from '../../src/storage/records/logged-versions.js';
+import { wholeOf } from '../../src/base/bytes.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { flushVersion } from '../../src/replication/coordinator/flush-fences.ts';
+import { LoggedVersions } from '../../src/storage/records/logged-versions.ts';
 import {
   COLD,
   COMMITTED,
@@ -12,12 +12,12 @@ import {
   MISSING,
   QUEUED,
   RecordStore,
-} from '../../src/storage/records/record-store.js';
-import { encodeRecord, recordTime } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from '../replication/replica-rig.js';
-import { decodeRecord } from '../support/decoded-record.js';
-import { testStorage } from './fixtures/test-storage.js';
+} from '../../src/storage/records/record-store.ts';
+import { encodeRecord, recordTime } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { HASH_HI, HASH_LO, keyRef, type ReplicaRig, replicaRig } from '../replication/replica-rig.ts';
+import { decodeRecord } from '../support/decoded-record.ts';
+import { testStorage } from './fixtures/test-storage.ts';
 
 function put(store: RecordStore, key: string, value: string, time = 10): number {
   const bytes = new TextEncoder().encode(value);

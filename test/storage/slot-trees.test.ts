@@ -1,5 +1,5 @@
 import t from 'tap';
-import { SLOT_COUNT } from '../../src/ring/slot.js';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
 import {
   GROUP_COUNT,
   LEAVES_PER_GROUP,
@@ -8,9 +8,9 @@ import {
   PAGE_WORDS,
   SlotTrees,
   type TreeKey,
-} from '../../src/storage/trees/slot-trees.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { fc } from '../support/fast-check.js';
+} from '../../src/storage/trees/slot-trees.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { fc } from '../support/fast-check.ts';
 
 const NONE = new Uint8Array(0);
 const SLOT = 5;

@@ -1,13 +1,13 @@
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import type { Slot } from '../../src/ring/slot.js';
-import type { Generation } from '../../src/storage/generation.js';
-import { KEPT_STATE } from '../../src/storage/kept-state.js';
-import { engineKey, LOSS_KEY } from '../../src/storage/keyspace.js';
-import type { Storage } from '../../src/storage/storage.js';
-import { steadyDisk } from '../support/log-disk.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { testStorage } from './fixtures/test-storage.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import type { Slot } from '../../src/ring/slot.ts';
+import type { Generation } from '../../src/storage/generation.ts';
+import { KEPT_STATE } from '../../src/storage/kept-state.ts';
+import { engineKey, LOSS_KEY } from '../../src/storage/keyspace.ts';
+import type { Storage } from '../../src/storage/storage.ts';
+import { steadyDisk } from '../support/log-disk.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { testStorage } from './fixtures/test-storage.ts';
 
 const KEY = latin1Bytes('\xff\xffcolour');
 const RECORD_KEY = engineKey(0 as Slot, latin1Bytes('k'));

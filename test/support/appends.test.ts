@@ -1,7 +1,7 @@
 /** Histories with appends: each that cannot have happened is distinguished from the one that can. */
 import t from 'tap';
-import { markOf } from './appends.js';
-import { findViolation, type Operation } from './linearizability.js';
+import { markOf } from './appends.ts';
+import { findViolation, type Operation } from './linearizability.ts';
 
 const [A, B] = [markOf('a'), markOf('b')];
 

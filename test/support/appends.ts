@@ -3,7 +3,7 @@
  * which order: the values that grow out of one another are a chain, which nothing can come between. What is left to say once each chain
  * is sound in itself is when it began: to the rest of the search it is one value, that of its root.
  */
-import type { Operation, Violation } from './register-history.js';
+import type { Operation, Violation } from './register-history.ts';
 
 const MARK = /\+[^+;]*;/g;
 

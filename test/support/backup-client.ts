@@ -1,9 +1,9 @@
 /** Takes a backup of a virtual cluster through the native protocol, one step at a time. */
-import { encodeValue } from '../../src/collections/collection.js';
-import { unpackRecords } from '../../src/wire/backup-records.js';
-import type { Body } from '../../src/wire/body.js';
-import { BACKUP } from '../../src/wire/message-type.js';
-import type { Cluster } from './cluster.js';
+import { encodeValue } from '../../src/collections/collection.ts';
+import { unpackRecords } from '../../src/wire/backup-records.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { BACKUP } from '../../src/wire/message-type.ts';
+import type { Cluster } from './cluster.ts';
 
 export class BackupClient {
   /** The keys and values read so far. The parts of a large collection are concatenated. */

@@ -1,8 +1,8 @@
 /** BullMQ's real scripts on a virtual cluster, with the keys and arguments that the library gives them. */
 import { createRequire } from 'node:module';
-import { encodeBody } from '../../src/wire/body.js';
-import type { Cluster } from './cluster.js';
-import { encodeCommand, type RespClient } from './resp-client.js';
+import { encodeBody } from '../../src/wire/body.ts';
+import type { Cluster } from './cluster.ts';
+import { encodeCommand, type RespClient } from './resp-client.ts';
 
 type Word = string | Uint8Array;
 

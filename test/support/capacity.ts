@@ -1,6 +1,6 @@
 /** Gives a virtual node on the log engine a capacity that a test can fill. */
-import { planMemory } from '../../src/base/memory-plan.js';
-import type { Cluster } from './cluster.js';
+import { planMemory } from '../../src/base/memory-plan.ts';
+import type { Cluster } from './cluster.ts';
 
 const SMALL_LIMIT_BYTES = 10_240_000;
 

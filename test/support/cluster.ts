@@ -4,30 +4,30 @@
  * be looked at. Everything follows from the seed.
  */
 
-import { KvError } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { majority } from '../../src/membership/config/cluster-config.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { defaultOptions } from '../../src/options/table.js';
-import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.js';
-import type { Log, LogFields } from '../../src/ports/log.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { slotOf } from '../../src/ring/slot.js';
-import { engineKey, RUN_KEY } from '../../src/storage/keyspace.js';
-import { checkRecord } from '../../src/version/record.js';
-import type { Body } from '../../src/wire/body.js';
-import { CHANGE_CLUSTER, STATUS } from '../../src/wire/message-type.js';
-import type { Audit } from './audit/audit.js';
-import { type DecodedRecord, decodeRecord } from './decoded-record.js';
-import { brief, FrameClient } from './frame-client.js';
-import { LARGE_FILES, LogDisk } from './log-disk.js';
-import { Losses } from './losses.js';
-import { believeOwnClock } from './own-clock.js';
-import { randomStream } from './random-stream.js';
-import { remembering } from './remembering-hasher.js';
-import { VirtualClock } from './virtual-clock.js';
-import { VirtualMachine } from './virtual-machine.js';
-import { VirtualNetwork } from './virtual-network.js';
+import { KvError } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { majority } from '../../src/membership/config/cluster-config.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { defaultOptions } from '../../src/options/table.ts';
+import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.ts';
+import type { Log, LogFields } from '../../src/ports/log.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { engineKey, RUN_KEY } from '../../src/storage/keyspace.ts';
+import { checkRecord } from '../../src/version/record.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { CHANGE_CLUSTER, STATUS } from '../../src/wire/message-type.ts';
+import type { Audit } from './audit/audit.ts';
+import { type DecodedRecord, decodeRecord } from './decoded-record.ts';
+import { brief, FrameClient } from './frame-client.ts';
+import { LARGE_FILES, LogDisk } from './log-disk.ts';
+import { Losses } from './losses.ts';
+import { believeOwnClock } from './own-clock.ts';
+import { randomStream } from './random-stream.ts';
+import { remembering } from './remembering-hasher.ts';
+import { VirtualClock } from './virtual-clock.ts';
+import { VirtualMachine } from './virtual-machine.ts';
+import { VirtualNetwork } from './virtual-network.ts';
 
 export interface ClusterOptions {
   readonly seed?: number;

@@ -1,4 +1,4 @@
-import { KvError } from '../../src/base/errors.js';
+import { KvError } from '../../src/base/errors.ts';
 
 /** The code of an error that a promise is rejected with; undefined when it resolves. */
 export function codeOf(promise: Promise<unknown>): Promise<string | undefined> {

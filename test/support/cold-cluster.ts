@@ -1,10 +1,10 @@
 /** Three nodes on the log engine, with several times more records than their caches hold. */
 import assert from 'node:assert/strict';
-import type { NodeOptions } from '../../src/node/options.js';
-import { show } from '../clients/resp-reply.js';
-import { disksOf } from '../costs/meter.js';
-import { addressOf, Cluster } from './cluster.js';
-import { RespClient } from './resp-client.js';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { show } from '../clients/resp-reply.ts';
+import { disksOf } from '../costs/meter.ts';
+import { addressOf, Cluster } from './cluster.ts';
+import { RespClient } from './resp-client.ts';
 
 export const VALUE = 'v'.repeat(100);
 const CACHE_BYTES = 10 * 1024;

@@ -1,11 +1,11 @@
 /** A valid use of each command on collections, and small collections of each type. */
 
-import type { Collection } from '../../src/collections/collection.js';
-import { collectionFromJson } from '../../src/collections/json.js';
-import { StreamEditor } from '../../src/collections/stream/editor.js';
-import { idOf } from '../../src/collections/stream/id.js';
-import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.js';
-import type { CollectionCommand } from '../../src/ops/collections/command.js';
+import type { Collection } from '../../src/collections/collection.ts';
+import { collectionFromJson } from '../../src/collections/json.ts';
+import { StreamEditor } from '../../src/collections/stream/editor.ts';
+import { idOf } from '../../src/collections/stream/id.ts';
+import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
+import type { CollectionCommand } from '../../src/ops/collections/command.ts';
 
 /** The keys are `k` and `other`. Each example finds or changes something in the collection of {@link SMALL_COLLECTIONS}. */
 const LINES = `

@@ -1,5 +1,5 @@
 /** Redis clients that send commands to one key without a pause and without retries, on a virtual or a real cluster. */
-import { type Reply, show } from '../clients/resp-reply.js';
+import { type Reply, show } from '../clients/resp-reply.ts';
 
 /** Resolves with undefined if the connection ends first. */
 export type Ask = (...words: string[]) => Promise<Reply | undefined>;

@@ -1,7 +1,7 @@
 /** Helpers for virtual clusters whose nodes restart at other addresses, or on copies of their disks. */
-import type { NodeOptions } from '../../src/node/options.js';
-import type { Cluster } from './cluster.js';
-import { brief } from './frame-client.js';
+import type { NodeOptions } from '../../src/node/options.ts';
+import type { Cluster } from './cluster.ts';
+import { brief } from './frame-client.ts';
 
 /** Sets options for a machine's next start. */
 export function configure(cluster: Cluster, machine: string, options: Partial<NodeOptions>): void {

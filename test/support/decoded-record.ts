@@ -1,7 +1,7 @@
 /** Decodes a record into an object that a test can compare. */
 
-import { isTombstone, recordExpiryMs, recordVersion, valueStart } from '../../src/version/record.js';
-import type { Version } from '../../src/version/version.js';
+import { isTombstone, recordExpiryMs, recordVersion, valueStart } from '../../src/version/record.ts';
+import type { Version } from '../../src/version/version.ts';
 
 /** `value` is a view into the record. */
 export interface DecodedRecord {

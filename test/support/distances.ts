@@ -1,5 +1,5 @@
 /** Virtual clusters whose hosts are in regions, and counts of the traffic between hosts. A host's name starts with its region. */
-import { Cluster, type ClusterOptions } from './cluster.js';
+import { Cluster, type ClusterOptions } from './cluster.ts';
 
 /** Places on a line, in milliseconds one way. */
 const POSITIONS_MS: Readonly<Record<string, number>> = { us: 0, eu: 25, ap: 75 };

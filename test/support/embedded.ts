@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { type ConnectOptions, connect, type KvClient } from '../../src/client/index.js';
+import { type ConnectOptions, connect, type KvClient } from '../../src/client/index.ts';
 
 export async function closedWith<T extends { close(): Promise<void> }>(
   t: Test,

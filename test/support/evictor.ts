@@ -1,11 +1,11 @@
 /** Evicts chosen keys from a virtual cluster, without a declaration or any pressure. */
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { hashedKey } from '../../src/ring/key-ref.js';
-import type { Deletes, Outcome } from '../../src/service/eviction/deletes.js';
-import { Eviction } from '../../src/service/eviction/eviction.js';
-import type { Victim } from '../../src/service/eviction/victims.js';
-import { recordExpiryMs, recordKeptVersion, recordVersion } from '../../src/version/record.js';
-import type { Cluster } from './cluster.js';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { hashedKey } from '../../src/ring/key-ref.ts';
+import type { Deletes, Outcome } from '../../src/service/eviction/deletes.ts';
+import { Eviction } from '../../src/service/eviction/eviction.ts';
+import type { Victim } from '../../src/service/eviction/victims.ts';
+import { recordExpiryMs, recordKeptVersion, recordVersion } from '../../src/version/record.ts';
+import type { Cluster } from './cluster.ts';
 
 const hasher = await loadKeyHasher();
 

@@ -1,7 +1,7 @@
 /** TCP proxies in front of real nodes, which delay, hold, drop or reset traffic by sender and receiver. */
-import type { DelayedStream } from '../../cli/dev/proxy/delayed-stream.js';
-import type { DiallerOf } from '../../cli/dev/proxy/dialler.js';
-import { type LinkDelay, LinkProxy } from '../../cli/dev/proxy/link-proxy.js';
+import type { DelayedStream } from '../../cli/dev/proxy/delayed-stream.ts';
+import type { DiallerOf } from '../../cli/dev/proxy/dialler.ts';
+import { type LinkDelay, LinkProxy } from '../../cli/dev/proxy/link-proxy.ts';
 
 /** Selects directions of traffic by the names of sender and receiver. */
 export type Route = (from: string, to: string) => boolean;

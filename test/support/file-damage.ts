@@ -1,6 +1,6 @@
 /** The ways in which disks and people damage a file. */
-import type { Random } from '../../src/ports/random.js';
-import type { VirtualFiles } from './virtual-directory.js';
+import type { Random } from '../../src/ports/random.ts';
+import type { VirtualFiles } from './virtual-directory.ts';
 
 const SECTOR = 512;
 const KINDS = ['flipped', 'zeroed', 'unreadable', 'cut', 'emptied', 'missing', 'older copy'] as const;

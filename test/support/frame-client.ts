@@ -1,18 +1,18 @@
 /** A client that speaks frames and nothing more: no pool, no retry, no routing. Answers are values, errors included. */
 
-import { parseCollection } from '../../src/collections/parse.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Address, Connection, Network } from '../../src/ports/network.js';
-import type { Version } from '../../src/version/version.js';
-import { type Body, decodeBody, writeBody } from '../../src/wire/body.js';
-import { TYPE_SHIFT, writeDelete, writeGet, writeSet } from '../../src/wire/client-messages.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameConnection } from '../../src/wire/frame-connection.js';
-import { ABSENT, CHANGE, DONE, ERROR, FLAG_EXISTED, RESULT, VALUE } from '../../src/wire/message-type.js';
-import { Flusher, type Outbox } from '../../src/wire/outbox.js';
-import type { requestIdField } from '../../src/wire/request-id.js';
-import { decodeRecord } from './decoded-record.js';
-import { spelledIn } from './spelled-values.js';
+import { parseCollection } from '../../src/collections/parse.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Address, Connection, Network } from '../../src/ports/network.ts';
+import type { Version } from '../../src/version/version.ts';
+import { type Body, decodeBody, writeBody } from '../../src/wire/body.ts';
+import { TYPE_SHIFT, writeDelete, writeGet, writeSet } from '../../src/wire/client-messages.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameConnection } from '../../src/wire/frame-connection.ts';
+import { ABSENT, CHANGE, DONE, ERROR, FLAG_EXISTED, RESULT, VALUE } from '../../src/wire/message-type.ts';
+import { Flusher, type Outbox } from '../../src/wire/outbox.ts';
+import type { requestIdField } from '../../src/wire/request-id.ts';
+import { decodeRecord } from './decoded-record.ts';
+import { spelledIn } from './spelled-values.ts';
 
 /** What a node answered. */
 export type Answer =

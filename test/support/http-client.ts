@@ -1,5 +1,5 @@
 /** The connection of an HTTP request that a test passes to the gateway directly. */
-import type { HttpClient } from '../../src/ports/http.js';
+import type { HttpClient } from '../../src/ports/http.ts';
 
 export class TestHttpClient implements HttpClient {
   sentBytes = 0;

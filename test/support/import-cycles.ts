@@ -2,9 +2,9 @@
  * Finds cycles of value imports between files. In such a cycle the entry point decides which module runs first, so a module can
  * read a binding before it is initialized. Type-only imports are erased, and count only with `countsTypes`.
  */
-import { importedFile, importsOf } from './source-imports.js';
-import { readSource } from './source-text.js';
-import type { Finding } from './tidy.js';
+import { importedFile, importsOf } from './source-imports.ts';
+import { readSource } from './source-text.ts';
+import type { Finding } from './tidy.ts';
 
 /** Reports at least one cycle for every group of files that import each other, at the import that closes it. */
 export function checkImportCycles(

@@ -1,10 +1,10 @@
 /** A fake member that speaks the peer protocol, frame by frame. */
-import { ownSupport } from '../../src/membership/config/feature-level.js';
-import { decodeBody, encodeBody } from '../../src/wire/body.js';
-import { HELLO } from '../../src/wire/message-type.js';
-import type { Cluster } from './cluster.js';
-import type { FrameClient } from './frame-client.js';
-import { rawFrame } from './wire.js';
+import { ownSupport } from '../../src/membership/config/feature-level.ts';
+import { decodeBody, encodeBody } from '../../src/wire/body.ts';
+import { HELLO } from '../../src/wire/message-type.ts';
+import type { Cluster } from './cluster.ts';
+import type { FrameClient } from './frame-client.ts';
+import { rawFrame } from './wire.ts';
 
 /** Takes the place of member `c`, which is down: says HELLO to `a` with its identity. */
 export async function impostor(cluster: Cluster): Promise<FrameClient> {

@@ -2,14 +2,14 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ClassicLevel, type OpenOptions } from 'classic-level';
-import { encodeU64, viewOf } from '../../src/base/bytes.js';
-import { crc32 } from '../../src/base/crc32.js';
-import { FileDirectory } from '../../src/os/file-directory.js';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { systemRandom } from '../../src/os/system-random.js';
-import type { EngineEntry } from '../../src/ports/storage-engine.js';
-import { SYNCED_KEY } from '../../src/storage/keyspace.js';
-import { LogEngine } from '../../src/storage/log/log-engine.js';
+import { encodeU64, viewOf } from '../../src/base/bytes.ts';
+import { crc32 } from '../../src/base/crc32.ts';
+import { FileDirectory } from '../../src/os/file-directory.ts';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { systemRandom } from '../../src/os/system-random.ts';
+import type { EngineEntry } from '../../src/ports/storage-engine.ts';
+import { SYNCED_KEY } from '../../src/storage/keyspace.ts';
+import { LogEngine } from '../../src/storage/log/log-engine.ts';
 
 /** It opens by itself. */
 export function levelDb(path: string, options: OpenOptions = {}): ClassicLevel<Uint8Array, Uint8Array> {

@@ -1,6 +1,6 @@
 /** Histories of a register that exists: what clients of it see, and the same with one thing wrong. */
-import type { Random } from '../../src/ports/random.js';
-import type { Operation } from './linearizability.js';
+import type { Random } from '../../src/ports/random.ts';
+import type { Operation } from './linearizability.ts';
 
 export interface HistoryOptions {
   readonly operations: number;

@@ -15,8 +15,8 @@
  * several such values is there a choice, and only choices are remembered and taken back. So a history in which only
  * absence repeats itself takes one pass, however many operations overlap.
  */
-import { assert } from '../../src/base/errors.js';
-import type { Operation, Violation } from './register-history.js';
+import { assert } from '../../src/base/errors.ts';
+import type { Operation, Violation } from './register-history.ts';
 
 const NONE = -1;
 /** The number of the value that stands for absent. */

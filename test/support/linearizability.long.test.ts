@@ -1,10 +1,10 @@
 /** The checker finds what is wrong with illegal histories, and nothing wrong with legal ones. */
 
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { fc } from './fast-check.js';
-import { findViolation, isLinearizable, type Operation } from './linearizability.js';
-import { broken, MUTATIONS, registerHistory } from './linearizability-histories.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { fc } from './fast-check.ts';
+import { findViolation, isLinearizable, type Operation } from './linearizability.ts';
+import { broken, MUTATIONS, registerHistory } from './linearizability-histories.ts';
 
 const RUNS = 4000;
 

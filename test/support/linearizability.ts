@@ -6,9 +6,9 @@
  * What can be said of a single value is looked at first, because it makes the best message; the rest is done by
  * {@link LinearizabilitySearch}.
  */
-import { withoutAppends } from './appends.js';
-import { LinearizabilitySearch } from './linearizability-search.js';
-import type { Operation, Violation } from './register-history.js';
+import { withoutAppends } from './appends.ts';
+import { LinearizabilitySearch } from './linearizability-search.ts';
+import type { Operation, Violation } from './register-history.ts';
 
 export type { Operation, Violation };
 

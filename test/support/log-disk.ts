@@ -3,21 +3,21 @@
  *
  * What is stored is asked of the engine that was opened last, also when its program has ended: it reads what the files hold now.
  */
-import type { StoreFiles } from '../../bench/suites/large/cold-files.js';
-import { latin1 } from '../../src/base/bytes.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Disk } from '../../src/ports/disk.js';
-import type { Random } from '../../src/ports/random.js';
-import type { StorageEngine } from '../../src/ports/storage-engine.js';
-import { RUN_KEY } from '../../src/storage/keyspace.js';
-import { FILE_HEADER_WORDS } from '../../src/storage/log/data-file.js';
-import { LogEngine, type LogEngineOptions } from '../../src/storage/log/log-engine.js';
-import { MARK_WORDS } from '../../src/storage/log/log-entry.js';
-import { decodeBody } from '../../src/wire/body.js';
-import { damageFile } from './file-damage.js';
-import { loggedKeys } from './logged-keys.js';
-import { type DiskConditions, SECTOR, storeIn, VirtualFiles } from './virtual-directory.js';
+import type { StoreFiles } from '../../bench/suites/large/cold-files.ts';
+import { latin1 } from '../../src/base/bytes.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Disk } from '../../src/ports/disk.ts';
+import type { Random } from '../../src/ports/random.ts';
+import type { StorageEngine } from '../../src/ports/storage-engine.ts';
+import { RUN_KEY } from '../../src/storage/keyspace.ts';
+import { FILE_HEADER_WORDS } from '../../src/storage/log/data-file.ts';
+import { LogEngine, type LogEngineOptions } from '../../src/storage/log/log-engine.ts';
+import { MARK_WORDS } from '../../src/storage/log/log-entry.ts';
+import { decodeBody } from '../../src/wire/body.ts';
+import { damageFile } from './file-damage.ts';
+import { loggedKeys } from './logged-keys.ts';
+import { type DiskConditions, SECTOR, storeIn, VirtualFiles } from './virtual-directory.ts';
 
 /** Small, so that files are merged all the time. */
 const SIZES = { fileBytesMax: 65_536, fileBytesMin: 8192, garbageBytes: 32_768 };

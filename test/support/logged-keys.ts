@@ -1,6 +1,6 @@
 /** Lists the keys in the files of a log engine at once. The engine's own iterator would need time to pass. */
-import { latin1 } from '../../src/base/bytes.js';
-import { FILE_HEADER_WORDS } from '../../src/storage/log/data-file.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { FILE_HEADER_WORDS } from '../../src/storage/log/data-file.ts';
 import {
   ENTRY,
   entryLength,
@@ -8,8 +8,8 @@ import {
   HASHED,
   HEADER_WORDS,
   keyLengthAt,
-} from '../../src/storage/log/log-entry.js';
-import type { VirtualFiles } from './virtual-directory.js';
+} from '../../src/storage/log/log-entry.ts';
+import type { VirtualFiles } from './virtual-directory.ts';
 
 /** @returns as latin1 strings the keys of all entries, also of outdated ones. It verifies nothing, so ask the engine for each. */
 export function loggedKeys({ files }: VirtualFiles): Set<string> {

@@ -1,8 +1,8 @@
 /** Writes and reads many keys of a virtual cluster at once. */
-import { partOf } from '../../src/membership/config/move.js';
-import { slotOfEngineKey } from '../../src/storage/keyspace.js';
-import type { Cluster } from './cluster.js';
-import { brief } from './frame-client.js';
+import { partOf } from '../../src/membership/config/move.ts';
+import { slotOfEngineKey } from '../../src/storage/keyspace.ts';
+import type { Cluster } from './cluster.ts';
+import { brief } from './frame-client.ts';
 
 export function numberedKeys(count: number, prefix = 'k'): string[] {
   return Array.from({ length: count }, (_, i) => `${prefix}${i}`);

@@ -1,5 +1,5 @@
 /** What nodes of a virtual cluster say of each other. */
-import type { Cluster } from './cluster.js';
+import type { Cluster } from './cluster.ts';
 
 export interface MemberStatus {
   readonly name: string;

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Test } from 'tap';
-import { skip } from './skip.js';
+import { skip } from './skip.ts';
 
 const IS_INSIDE = 'IN_TEST_NETWORK_NAMESPACE';
 const UNSHARE = ['--map-root-user', '--net', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { NodeClock } from './node-clock.js';
-import { VirtualClock } from './virtual-clock.js';
+import { NodeClock } from './node-clock.ts';
+import { VirtualClock } from './virtual-clock.ts';
 
 t.test('a paused node runs its timers after it resumes, in order', async (t) => {
   const clock = new VirtualClock();

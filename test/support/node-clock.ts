@@ -3,7 +3,7 @@
  * nothing that the node had planned happens any more. It can be paused, as by SIGSTOP: what comes due meanwhile
  * happens late, all at once; and it can be slow: then everything comes late by the same time.
  */
-import type { Clock, Timer } from '../../src/ports/clock.js';
+import type { Clock, Timer } from '../../src/ports/clock.ts';
 
 const diskDelays = new WeakSet<() => void>();
 

@@ -3,13 +3,13 @@
  * the test has damaged, and except a tree that recovery takes over with such damage. At rest,
  * the disk must hold no other pages.
  */
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import type { PageRef } from '../../src/collections/tree/page-source.js';
-import { checkPage, childRefs, rootRefs } from '../../src/collections/tree/refs.js';
-import type { EngineBatch, StorageEngine } from '../../src/ports/storage-engine.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { hashedKey } from '../../src/ring/key-ref.js';
-import { isSlot, slotOf } from '../../src/ring/slot.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import type { PageRef } from '../../src/collections/tree/page-source.ts';
+import { checkPage, childRefs, rootRefs } from '../../src/collections/tree/refs.ts';
+import type { EngineBatch, StorageEngine } from '../../src/ports/storage-engine.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { hashedKey } from '../../src/ring/key-ref.ts';
+import { isSlot, slotOf } from '../../src/ring/slot.ts';
 import {
   engineKey,
   keyOfEngineKey,
@@ -17,9 +17,9 @@ import {
   pageRange,
   parsePageKey,
   slotOfEngineKey,
-} from '../../src/storage/keyspace.js';
-import { checkRecord, recordRoot } from '../../src/version/record.js';
-import type { LogDisk } from './log-disk.js';
+} from '../../src/storage/keyspace.ts';
+import { checkRecord, recordRoot } from '../../src/version/record.ts';
+import type { LogDisk } from './log-disk.ts';
 
 const hasher = await loadKeyHasher();
 const PAGE_KEYS = pageRange();

@@ -1,8 +1,8 @@
 /** A peer login by hand. The proof follows FORMAT.md and shares no code with the product. */
 import { createHmac, randomBytes } from 'node:crypto';
-import { HELLO, PEER_CHALLENGE, PEER_PROOF } from '../../src/wire/message-type.js';
-import type { Challenge, Party } from '../../src/wire/peer-login-messages.js';
-import type { Answer, FrameClient } from './frame-client.js';
+import { HELLO, PEER_CHALLENGE, PEER_PROOF } from '../../src/wire/message-type.ts';
+import type { Challenge, Party } from '../../src/wire/peer-login-messages.ts';
+import type { Answer, FrameClient } from './frame-client.ts';
 
 export const SECRET = 'first-secret-'.padEnd(32, '1');
 export const OTHER_SECRET = 'second-secret-'.padEnd(32, '2');

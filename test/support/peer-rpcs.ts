@@ -1,6 +1,6 @@
 /** Both ends of a peer link without a connection, for tests that write and inspect bodies in their wire form. */
-import type { Body } from '../../src/wire/body.js';
-import { type PeerRpc, type RpcHandler, readRequest, readResult } from '../../src/wire/peer-rpc.js';
+import type { Body } from '../../src/wire/body.ts';
+import { type PeerRpc, type RpcHandler, readRequest, readResult } from '../../src/wire/peer-rpc.ts';
 
 /** Passes a request's body to a component, and returns the body of its reply. */
 export async function serveRpc<Sender>(

@@ -1,13 +1,13 @@
 /** Makes one virtual node run the programs of all others, without the forwarding protocol. */
 
 import type { Test } from 'tap';
-import { KvError } from '../../src/base/errors.js';
-import type { JobCaller } from '../../src/transactions/job.js';
-import type { ProgramHost } from '../../src/transactions/program.js';
-import type { TransactionRequest } from '../../src/transactions/request.js';
-import { Transactions } from '../../src/transactions/transactions.js';
-import type { Cluster } from './cluster.js';
-import { RespClient } from './resp-client.js';
+import { KvError } from '../../src/base/errors.ts';
+import type { JobCaller } from '../../src/transactions/job.ts';
+import type { ProgramHost } from '../../src/transactions/program.ts';
+import type { TransactionRequest } from '../../src/transactions/request.ts';
+import { Transactions } from '../../src/transactions/transactions.ts';
+import type { Cluster } from './cluster.ts';
+import { RespClient } from './resp-client.ts';
 
 export interface HostedPrograms {
   readonly host: ProgramHost;

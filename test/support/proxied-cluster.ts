@@ -1,13 +1,13 @@
 /** Real `kvd` processes that advertise the addresses of a {@link FaultProxy}, so that all peer and client traffic passes through it. */
 
 import { rm } from 'node:fs/promises';
-import { isClient } from '../../cli/dev/proxy/dialler.js';
-import { EXIT_REMOVED } from '../../cli/node/run-node.js';
-import { freeBasePort, HOST } from '../process/ports.js';
-import { type ProgramName, until } from '../process/program.js';
-import { FaultProxy } from './fault-proxy.js';
-import { NO_FOUNDER_WAIT, RealCluster, type RealNode } from './real-cluster.js';
-import type { Regions } from './regions.js';
+import { isClient } from '../../cli/dev/proxy/dialler.ts';
+import { EXIT_REMOVED } from '../../cli/node/run-node.ts';
+import { freeBasePort, HOST } from '../process/ports.ts';
+import { type ProgramName, until } from '../process/program.ts';
+import { FaultProxy } from './fault-proxy.ts';
+import { NO_FOUNDER_WAIT, RealCluster, type RealNode } from './real-cluster.ts';
+import type { Regions } from './regions.ts';
 
 /** The binary of a node and its extra options. */
 export interface Launch {

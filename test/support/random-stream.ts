@@ -1,5 +1,5 @@
 /** Independent random streams from one seed, so that a further draw in one part of a test leaves the draws of the others unchanged. */
-import { SeededRandom } from '../../src/base/seeded-random.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
 
 /** Equal seeds and names give equal sequences. */
 export function randomStream(seed: number, name: string): SeededRandom {

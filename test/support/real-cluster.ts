@@ -7,13 +7,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { type ConnectOptions, connect, type KvClient, type StatusView } from '../../src/client/index.js';
-import { SystemClock } from '../../src/os/system-clock.js';
-import { TcpNetwork } from '../../src/os/tcp-network.js';
-import { STATUS } from '../../src/wire/message-type.js';
-import { freePorts, HOST } from '../process/ports.js';
-import { Program, type ProgramName, until } from '../process/program.js';
-import { FrameClient } from './frame-client.js';
+import { type ConnectOptions, connect, type KvClient, type StatusView } from '../../src/client/index.ts';
+import { SystemClock } from '../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../src/os/tcp-network.ts';
+import { STATUS } from '../../src/wire/message-type.ts';
+import { freePorts, HOST } from '../process/ports.ts';
+import { Program, type ProgramName, until } from '../process/program.ts';
+import { FrameClient } from './frame-client.ts';
 
 const STATUS_MS_MAX = 10_000;
 /** For clients: other programs may use the CPU, and no test is about how fast this is. */

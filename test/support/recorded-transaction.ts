@@ -1,5 +1,5 @@
 /** A transaction in a history, which its client updates while it runs. At every moment it claims no more than the client knows. */
-import type { Access, Transaction } from './transaction-history.js';
+import type { Access, Transaction } from './transaction-history.ts';
 
 export class RecordedTransaction implements Transaction {
   readonly by: string;

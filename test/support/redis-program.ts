@@ -1,10 +1,10 @@
 /** Runs a transaction's program over the Redis protocol, in each form that Redis offers, on any kind of connection. */
 
-import { unreachable } from '../../src/base/errors.js';
-import type { Random } from '../../src/ports/random.js';
-import { type Reply, show } from '../clients/resp-reply.js';
-import type { RecordedTransaction } from './recorded-transaction.js';
-import { spelledBy, spellingCommand, spellingScript } from './spelled-values.js';
+import { unreachable } from '../../src/base/errors.ts';
+import type { Random } from '../../src/ports/random.ts';
+import { type Reply, show } from '../clients/resp-reply.ts';
+import type { RecordedTransaction } from './recorded-transaction.ts';
+import { spelledBy, spellingCommand, spellingScript } from './spelled-values.ts';
 import {
   ACCOUNT,
   accessesOf,
@@ -15,7 +15,7 @@ import {
   type Result,
   runOptimistically,
   snapshotOf,
-} from './transaction-program.js';
+} from './transaction-program.ts';
 
 /** `plain` is one command outside a transaction: a single instruction, or an MGET for several reads. */
 export type RedisForm = 'plain' | 'multi' | 'watch' | 'eval' | 'eval-undeclared';

@@ -1,6 +1,6 @@
 /** Three regions with unequal, asymmetric and jittery links, for the simulator and the torture test. */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { Random } from '../../src/ports/random.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { Random } from '../../src/ports/random.ts';
 
 const REGIONS = 3;
 /** The shortest link, as a share of the longest. */

@@ -1,6 +1,6 @@
 /** Runs tests of compatibility with earlier releases. */
 import type { Test } from 'tap';
-import { RELEASES, releasedBuild } from '../../bench/servers/releases.js';
+import { RELEASES, releasedBuild } from '../../bench/servers/releases.ts';
 
 /**
  * Runs a test with the root of the built release. If the commit is unavailable, as in a tarball, the test is skipped with that

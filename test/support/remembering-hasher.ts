@@ -1,4 +1,4 @@
-import type { KeyHasher } from '../../src/ring/hash.js';
+import type { KeyHasher } from '../../src/ring/hash.ts';
 
 /** Rings are built over and over from the hashes of the same names: they are computed once. */
 export function remembering(hasher: KeyHasher): KeyHasher {

@@ -1,8 +1,8 @@
 /** Request ids for tests that send each attempt of a CHANGE themselves. */
-import { packTime } from '../../src/version/version.js';
-import type { Body } from '../../src/wire/body.js';
-import { requestIdField } from '../../src/wire/request-id.js';
-import { stampAbove } from '../../src/wire/request-issuer.js';
+import { packTime } from '../../src/version/version.ts';
+import type { Body } from '../../src/wire/body.ts';
+import { requestIdField } from '../../src/wire/request-id.ts';
+import { stampAbove } from '../../src/wire/request-issuer.ts';
 
 /** The id fields of the attempts of one request, which begins at `wallMs`. It acknowledges the client's earlier requests. */
 export function attemptsOf(client: number, sequence: number, wallMs: number): { first: Body; retry: Body } {

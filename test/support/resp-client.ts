@@ -1,8 +1,8 @@
 /** A connection that speaks the Redis protocol, on the virtual network: sends bytes, and shows the replies in words. */
-import type { Connection } from '../../src/ports/network.js';
-import { encodeCommand } from '../clients/resp-command.js';
-import { parseReplies, type Reply, show } from '../clients/resp-reply.js';
-import type { Cluster } from './cluster.js';
+import type { Connection } from '../../src/ports/network.ts';
+import { encodeCommand } from '../clients/resp-command.ts';
+import { parseReplies, type Reply, show } from '../clients/resp-reply.ts';
+import type { Cluster } from './cluster.ts';
 
 export { encodeCommand };
 

@@ -1,8 +1,8 @@
 /** The fixed seeds in `test/seeds/`, which make every test run draw the same inputs. Only `npm run soak` draws fresh ones. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { inFull, inLong } from './long.js';
-import { projectRoot } from './project-root.js';
+import { inFull, inLong } from './long.ts';
+import { projectRoot } from './project-root.ts';
 
 export type SeedFile =
   | 'simulator'

@@ -11,7 +11,7 @@
  * A value expires only when a transaction accesses it, because an earlier expiry looks the same. Each transaction is
  * placed at the earliest possible time. It cannot find a value after its expiry window, or miss it before.
  */
-import { assert } from '../../src/base/errors.js';
+import { assert } from '../../src/base/errors.ts';
 import {
   type Access,
   contentAfter,
@@ -20,7 +20,7 @@ import {
   NO_CONTENT,
   type Transaction,
   type Verdict,
-} from './transaction-history.js';
+} from './transaction-history.ts';
 
 /** How many unplaced reads of a key rule 4 examines. */
 const LOOKAHEAD = 8;

@@ -1,9 +1,9 @@
 /** The checker accepts strictly serializable histories, rejects the others, and says when it gives up. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { markOf } from './appends.js';
-import { inLong } from './long.js';
-import { checkSerializability, findSerializabilityProblem } from './serializability.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { markOf } from './appends.ts';
+import { inLong } from './long.ts';
+import { checkSerializability, findSerializabilityProblem } from './serializability.ts';
 import {
   type Access,
   contentAfter,
@@ -12,7 +12,7 @@ import {
   type Transaction,
   withExpiryWindows,
   writeOf,
-} from './transaction-history.js';
+} from './transaction-history.ts';
 
 const read = (key: string, value: string): Access => ({ kind: 'read', key, value });
 const exists = (key: string, isPresent: boolean): Access => ({ kind: 'exists', key, isPresent });

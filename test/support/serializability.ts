@@ -9,14 +9,14 @@
  * - Write and append unique values (`markOf` of `appends.ts`).
  * - Let a transaction that increments also append a mark. Otherwise every subset of the indeterminate ones is a candidate.
  */
-import { SerializabilitySearch } from './serializability-search.js';
+import { SerializabilitySearch } from './serializability-search.ts';
 import {
   type Access,
   describeTransaction,
   isWriting,
   type Transaction,
   type Verdict,
-} from './transaction-history.js';
+} from './transaction-history.ts';
 
 export type { Access, Transaction, Verdict };
 

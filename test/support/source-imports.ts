@@ -1,6 +1,6 @@
 /** Finds the imports of a TypeScript source file. */
 import { posix } from 'node:path';
-import { lineAt, type SourceText } from './source-text.js';
+import { lineAt, type SourceText } from './source-text.ts';
 
 export interface Import {
   readonly specifier: string;
@@ -32,5 +32,5 @@ export function importsOf({ code, bare }: SourceText): Import[] {
 
 /** The source file that a relative specifier in the file at `path` refers to. */
 export function importedFile(path: string, specifier: string): string {
-  return posix.join(posix.dirname(path), specifier).replace(/\.js$/, '.ts');
+  return posix.join(posix.dirname(path), specifier);
 }

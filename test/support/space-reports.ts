@@ -1,5 +1,5 @@
 /** Sampled space reports for tests of their presentation. Each key has 1 KiB, and no TTL. */
-import type { SpaceReport, SpaceUsage } from '../../src/wire/requests/space.js';
+import type { SpaceReport, SpaceUsage } from '../../src/wire/requests/space.ts';
 
 export function reportWith(bytesByPrefix: Record<string, number>): SpaceReport {
   const rows = Object.entries(bytesByPrefix);

@@ -3,9 +3,9 @@
  * a value with one element per character: the character, padding and, except in a list, its position. An append to a sorted
  * type therefore changes several leaves. The key's name gives the type.
  */
-import type { Collection } from '../../src/collections/collection.js';
-import { collectionFromJson, collectionToJson } from '../../src/collections/json.js';
-import type { Instruction, Program } from './transaction-program.js';
+import type { Collection } from '../../src/collections/collection.ts';
+import { collectionFromJson, collectionToJson } from '../../src/collections/json.ts';
+import type { Instruction, Program } from './transaction-program.ts';
 
 export const SPELLING_TYPES = ['list', 'hash', 'zset', 'set'] as const;
 type SpellingType = (typeof SPELLING_TYPES)[number];

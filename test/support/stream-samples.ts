@@ -1,5 +1,5 @@
 /** Streams in their JSON form, exactly as a node returns them. */
-import type { StreamContents } from '../../src/collections/stream/to-json.js';
+import type { StreamContents } from '../../src/collections/stream/to-json.ts';
 
 export const EMPTY_STREAM = {
   lastId: '7-7',

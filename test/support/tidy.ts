@@ -1,8 +1,8 @@
 /** The rules of the house that a program can check: layers of imports, banned globals, and habits. See STYLE. */
 import { posix } from 'node:path';
-import { emptyPatternsIn } from './empty-patterns.js';
-import { importedFile, importsOf } from './source-imports.js';
-import { lineAt, readSource, type SourceText } from './source-text.js';
+import { emptyPatternsIn } from './empty-patterns.ts';
+import { importedFile, importsOf } from './source-imports.ts';
+import { lineAt, readSource, type SourceText } from './source-text.ts';
 
 export interface Finding {
   readonly path: string;

@@ -1,8 +1,8 @@
 /** Certificates for tests, in memory and as the files of a node. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { issueCertificate, makeAuthority, type Validity, validFor } from '../../cli/tls/certificates.js';
-import type { NodePem } from '../../src/os/tls/settings.js';
+import { issueCertificate, makeAuthority, type Validity, validFor } from '../../cli/tls/certificates.ts';
+import type { NodePem } from '../../src/os/tls/settings.ts';
 
 export const EXPIRED: Validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2021-01-01') };
 

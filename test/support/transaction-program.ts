@@ -2,10 +2,10 @@
  * Transactions as the explorer and the torture test draw them: short programs of instructions on a few keys, independent of any
  * protocol. This file draws them, and turns a program and its results into accesses for the serializability check.
  */
-import { unreachable } from '../../src/base/errors.js';
-import type { Random } from '../../src/ports/random.js';
-import { markOf } from './appends.js';
-import { type Access, contentAfter, type KeyContent, writeOf } from './transaction-history.js';
+import { unreachable } from '../../src/base/errors.ts';
+import type { Random } from '../../src/ports/random.ts';
+import { markOf } from './appends.ts';
+import { type Access, contentAfter, type KeyContent, writeOf } from './transaction-history.ts';
 
 export type Instruction = { readonly key: string } & (
   | { readonly kind: 'get' | 'delete' }

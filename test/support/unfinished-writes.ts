@@ -1,8 +1,8 @@
 /** Writes that reach only some replicas of a virtual cluster. They leave no hints, because no link fails. */
-import { Replica } from '../../src/replication/replica/replica.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { bytes, sessionOn } from '../transactions/rig.js';
-import type { Cluster } from './cluster.js';
+import { Replica } from '../../src/replication/replica/replica.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { bytes, sessionOn } from '../transactions/rig.ts';
+import type { Cluster } from './cluster.ts';
 
 /** Writes through the first of the nodes, and ignores a timeout. A null value deletes the key. */
 export async function writeOnly(

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { VIRTUAL_START_MS, VirtualClock } from './virtual-clock.js';
+import { VIRTUAL_START_MS, VirtualClock } from './virtual-clock.ts';
 
 t.test('timers run in the order of their due times, equal ones in the order of setting', async (t) => {
   const clock = new VirtualClock();

@@ -5,8 +5,8 @@
  *
  * It refuses to run away: a timer or deferred call that keeps making new ones for ever fails the test.
  */
-import { assert } from '../../src/base/errors.js';
-import type { ClusterClock, Timer } from '../../src/ports/clock.js';
+import { assert } from '../../src/base/errors.ts';
+import type { ClusterClock, Timer } from '../../src/ports/clock.ts';
 
 /** Where a virtual wall clock starts: 2026-01-01T00:00:00Z. */
 export const VIRTUAL_START_MS = 1767225600000;

@@ -1,8 +1,8 @@
 /** The crypto port for virtual nodes. scrypt is cheap, and takes virtual time instead of real time. */
 import { scryptSync } from 'node:crypto';
-import { systemCrypto } from '../../src/os/system-crypto.js';
-import type { Clock } from '../../src/ports/clock.js';
-import type { Crypto } from '../../src/ports/crypto.js';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { Crypto } from '../../src/ports/crypto.ts';
 
 export const VIRTUAL_SCRYPT_MS = 50;
 

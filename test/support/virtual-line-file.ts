@@ -1,5 +1,5 @@
 /** The line file port in memory. */
-import type { LineFile } from '../../src/ports/line-file.js';
+import type { LineFile } from '../../src/ports/line-file.ts';
 
 export class VirtualLineFile implements LineFile {
   readonly path: string;

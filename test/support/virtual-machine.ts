@@ -1,26 +1,26 @@
 /** One machine of a virtual cluster: a disk and a wall clock that outlive the node process, and that process while it runs. */
 
-import { assert, definite } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { QuoralNode } from '../../src/node/node.js';
-import type { NodeParts } from '../../src/node/node-parts.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { installedLuaBinary } from '../../src/os/lua-binary.js';
-import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.js';
-import type { Log } from '../../src/ports/log.js';
-import type { Network } from '../../src/ports/network.js';
-import type { TlsStatus } from '../../src/ports/tls.js';
-import type { KeyHasher } from '../../src/ring/hash.js';
-import type { Audit } from './audit/audit.js';
-import type { LogDisk } from './log-disk.js';
-import { NodeClock } from './node-clock.js';
-import { believeOwnClock } from './own-clock.js';
-import type { VirtualClock } from './virtual-clock.js';
-import { virtualCrypto } from './virtual-crypto.js';
-import { VirtualLineFile } from './virtual-line-file.js';
-import { VirtualMemory } from './virtual-memory.js';
-import type { VirtualNetwork } from './virtual-network.js';
-import { VirtualWorker } from './virtual-worker.js';
+import { assert, definite } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { QuoralNode } from '../../src/node/node.ts';
+import type { NodeParts } from '../../src/node/node-parts.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { installedLuaBinary } from '../../src/os/lua-binary.ts';
+import { type Credentials, NO_CREDENTIALS } from '../../src/ports/credentials.ts';
+import type { Log } from '../../src/ports/log.ts';
+import type { Network } from '../../src/ports/network.ts';
+import type { TlsStatus } from '../../src/ports/tls.ts';
+import type { KeyHasher } from '../../src/ring/hash.ts';
+import type { Audit } from './audit/audit.ts';
+import type { LogDisk } from './log-disk.ts';
+import { NodeClock } from './node-clock.ts';
+import { believeOwnClock } from './own-clock.ts';
+import type { VirtualClock } from './virtual-clock.ts';
+import { virtualCrypto } from './virtual-crypto.ts';
+import { VirtualLineFile } from './virtual-line-file.ts';
+import { VirtualMemory } from './virtual-memory.ts';
+import type { VirtualNetwork } from './virtual-network.ts';
+import { VirtualWorker } from './virtual-worker.ts';
 
 /** What the cluster provides to a machine. */
 export interface MachineEnvironment {

@@ -1,5 +1,5 @@
 /** The memory readings of a virtual process, which a test sets. */
-import type { MemoryUse, ProcessMemory } from '../../src/ports/usage.js';
+import type { MemoryUse, ProcessMemory } from '../../src/ports/usage.ts';
 
 const MACHINE_BYTES = 16 * 2 ** 30;
 

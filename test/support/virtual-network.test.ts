@@ -1,9 +1,9 @@
 /** The virtual network: bytes arrive in order or not at all, cuts hold them, ends and resets follow them. */
 import t from 'tap';
-import type { Connection } from '../../src/ports/network.js';
-import { networkContract } from '../contract/network.js';
-import { VirtualClock } from './virtual-clock.js';
-import { VirtualNetwork } from './virtual-network.js';
+import type { Connection } from '../../src/ports/network.ts';
+import { networkContract } from '../contract/network.ts';
+import { VirtualClock } from './virtual-clock.ts';
+import { VirtualNetwork } from './virtual-network.ts';
 
 class End {
   connection: Connection | undefined;

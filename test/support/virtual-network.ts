@@ -6,8 +6,8 @@
  * A cut works as a lost cable does: nothing arrives, neither end notices, and what was sent arrives when the cut is healed,
  * unless the connection was given up meanwhile. An end and a reset travel like bytes, behind those already sent.
  */
-import { definite } from '../../src/base/errors.js';
-import type { Clock } from '../../src/ports/clock.js';
+import { definite } from '../../src/base/errors.ts';
+import type { Clock } from '../../src/ports/clock.ts';
 import type {
   Address,
   ConnectBounds,
@@ -15,10 +15,10 @@ import type {
   ConnectionHandler,
   Listener,
   Network,
-} from '../../src/ports/network.js';
-import type { Random } from '../../src/ports/random.js';
-import { randomStream } from './random-stream.js';
-import { VirtualPipe } from './virtual-pipe.js';
+} from '../../src/ports/network.ts';
+import type { Random } from '../../src/ports/random.ts';
+import { randomStream } from './random-stream.ts';
+import { VirtualPipe } from './virtual-pipe.ts';
 
 export interface VirtualNetworkOptions {
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 /** One direction of a virtual connection: pieces on their way, in order, and what waits with the sender. */
-import type { Random } from '../../src/ports/random.js';
-import { pooledCopy } from './pooled-copy.js';
-import type { VirtualNetwork, VirtualSocket } from './virtual-network.js';
+import type { Random } from '../../src/ports/random.ts';
+import { pooledCopy } from './pooled-copy.ts';
+import type { VirtualNetwork, VirtualSocket } from './virtual-network.ts';
 
 interface Piece {
   readonly bytes: Uint8Array;

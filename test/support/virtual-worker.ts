@@ -2,13 +2,13 @@
  * The worker port on a virtual clock. Nothing can block here, so a task whose question has no immediate answer is abandoned. Once the
  * answer has come, the task runs again, and gets the recorded answers to its earlier questions.
  */
-import { SliceJoiner, slicesOf } from '../../src/base/slices.js';
-import { workerMain } from '../../src/gateway/programs.js';
-import { installedLuaBinary } from '../../src/os/lua-binary.js';
-import { systemCrypto } from '../../src/os/system-crypto.js';
-import type { Clock } from '../../src/ports/clock.js';
-import { pause } from '../../src/ports/pause.js';
-import type { Worker } from '../../src/ports/worker.js';
+import { SliceJoiner, slicesOf } from '../../src/base/slices.ts';
+import { workerMain } from '../../src/gateway/programs.ts';
+import { installedLuaBinary } from '../../src/os/lua-binary.ts';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import { pause } from '../../src/ports/pause.ts';
+import type { Worker } from '../../src/ports/worker.ts';
 
 const main = workerMain({ luaBinary: installedLuaBinary, crypto: systemCrypto });
 const ABANDONED = Symbol('abandoned');

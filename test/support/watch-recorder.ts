@@ -1,19 +1,19 @@
 /** A watch on the service of a virtual node, which records its events and the state that they add up to. */
 
-import { latin1, latin1Bytes } from '../../src/base/bytes.js';
-import type { KvError } from '../../src/base/errors.js';
-import { FROM_FRAME } from '../../src/base/origin.js';
-import { isCollection } from '../../src/collections/collection.js';
-import type { ServiceSession } from '../../src/service/session.js';
+import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
+import type { KvError } from '../../src/base/errors.ts';
+import { FROM_FRAME } from '../../src/base/origin.ts';
+import { isCollection } from '../../src/collections/collection.ts';
+import type { ServiceSession } from '../../src/service/session.ts';
 import type {
   StateEvent,
   Watch,
   WatchEvent,
   WatchOptions,
   WatchSink,
-} from '../../src/service/watch/events.js';
-import type { Cluster } from './cluster.js';
-import { spelledIn } from './spelled-values.js';
+} from '../../src/service/watch/events.ts';
+import type { Cluster } from './cluster.ts';
+import { spelledIn } from './spelled-values.ts';
 
 /** A key, or a prefix followed by `*`. */
 export type Pattern = string;

@@ -1,10 +1,10 @@
 /** Both ends of a wire without a network: a connection that records what is written, and frames taken apart. */
-import type { KvError } from '../../src/base/errors.js';
-import type { Connection } from '../../src/ports/network.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameDecoder, type FrameHandler } from '../../src/wire/frame-decoder.js';
-import { Flusher, Outbox } from '../../src/wire/outbox.js';
-import { VirtualClock } from './virtual-clock.js';
+import type { KvError } from '../../src/base/errors.ts';
+import type { Connection } from '../../src/ports/network.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameDecoder, type FrameHandler } from '../../src/wire/frame-decoder.ts';
+import { Flusher, Outbox } from '../../src/wire/outbox.ts';
+import { VirtualClock } from './virtual-clock.ts';
 
 /** What a frame said, copied out of it. */
 export interface SeenFrame {

@@ -2,12 +2,12 @@
  * Clients that read, write and delete a few keys of a virtual cluster while things go wrong with it, and the history of
  * each key, as the clients saw it.
  */
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { markOf } from './appends.js';
-import { Cluster, type ClusterOptions } from './cluster.js';
-import type { Answer, FrameClient } from './frame-client.js';
-import { isLinearizable, type Operation } from './linearizability.js';
-import { randomStream } from './random-stream.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { markOf } from './appends.ts';
+import { Cluster, type ClusterOptions } from './cluster.ts';
+import type { Answer, FrameClient } from './frame-client.ts';
+import { isLinearizable, type Operation } from './linearizability.ts';
+import { randomStream } from './random-stream.ts';
 
 export interface WorkloadOptions extends ClusterOptions {
   readonly seed: number;

@@ -1,6 +1,6 @@
 /** Waits for a message between two nodes, so that a test can act while it is on its way. */
-import { LENGTH_BYTES } from '../../src/wire/frame.js';
-import type { VirtualNetwork } from './virtual-network.js';
+import { LENGTH_BYTES } from '../../src/wire/frame.ts';
+import type { VirtualNetwork } from './virtual-network.ts';
 
 /** Resolves when `from` has written a frame of this type to `to`. One at a time. */
 export function written(network: VirtualNetwork, from: string, to: string, type: number): Promise<void> {

@@ -1,7 +1,7 @@
 /** Checks that the cluster answered: few errors between fault episodes, and progress during them. */
-import type { RecordedTransaction } from '../support/recorded-transaction.js';
-import { formatOperation, formatTime, type Operation } from './history.js';
-import { changedNothing } from './model.js';
+import type { RecordedTransaction } from '../support/recorded-transaction.ts';
+import { formatOperation, formatTime, type Operation } from './history.ts';
+import { changedNothing } from './model.ts';
 
 /** A fault, from its start until the cluster is healthy again. */
 export interface Episode {

@@ -1,14 +1,14 @@
 /** The checkers accept correct histories and reject each kind of wrong one. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { isLinearizable, type Operation as RegisterOperation } from '../support/linearizability.js';
-import { registerHistory } from '../support/linearizability-histories.js';
-import { RecordedTransaction } from '../support/recorded-transaction.js';
-import { checkAvailability, checkTransactionErrors } from './availability.js';
-import { faultSchedule } from './faults.js';
-import type { Operation, Outcome } from './history.js';
-import type { Command, Reply } from './model.js';
-import { checkKey } from './safety.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { isLinearizable, type Operation as RegisterOperation } from '../support/linearizability.ts';
+import { registerHistory } from '../support/linearizability-histories.ts';
+import { RecordedTransaction } from '../support/recorded-transaction.ts';
+import { checkAvailability, checkTransactionErrors } from './availability.ts';
+import { faultSchedule } from './faults.ts';
+import type { Operation, Outcome } from './history.ts';
+import type { Command, Reply } from './model.ts';
+import { checkKey } from './safety.ts';
 
 const FAILED: Outcome = { status: 'failed', error: 'BUSY' };
 const UNKNOWN: Outcome = { status: 'unknown', error: 'TIMEOUT' };

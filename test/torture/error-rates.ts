@@ -1,10 +1,10 @@
 /** The second part of a run: the error rates of contended keys, on three nodes without a proxy. Clients never retry. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RespClient } from '../clients/resp-client.js';
-import { show } from '../clients/resp-reply.js';
-import type { ProgramName } from '../process/program.js';
-import { type Contention, contend, MIX_NAMES, type Mix } from '../support/contention.js';
-import { NO_FOUNDER_WAIT, RealCluster, type RealNode } from '../support/real-cluster.js';
+import { RespClient } from '../clients/resp-client.ts';
+import { show } from '../clients/resp-reply.ts';
+import type { ProgramName } from '../process/program.ts';
+import { type Contention, contend, MIX_NAMES, type Mix } from '../support/contention.ts';
+import { NO_FOUNDER_WAIT, RealCluster, type RealNode } from '../support/real-cluster.ts';
 
 const STEADY_MS = 3000;
 /** Longer than the silence after which a node is known to be down. */

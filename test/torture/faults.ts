@@ -3,10 +3,10 @@
  * cluster recovers before the next fault. Many durations are just above the half second after which a request is retried.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isClient } from '../../cli/dev/proxy/dialler.js';
-import type { Random } from '../../src/ports/random.js';
-import type { Heal, Route } from '../support/fault-proxy.js';
-import type { ProxiedCluster } from '../support/proxied-cluster.js';
+import { isClient } from '../../cli/dev/proxy/dialler.ts';
+import type { Random } from '../../src/ports/random.ts';
+import type { Heal, Route } from '../support/fault-proxy.ts';
+import type { ProxiedCluster } from '../support/proxied-cluster.ts';
 
 export interface Fault {
   readonly description: string;

@@ -1,7 +1,7 @@
 /** The slack of expiry windows follows adjustments of the wall clock, and nothing else. */
 import t from 'tap';
-import { writeOf } from '../support/transaction-history.js';
-import { History } from './history.js';
+import { writeOf } from '../support/transaction-history.ts';
+import { History } from './history.ts';
 
 for (const { name, pauseMs, stepMs, slackMs } of [
   { name: 'a pause between two readings adds no slack', pauseMs: 80, stepMs: 0, slackMs: 1 },

@@ -1,7 +1,7 @@
 /** The record of every operation: what a client asked, when, and what it was told. */
-import { RecordedTransaction } from '../support/recorded-transaction.js';
-import { type Transaction, withExpiryWindows } from '../support/transaction-history.js';
-import type { Command, Reply } from './model.js';
+import { RecordedTransaction } from '../support/recorded-transaction.ts';
+import { type Transaction, withExpiryWindows } from '../support/transaction-history.ts';
+import type { Command, Reply } from './model.ts';
 
 export type Outcome =
   /** `fencingToken`: of a lock that was granted. */

@@ -1,6 +1,6 @@
 /** Checks that no replica keeps an intent once the load has stopped. */
-import { until } from '../process/program.js';
-import type { Endpoint } from '../support/proxied-cluster.js';
+import { until } from '../process/program.ts';
+import type { Endpoint } from '../support/proxied-cluster.ts';
 
 const GAUGE = /^quoral_transaction_intents(?:\{.*\})? (\d+)$/m;
 

@@ -1,18 +1,18 @@
 /** Runs the workers of some workloads against a cluster, and records what they see. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defaultTimeoutMs } from '../../src/base/limits.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import type { ConnectOptions } from '../../src/client/index.js';
-import type { ProxiedCluster } from '../support/proxied-cluster.js';
-import { snapshotOf } from '../support/transaction-program.js';
-import type { Client } from './clients/client.js';
-import { HttpClient } from './clients/http.js';
-import { type Library, LibraryClient } from './clients/library.js';
-import { RedisClient } from './clients/redis.js';
-import type { History } from './history.js';
-import { groupOf } from './transaction-workloads.js';
-import { Worker } from './worker.js';
-import { isLockKey, type Protocol, type Workload } from './workloads.js';
+import { defaultTimeoutMs } from '../../src/base/limits.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { ConnectOptions } from '../../src/client/index.ts';
+import type { ProxiedCluster } from '../support/proxied-cluster.ts';
+import { snapshotOf } from '../support/transaction-program.ts';
+import type { Client } from './clients/client.ts';
+import { HttpClient } from './clients/http.ts';
+import { type Library, LibraryClient } from './clients/library.ts';
+import { RedisClient } from './clients/redis.ts';
+import type { History } from './history.ts';
+import { groupOf } from './transaction-workloads.ts';
+import { Worker } from './worker.ts';
+import { isLockKey, type Protocol, type Workload } from './workloads.ts';
 
 export interface LoadOptions {
   readonly cluster: Pick<ProxiedCluster, 'endpoints'>;

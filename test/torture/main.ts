@@ -2,13 +2,13 @@
 
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { messageOf } from '../../src/base/errors.js';
-import type { ProgramName } from '../process/program.js';
-import { measureErrorRates } from './error-rates.js';
-import { type Options, parseOptions, USAGE } from './options.js';
-import { reportOf, reportOfTools } from './report.js';
-import { Run } from './run.js';
-import { ToolRun } from './tools/run.js';
+import { messageOf } from '../../src/base/errors.ts';
+import type { ProgramName } from '../process/program.ts';
+import { measureErrorRates } from './error-rates.ts';
+import { type Options, parseOptions, USAGE } from './options.ts';
+import { reportOf, reportOfTools } from './report.ts';
+import { Run } from './run.ts';
+import { ToolRun } from './tools/run.ts';
 
 const options = optionsOrExit();
 const run = options.tools.length > 0 ? new ToolRun(options) : new Run(options);

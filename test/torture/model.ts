@@ -1,5 +1,5 @@
 /** The sequential specification of one key: the reply of each command, and the value that it leaves. */
-import { unreachable } from '../../src/base/errors.js';
+import { unreachable } from '../../src/base/errors.ts';
 
 /** Null: the key is absent. */
 export type Value = string | null;

@@ -3,10 +3,10 @@ import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { parseLatencyMs } from '../../cli/dev/latency.js';
-import { projectRoot } from '../support/project-root.js';
-import { TOOL_NAMES, type ToolName } from './tools/scenarios.js';
-import { trialsPerRound } from './tools/schedule.js';
+import { parseLatencyMs } from '../../cli/dev/latency.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { TOOL_NAMES, type ToolName } from './tools/scenarios.ts';
+import { trialsPerRound } from './tools/schedule.ts';
 
 export const USAGE = `Usage: npm run torture -- [options]
 

@@ -1,8 +1,8 @@
 /** The pipeline checker accepts the orders that a mode allows, and rejects the others. */
 import t from 'tap';
-import type { Outcome, Pipeline, PipelineMode } from './history.js';
-import type { Command } from './model.js';
-import { checkPipelines } from './pipeline-order.js';
+import type { Outcome, Pipeline, PipelineMode } from './history.ts';
+import type { Command } from './model.ts';
+import { checkPipelines } from './pipeline-order.ts';
 
 /** @param text commands with their keys and results, as `increment a 1; get b unknown`. */
 function pipelineOf(mode: PipelineMode, text: string): Pipeline {

@@ -4,7 +4,7 @@
  * The replies of increments and reads place each of them in the sequence of its counter's values. The mode of a pipeline orders some of its
  * commands. If all commands took effect at some instant, these two orders form no cycle.
  */
-import { formatTime, formatValue, type Pipeline } from './history.js';
+import { formatTime, formatValue, type Pipeline } from './history.ts';
 
 type Step = Pipeline['steps'][number];
 

@@ -4,29 +4,29 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { launchCluster } from '../../cli/embed/cluster.js';
-import { planCluster } from '../../cli/embed/options.js';
-import { Startup } from '../../cli/embed/startup.js';
-import { latin1 } from '../../src/base/bytes.js';
-import * as library from '../../src/client/index.js';
-import { ManyValues } from '../../src/gateway/redis/execution/many-values.js';
-import { Coordinator } from '../../src/replication/coordinator.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { until } from '../process/program.js';
-import { transactionBug } from '../simulation/planted/explored-transaction-bugs.js';
-import { patch, undoAll } from '../simulation/planted/planted-bug.js';
-import { closedWith } from '../support/embedded.js';
-import { checkSerializability, findSerializabilityProblem } from '../support/serializability.js';
-import { isWriting } from '../support/transaction-history.js';
-import { History } from './history.js';
-import { awaitNoIntents } from './intents.js';
-import { Load } from './load.js';
+import { launchCluster } from '../../cli/embed/cluster.ts';
+import { planCluster } from '../../cli/embed/options.ts';
+import { Startup } from '../../cli/embed/startup.ts';
+import { latin1 } from '../../src/base/bytes.ts';
+import * as library from '../../src/client/index.ts';
+import { ManyValues } from '../../src/gateway/redis/execution/many-values.ts';
+import { Coordinator } from '../../src/replication/coordinator.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { until } from '../process/program.ts';
+import { transactionBug } from '../simulation/planted/explored-transaction-bugs.ts';
+import { patch, undoAll } from '../simulation/planted/planted-bug.ts';
+import { closedWith } from '../support/embedded.ts';
+import { checkSerializability, findSerializabilityProblem } from '../support/serializability.ts';
+import { isWriting } from '../support/transaction-history.ts';
+import { History } from './history.ts';
+import { awaitNoIntents } from './intents.ts';
+import { Load } from './load.ts';
 import {
   createExpiryWorkload,
   createTransactionWorkloads,
   LONG_TTL_MS_MAX,
-} from './transaction-workloads.js';
-import type { Workload } from './workloads.js';
+} from './transaction-workloads.ts';
+import type { Workload } from './workloads.ts';
 
 const INTERVAL_MS = 5;
 const COMMITS_MIN = 100;

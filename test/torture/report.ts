@@ -1,13 +1,13 @@
 /** Checks a finished run and formats the result. */
-import { findSerializabilityProblem } from '../support/serializability.js';
-import { checkAvailability, checkTransactionErrors } from './availability.js';
-import { formatOperation, type Operation } from './history.js';
-import type { Options } from './options.js';
-import { checkPipelines } from './pipeline-order.js';
-import type { Run } from './run.js';
-import { checkKey, type Violation } from './safety.js';
-import type { ToolRun } from './tools/run.js';
-import { trialsPerRound } from './tools/schedule.js';
+import { findSerializabilityProblem } from '../support/serializability.ts';
+import { checkAvailability, checkTransactionErrors } from './availability.ts';
+import { formatOperation, type Operation } from './history.ts';
+import type { Options } from './options.ts';
+import { checkPipelines } from './pipeline-order.ts';
+import type { Run } from './run.ts';
+import { checkKey, type Violation } from './safety.ts';
+import type { ToolRun } from './tools/run.ts';
+import { trialsPerRound } from './tools/schedule.ts';
 
 /** A broken build violates most keys, and diagnosing each one is slow. */
 const VIOLATIONS_MAX = 10;

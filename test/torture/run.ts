@@ -1,20 +1,20 @@
 /** One run: starts the cluster and the load, injects faults until the time is up, and collects the history. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { messageOf } from '../../src/base/errors.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type ProgramName, until } from '../process/program.js';
-import { ProxiedCluster } from '../support/proxied-cluster.js';
-import { Regions } from '../support/regions.js';
-import { CALM_OPERATIONS_MIN, type Episode } from './availability.js';
-import { loadLibrary } from './clients/library.js';
-import { faultSchedule, NODES_AT_START } from './faults.js';
-import { formatTime, History } from './history.js';
-import { awaitNoIntents } from './intents.js';
-import { Load } from './load.js';
-import type { Options } from './options.js';
-import { createTransactionWorkloads } from './transaction-workloads.js';
-import { CACHE_MB, createWorkloads } from './workloads.js';
+import { messageOf } from '../../src/base/errors.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type ProgramName, until } from '../process/program.ts';
+import { ProxiedCluster } from '../support/proxied-cluster.ts';
+import { Regions } from '../support/regions.ts';
+import { CALM_OPERATIONS_MIN, type Episode } from './availability.ts';
+import { loadLibrary } from './clients/library.ts';
+import { faultSchedule, NODES_AT_START } from './faults.ts';
+import { formatTime, History } from './history.ts';
+import { awaitNoIntents } from './intents.ts';
+import { Load } from './load.ts';
+import type { Options } from './options.ts';
+import { createTransactionWorkloads } from './transaction-workloads.ts';
+import { CACHE_MB, createWorkloads } from './workloads.ts';
 
 /** After the nodes are healthy, the time for delayed traffic to drain and for clients to reconnect. It counts as part of the episode. */
 const DRAIN_MS = 500;

@@ -1,7 +1,7 @@
 /** Checks the history of one key: it is linearizable, "not done" replies and definite errors are true, and fencing tokens grow. */
-import { formatOperation, formatValue, type Operation } from './history.js';
-import { changedNothing } from './model.js';
-import { search } from './search.js';
+import { formatOperation, formatValue, type Operation } from './history.ts';
+import { changedNothing } from './model.ts';
+import { search } from './search.ts';
 
 export interface Violation {
   readonly reason: string;

@@ -9,8 +9,8 @@
  * 2. Values that no client observed are equivalent if their lengths are equal, and so are the commands that write them.
  * 3. A state is dropped if an otherwise equal one has used only a subset of its operations of unknown outcome.
  */
-import type { Operation } from './history.js';
-import { type Command, changedNothing, execute, isInteger, type Reply, type Value } from './model.js';
+import type { Operation } from './history.ts';
+import { type Command, changedNothing, execute, isInteger, type Reply, type Value } from './model.ts';
 
 export type Verdict =
   | { readonly kind: 'linearizable' }

@@ -2,10 +2,10 @@
 // @runsAlone because it judges availability.
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { type ProgramName, run } from '../process/program.js';
-import { inFull, inLong } from '../support/long.js';
-import { longTest } from '../support/long-test.js';
-import { FAULTS_PER_ROUND } from './faults.js';
+import { type ProgramName, run } from '../process/program.ts';
+import { inFull, inLong } from '../support/long.ts';
+import { longTest } from '../support/long-test.ts';
+import { FAULTS_PER_ROUND } from './faults.ts';
 
 const MAIN = join(import.meta.dirname, 'main.js') as ProgramName;
 const RUN_MS_MAX = 400_000;

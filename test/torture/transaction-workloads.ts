@@ -10,9 +10,9 @@ import {
   LEASE,
   type Program,
   snapshotOf,
-} from '../support/transaction-program.js';
-import type { Worker } from './worker.js';
-import { hotKey, type Protocol, type Workload } from './workloads.js';
+} from '../support/transaction-program.ts';
+import type { Worker } from './worker.ts';
+import { hotKey, type Protocol, type Workload } from './workloads.ts';
 
 const GROUP_KEYS = 4;
 const INTERVAL_MS = 100;

@@ -1,12 +1,12 @@
 /** One sequential client of a run: what a workload uses to make values, send commands and have them recorded. */
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { pickWeighted } from '../simulation/weighted.js';
-import { markOf } from '../support/appends.js';
-import type { RecordedTransaction } from '../support/recorded-transaction.js';
-import type { Program } from '../support/transaction-program.js';
-import type { Client, Request } from './clients/client.js';
-import type { History, Outcome, PipelineMode } from './history.js';
-import type { Command } from './model.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { pickWeighted } from '../simulation/weighted.ts';
+import { markOf } from '../support/appends.ts';
+import type { RecordedTransaction } from '../support/recorded-transaction.ts';
+import type { Program } from '../support/transaction-program.ts';
+import type { Client, Request } from './clients/client.ts';
+import type { History, Outcome, PipelineMode } from './history.ts';
+import type { Command } from './model.ts';
 
 /** Relative frequencies of commands. */
 export type Mix = Partial<Record<Exclude<Command['kind'], 'lock' | 'release'>, number>>;

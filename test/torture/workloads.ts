@@ -1,7 +1,7 @@
 /** The workloads of a run. Each has its own keys and workers. To add one, add an entry to {@link createWorkloads}. */
-import type { Request } from './clients/client.js';
-import type { Outcome, PipelineMode } from './history.js';
-import type { Mix, Worker } from './worker.js';
+import type { Request } from './clients/client.ts';
+import type { Outcome, PipelineMode } from './history.ts';
+import type { Mix, Worker } from './worker.ts';
 
 export type Protocol = 'library' | 'redis' | 'http';
 

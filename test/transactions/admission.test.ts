@@ -1,18 +1,18 @@
 /** Which transactions become large, their admission, their limits and their deadlines. */
 import t, { type Test } from 'tap';
-import { definite } from '../../src/base/errors.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { pause } from '../../src/ports/pause.js';
-import { type TransactionLimitOptions, transactionLimits } from '../../src/transactions/limits.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import type { TransactionRequest } from '../../src/transactions/request.js';
-import { Resolver } from '../../src/transactions/resolver.js';
-import { Snapshot } from '../../src/transactions/snapshot.js';
-import type { TransactionView } from '../../src/transactions/view.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { add, bytes, countersOn, get, type Session, sessionOn, snapshot, transfer } from './rig.js';
+import { definite } from '../../src/base/errors.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { type TransactionLimitOptions, transactionLimits } from '../../src/transactions/limits.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import type { TransactionRequest } from '../../src/transactions/request.ts';
+import { Resolver } from '../../src/transactions/resolver.ts';
+import { Snapshot } from '../../src/transactions/snapshot.ts';
+import type { TransactionView } from '../../src/transactions/view.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { add, bytes, countersOn, get, type Session, sessionOn, snapshot, transfer } from './rig.ts';
 
 const MIB = 1024 * 1024;
 const LIMITS: TransactionLimitOptions = {

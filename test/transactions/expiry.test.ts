@@ -1,14 +1,14 @@
 /** Keys that expire while a transaction, a snapshot or an MGET is in flight. */
 import t, { type Test } from 'tap';
-import { runConditional } from '../../src/service/programs/conditional-transaction.js';
-import { recordMark } from '../../src/version/record.js';
-import { show } from '../clients/resp-reply.js';
-import { Interleaving } from '../simulation/planted/interleaving.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { RespClient } from '../support/resp-client.js';
-import { storePlainMarks } from './plain-marks.js';
-import { bytes, sessionOn } from './rig.js';
+import { runConditional } from '../../src/service/programs/conditional-transaction.ts';
+import { recordMark } from '../../src/version/record.ts';
+import { show } from '../clients/resp-reply.ts';
+import { Interleaving } from '../simulation/planted/interleaving.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { storePlainMarks } from './plain-marks.ts';
+import { bytes, sessionOn } from './rig.ts';
 
 const TTL_MS = 300;
 

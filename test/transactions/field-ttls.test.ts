@@ -1,18 +1,18 @@
 /** Hash fields that expire while a transaction is in flight, and the events of all expiries under a lock. */
 import t from 'tap';
-import { definite } from '../../src/base/errors.js';
-import { pause } from '../../src/ports/pause.js';
-import { PageScope, PagesGone } from '../../src/replication/pages/page-scope.js';
-import { runConditional } from '../../src/service/programs/conditional-transaction.js';
-import { runPreview } from '../../src/service/programs/transaction-preview.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { show } from '../clients/resp-reply.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster, type ClusterOptions } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { RespClient } from '../support/resp-client.js';
-import { beforeLock, counting, numbered } from './large/rig.js';
-import { bytes, countersOn, sessionOn } from './rig.js';
+import { definite } from '../../src/base/errors.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { PageScope, PagesGone } from '../../src/replication/pages/page-scope.ts';
+import { runConditional } from '../../src/service/programs/conditional-transaction.ts';
+import { runPreview } from '../../src/service/programs/transaction-preview.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { show } from '../clients/resp-reply.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster, type ClusterOptions } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { beforeLock, counting, numbered } from './large/rig.ts';
+import { bytes, countersOn, sessionOn } from './rig.ts';
 
 /** It outlasts the commands that prepare a transaction, which take 50 ms each. */
 const TTL_MS = 300;

@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { wholeOf } from '../../src/base/bytes.js';
-import { encodeValue, isCollection, type Value } from '../../src/collections/collection.js';
-import { Leaf } from '../../src/collections/tree/leaf.js';
-import { encodeRoot } from '../../src/collections/tree/root.js';
-import { foundByRead, type KeyState, provisionalBytes } from '../../src/ops/key-view.js';
-import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
-import { decodeIntent, encodeIntent, ID_BYTES } from '../../src/transactions/protocol/intent.js';
+import { wholeOf } from '../../src/base/bytes.ts';
+import { encodeValue, isCollection, type Value } from '../../src/collections/collection.ts';
+import { Leaf } from '../../src/collections/tree/leaf.ts';
+import { encodeRoot } from '../../src/collections/tree/root.ts';
+import { foundByRead, type KeyState, provisionalBytes } from '../../src/ops/key-view.ts';
+import { OwnRecord } from '../../src/replication/coordinator/own-record.ts';
+import { decodeIntent, encodeIntent, ID_BYTES } from '../../src/transactions/protocol/intent.ts';
 import {
   decodeTransactionRecord,
   encodeTransactionRecord,
   type Writes,
-} from '../../src/transactions/protocol/transaction-record.js';
+} from '../../src/transactions/protocol/transaction-record.ts';
 import {
   copyClientHeader,
   encodeRecord,
@@ -24,9 +24,9 @@ import {
   recordRoot,
   recordVersion,
   valueStart,
-} from '../../src/version/record.js';
-import { SMALL_COLLECTIONS } from '../support/collection-examples.js';
-import { fc } from '../support/fast-check.js';
+} from '../../src/version/record.ts';
+import { SMALL_COLLECTIONS } from '../support/collection-examples.ts';
+import { fc } from '../support/fast-check.ts';
 
 const optional = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined });
 const time = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });

@@ -1,13 +1,13 @@
 /** Transactions between distant nodes: their round trips, and forwarding under contention and failures. */
 import t from 'tap';
-import { runConditional } from '../../src/service/programs/conditional-transaction.js';
-import { Job } from '../../src/transactions/job.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { sampleOf } from '../support/long.js';
-import { longTest } from '../support/long-test.js';
-import { bytes, countersOn, get, type Session, sessionOn, transfer } from './rig.js';
+import { runConditional } from '../../src/service/programs/conditional-transaction.ts';
+import { Job } from '../../src/transactions/job.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { sampleOf } from '../support/long.ts';
+import { longTest } from '../support/long-test.ts';
+import { bytes, countersOn, get, type Session, sessionOn, transfer } from './rig.ts';
 
 const ROUND_TRIP_MS = 150;
 

@@ -1,8 +1,8 @@
 /** A conflict that makes a run void, because a key with an intent has no prediction. */
 import type { Test } from 'tap';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { text } from './rig.js';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { text } from './rig.ts';
 
 const { lock, release } = Steps.prototype;
 

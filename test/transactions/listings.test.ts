@@ -1,21 +1,21 @@
 /** Listings in transactions are strictly serializable, and finish beside writers. */
 import assert from 'node:assert/strict';
 import t, { type Test } from 'tap';
-import { definite } from '../../src/base/errors.js';
-import { CLAIMED_KEYS_MAX } from '../../src/base/limits.js';
-import type { NodeOptions } from '../../src/node/options.js';
-import { ClusterReads } from '../../src/service/cluster/cluster-reads.js';
-import { Claims } from '../../src/transactions/contention/claims.js';
-import { JobListings } from '../../src/transactions/job-listings.js';
-import { SMALL_LIMITS } from '../../src/transactions/limits.js';
-import { ListedRange } from '../../src/transactions/listings/listed-range.js';
-import { Snapshot } from '../../src/transactions/snapshot.js';
-import { show } from '../clients/resp-reply.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { inLong } from '../support/long.js';
-import { RespClient } from '../support/resp-client.js';
-import { countersOn } from './rig.js';
+import { definite } from '../../src/base/errors.ts';
+import { CLAIMED_KEYS_MAX } from '../../src/base/limits.ts';
+import type { NodeOptions } from '../../src/node/options.ts';
+import { ClusterReads } from '../../src/service/cluster/cluster-reads.ts';
+import { Claims } from '../../src/transactions/contention/claims.ts';
+import { JobListings } from '../../src/transactions/job-listings.ts';
+import { SMALL_LIMITS } from '../../src/transactions/limits.ts';
+import { ListedRange } from '../../src/transactions/listings/listed-range.ts';
+import { Snapshot } from '../../src/transactions/snapshot.ts';
+import { show } from '../clients/resp-reply.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { inLong } from '../support/long.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { countersOn } from './rig.ts';
 
 const ROUNDS = inLong(20, 5);
 const { validate } = JobListings.prototype;

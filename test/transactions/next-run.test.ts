@@ -1,18 +1,18 @@
 /** What a transaction does next, for each place and reason. */
 
 import t from 'tap';
-import { definite, indefinite, KvError } from '../../src/base/errors.js';
-import { OutOfMemory } from '../../src/ports/worker.js';
-import { NODE_TERMS } from '../../src/scheduling/request-terms.js';
-import type { JobState } from '../../src/transactions/job-state.js';
-import { LimitError } from '../../src/transactions/limits.js';
+import { definite, indefinite, KvError } from '../../src/base/errors.ts';
+import { OutOfMemory } from '../../src/ports/worker.ts';
+import { NODE_TERMS } from '../../src/scheduling/request-terms.ts';
+import type { JobState } from '../../src/transactions/job-state.ts';
+import { LimitError } from '../../src/transactions/limits.ts';
 import {
   hasRepeatedTooOften,
   mustLockSingleKey,
   nextRun,
   type Place,
   type Reasons,
-} from '../../src/transactions/next-run.js';
+} from '../../src/transactions/next-run.ts';
 import {
   ALONE,
   CONFLICT,
@@ -26,7 +26,7 @@ import {
   overLimit,
   READY,
   WATCH_CHANGED,
-} from '../../src/transactions/run-end.js';
+} from '../../src/transactions/run-end.ts';
 
 const limitsOf = (most: number) => ({
   keysMax: most,

@@ -1,7 +1,7 @@
-import { Registers } from '../../src/transactions/protocol/registers.js';
-import { lastingMark } from '../../src/version/record.js';
-import { isSameVersion } from '../../src/version/version.js';
-import { patch } from '../simulation/planted/planted-bug.js';
+import { Registers } from '../../src/transactions/protocol/registers.ts';
+import { lastingMark } from '../../src/version/record.ts';
+import { isSameVersion } from '../../src/version/version.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
 
 /** Makes transactions write marks without the lasting bit, which old data directories still hold. @returns the undo. */
 export function storePlainMarks(): () => void {

@@ -1,10 +1,10 @@
 /** The documented exceptions for a transaction whose record loses a majority of its replicas, while its keys do not. */
 import t from 'tap';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { leaveCommitted, provisionalOn, transact } from './readers/rig.js';
-import { bytes, get, sessionOn } from './rig.js';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { leaveCommitted, provisionalOn, transact } from './readers/rig.ts';
+import { bytes, get, sessionOn } from './rig.ts';
 
 /** Commits `new` to two keys and releases the first. Only the `holders` have the commit, and they store neither key. */
 async function halfReleased() {

@@ -1,8 +1,8 @@
 /** The bounds on the states that a node remembers for predictions. */
 import t from 'tap';
-import { ABSENT } from '../../src/ops/key-view.js';
-import { RememberedStates } from '../../src/transactions/protocol/remembered-states.js';
-import { bytes, text } from './rig.js';
+import { ABSENT } from '../../src/ops/key-view.ts';
+import { RememberedStates } from '../../src/transactions/protocol/remembered-states.ts';
+import { bytes, text } from './rig.ts';
 
 const MIB = 1024 * 1024;
 const stateOf = (value: Uint8Array) => ({ value, expiryMs: 0, version: { time: 1, node: 1 } });

@@ -1,13 +1,13 @@
 /** Predictions for keys that the coordinator does not store: a wrong one costs runs, and has no other effect. */
 import t, { type Test } from 'tap';
-import { TRANSACTION_KEYS_MAX } from '../../src/base/limits.js';
-import { LuaEngine } from '../../src/scripting/lua-engine.js';
-import { SMALL_LIMITS } from '../../src/transactions/limits.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { CREDENTIALS, PASSWORD } from '../gateway/redis/secured-rig.js';
-import { Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { RespClient } from '../support/resp-client.js';
+import { TRANSACTION_KEYS_MAX } from '../../src/base/limits.ts';
+import { LuaEngine } from '../../src/scripting/lua-engine.ts';
+import { SMALL_LIMITS } from '../../src/transactions/limits.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { CREDENTIALS, PASSWORD } from '../gateway/redis/secured-rig.ts';
+import { Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { RespClient } from '../support/resp-client.ts';
 
 const cluster = await Cluster.formed({
   nodes: [...'abcde'],

@@ -1,7 +1,7 @@
 /** What a target reports about the requests that were forwarded to it. */
 import t from 'tap';
-import { definite, indefinite } from '../../src/base/errors.js';
-import { ReplyLog } from '../../src/transactions/forwarding/reply-log.js';
+import { definite, indefinite } from '../../src/base/errors.ts';
+import { ReplyLog } from '../../src/transactions/forwarding/reply-log.ts';
 
 const run = (log: ReplyLog, number: number, execute: () => Promise<number>, lowestOpen = 1) =>
   log.run(number, lowestOpen, execute, (bytes) => new Uint8Array(bytes)).catch(({ code }) => code);

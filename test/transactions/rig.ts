@@ -1,9 +1,9 @@
 /** Transactions through the service layer of a virtual cluster. */
 
-import { FROM_HTTP } from '../../src/base/origin.js';
-import { encodeValue, type Value } from '../../src/collections/collection.js';
-import type { TransactionView } from '../../src/transactions/view.js';
-import type { Cluster } from '../support/cluster.js';
+import { FROM_HTTP } from '../../src/base/origin.ts';
+import { encodeValue, type Value } from '../../src/collections/collection.ts';
+import type { TransactionView } from '../../src/transactions/view.ts';
+import type { Cluster } from '../support/cluster.ts';
 
 export const bytes = (text: string) => Buffer.from(text);
 export const text = (value: Value | undefined) => value && Buffer.from(encodeValue(value)).toString();

@@ -1,22 +1,22 @@
 /** Transactions that share an attempt: what they save, and that none can harm the others. */
 
 import t from 'tap';
-import { definite } from '../../src/base/errors.js';
-import { TRANSACTION_BYTES_MAX } from '../../src/base/limits.js';
-import { pairOf } from '../../src/ops/keys.js';
-import { pause } from '../../src/ports/pause.js';
-import { runConditional } from '../../src/service/programs/conditional-transaction.js';
-import { Turns } from '../../src/transactions/contention/turns.js';
-import { Job } from '../../src/transactions/job.js';
-import { SMALL_LIMITS } from '../../src/transactions/limits.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { Batch, PARTICIPANTS_MAX } from '../../src/transactions/sharing/batch.js';
-import type { TransactionView } from '../../src/transactions/view.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { holdKey } from './held-key.js';
-import { add, bytes, countersOn, get, sessionOn, snapshot, text, transfer } from './rig.js';
+import { definite } from '../../src/base/errors.ts';
+import { TRANSACTION_BYTES_MAX } from '../../src/base/limits.ts';
+import { pairOf } from '../../src/ops/keys.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { runConditional } from '../../src/service/programs/conditional-transaction.ts';
+import { Turns } from '../../src/transactions/contention/turns.ts';
+import { Job } from '../../src/transactions/job.ts';
+import { SMALL_LIMITS } from '../../src/transactions/limits.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { Batch, PARTICIPANTS_MAX } from '../../src/transactions/sharing/batch.ts';
+import type { TransactionView } from '../../src/transactions/view.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { holdKey } from './held-key.ts';
+import { add, bytes, countersOn, get, sessionOn, snapshot, text, transfer } from './rig.ts';
 
 const cluster = await Cluster.formed({ options: { transactionLimits: { large: SMALL_LIMITS } } });
 const [a, b] = [sessionOn(cluster, 'a'), sessionOn(cluster, 'b')];

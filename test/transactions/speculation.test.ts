@@ -1,19 +1,19 @@
 /** Speculative runs: what they save, and that a wrong prediction never counts. */
 
 import t, { type Test } from 'tap';
-import { foundByRead } from '../../src/ops/key-view.js';
-import { pairOf } from '../../src/ops/keys.js';
-import { pause } from '../../src/ports/pause.js';
-import { COLD, RecordStore } from '../../src/storage/records/record-store.js';
-import { LocalStates } from '../../src/transactions/local-states.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { Locks } from '../../src/transactions/sharing/locks.js';
-import type { TransactionView } from '../../src/transactions/view.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { numbers } from './pages/rig.js';
-import { add, bytes, get, sessionOn, text } from './rig.js';
+import { foundByRead } from '../../src/ops/key-view.ts';
+import { pairOf } from '../../src/ops/keys.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { COLD, RecordStore } from '../../src/storage/records/record-store.ts';
+import { LocalStates } from '../../src/transactions/local-states.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { Locks } from '../../src/transactions/sharing/locks.ts';
+import type { TransactionView } from '../../src/transactions/view.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { numbers } from './pages/rig.ts';
+import { add, bytes, get, sessionOn, text } from './rig.ts';
 
 const cluster = await Cluster.formed();
 const [a, b] = [sessionOn(cluster, 'a'), sessionOn(cluster, 'b')];

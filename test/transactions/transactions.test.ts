@@ -1,17 +1,17 @@
 /** Transactions on a virtual cluster: their results, their limits, and progress under contention and failures. */
 
 import t from 'tap';
-import { pairOf } from '../../src/ops/keys.js';
-import { Request } from '../../src/replication/coordinator/request.js';
-import { runConditional } from '../../src/service/programs/conditional-transaction.js';
-import { Registers } from '../../src/transactions/protocol/registers.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { Attempt } from '../../src/transactions/sharing/attempt.js';
-import { Locks } from '../../src/transactions/sharing/locks.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { Cluster } from '../support/cluster.js';
-import { longTest } from '../support/long-test.js';
-import { add, bytes, get, sessionOn, snapshot, text, transfer } from './rig.js';
+import { pairOf } from '../../src/ops/keys.ts';
+import { Request } from '../../src/replication/coordinator/request.ts';
+import { runConditional } from '../../src/service/programs/conditional-transaction.ts';
+import { Registers } from '../../src/transactions/protocol/registers.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { Attempt } from '../../src/transactions/sharing/attempt.ts';
+import { Locks } from '../../src/transactions/sharing/locks.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { Cluster } from '../support/cluster.ts';
+import { longTest } from '../support/long-test.ts';
+import { add, bytes, get, sessionOn, snapshot, text, transfer } from './rig.ts';
 
 const sum = (values: readonly unknown[]) =>
   values.reduce((total: number, each) => total + Number(each ?? 0), 0);

@@ -1,6 +1,6 @@
 /** The order in which turns are granted. */
 import t from 'tap';
-import { type Turn, TurnTable } from '../../src/transactions/contention/turn-table.js';
+import { type Turn, TurnTable } from '../../src/transactions/contention/turn-table.ts';
 
 // `A12` requests a turn for keys 1 and 2, `a1` a brief one, and `-A` releases A.
 for (const [title, script, expected] of [

@@ -1,21 +1,21 @@
 /** Keys that a speculative run only reads: when they get no lock, and when they do. `planted/unlocked-read-bugs.ts` has the races. */
 
 import t, { type Test } from 'tap';
-import { definite, indefinite } from '../../src/base/errors.js';
-import { pairOf } from '../../src/ops/keys.js';
-import { pause } from '../../src/ports/pause.js';
-import { Replica } from '../../src/replication/replica/replica.js';
-import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.js';
-import { Registers } from '../../src/transactions/protocol/registers.js';
-import { Steps } from '../../src/transactions/protocol/steps.js';
-import { Locks } from '../../src/transactions/sharing/locks.js';
-import { Snapshot } from '../../src/transactions/snapshot.js';
-import type { TransactionView } from '../../src/transactions/view.js';
-import { patch } from '../simulation/planted/planted-bug.js';
-import { findProvisional } from '../simulation/transactions/at-rest.js';
-import { Cluster } from '../support/cluster.js';
-import { RespClient } from '../support/resp-client.js';
-import { bytes, countersOn, sessionOn, snapshot, text } from './rig.js';
+import { definite, indefinite } from '../../src/base/errors.ts';
+import { pairOf } from '../../src/ops/keys.ts';
+import { pause } from '../../src/ports/pause.ts';
+import { Replica } from '../../src/replication/replica/replica.ts';
+import { SlotWatermarks } from '../../src/storage/due/slot-watermarks.ts';
+import { Registers } from '../../src/transactions/protocol/registers.ts';
+import { Steps } from '../../src/transactions/protocol/steps.ts';
+import { Locks } from '../../src/transactions/sharing/locks.ts';
+import { Snapshot } from '../../src/transactions/snapshot.ts';
+import type { TransactionView } from '../../src/transactions/view.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
+import { findProvisional } from '../simulation/transactions/at-rest.ts';
+import { Cluster } from '../support/cluster.ts';
+import { RespClient } from '../support/resp-client.ts';
+import { bytes, countersOn, sessionOn, snapshot, text } from './rig.ts';
 
 const cluster = await Cluster.formed({ delayMs: [0.5, 0.5] });
 const [a, b] = [sessionOn(cluster, 'a'), sessionOn(cluster, 'b')];

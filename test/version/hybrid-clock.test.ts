@@ -1,8 +1,8 @@
 import t from 'tap';
-import { HybridClock } from '../../src/version/hybrid-clock.js';
-import { packTime, timeToWallMs, VERSION_TIME_MAX } from '../../src/version/version.js';
-import { fc } from '../support/fast-check.js';
-import { VIRTUAL_START_MS, VirtualClock } from '../support/virtual-clock.js';
+import { HybridClock } from '../../src/version/hybrid-clock.ts';
+import { packTime, timeToWallMs, VERSION_TIME_MAX } from '../../src/version/version.ts';
+import { fc } from '../support/fast-check.ts';
+import { VIRTUAL_START_MS, VirtualClock } from '../support/virtual-clock.ts';
 
 const DAY_MS = 86_400_000;
 

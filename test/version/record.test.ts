@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { viewOf, wholeOf } from '../../src/base/bytes.js';
-import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
-import { OwnRecord } from '../../src/replication/coordinator/own-record.js';
+import { viewOf, wholeOf } from '../../src/base/bytes.ts';
+import { EXPIRY_MS_MAX } from '../../src/base/limits.ts';
+import { OwnRecord } from '../../src/replication/coordinator/own-record.ts';
 import {
   checkRecord,
   encodeRecord,
@@ -17,12 +17,12 @@ import {
   recordChecksum,
   sealRecord,
   valueStart,
-} from '../../src/version/record.js';
-import { compareVersions, VERSION_TIME_MAX, versionNode } from '../../src/version/version.js';
-import { writeValue } from '../../src/wire/client-messages.js';
-import { decodeRecord } from '../support/decoded-record.js';
-import { fc } from '../support/fast-check.js';
-import { written } from '../support/wire.js';
+} from '../../src/version/record.ts';
+import { compareVersions, VERSION_TIME_MAX, versionNode } from '../../src/version/version.ts';
+import { writeValue } from '../../src/wire/client-messages.ts';
+import { decodeRecord } from '../support/decoded-record.ts';
+import { fc } from '../support/fast-check.ts';
+import { written } from '../support/wire.ts';
 
 const EMPTY = new Uint8Array(0);
 const u32 = () => fc.integer({ min: 0, max: 0xffffffff });

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { VERSION_TIME_MAX, type Version } from '../../src/version/version.js';
-import { parseVersionText, versionText } from '../../src/version/version-text.js';
+import { VERSION_TIME_MAX, type Version } from '../../src/version/version.ts';
+import { parseVersionText, versionText } from '../../src/version/version-text.ts';
 
 t.test('every version round-trips through its text', async (t) => {
   const versions: Version[] = [

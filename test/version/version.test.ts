@@ -1,5 +1,5 @@
 import t from 'tap';
-import { NUMBER_MAX } from '../../src/membership/config/cluster-config.js';
+import { NUMBER_MAX } from '../../src/membership/config/cluster-config.ts';
 import {
   CHAIN_LENGTH,
   COUNTER_LIMIT,
@@ -19,8 +19,8 @@ import {
   type Version,
   versionId,
   versionNode,
-} from '../../src/version/version.js';
-import { fc } from '../support/fast-check.js';
+} from '../../src/version/version.ts';
+import { fc } from '../support/fast-check.ts';
 
 /** The last millisecond that packs into a safe integer. */
 const WALL_MS_MAX = VERSION_EPOCH_MS + Math.floor(VERSION_TIME_MAX / COUNTER_LIMIT);

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { ENTRY_BYTES_MAX, EXPIRY_MS_MAX } from '../../src/base/limits.js';
-import { PART_HEADER_BYTES } from '../../src/collections/parts.js';
-import { packRecords, unpackRecords } from '../../src/wire/backup-records.js';
-import { fc } from '../support/fast-check.js';
+import { ENTRY_BYTES_MAX, EXPIRY_MS_MAX } from '../../src/base/limits.ts';
+import { PART_HEADER_BYTES } from '../../src/collections/parts.ts';
+import { packRecords, unpackRecords } from '../../src/wire/backup-records.ts';
+import { fc } from '../support/fast-check.ts';
 
 const records = fc.array(
   fc.record({

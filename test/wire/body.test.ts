@@ -10,10 +10,10 @@ import {
   mapField,
   stringField,
   writeBody,
-} from '../../src/wire/body.js';
-import { DEPTH_MAX, isBoundedBody, VALUES_MAX } from '../../src/wire/body-shape.js';
-import { fc } from '../support/fast-check.js';
-import { withFrame, written } from '../support/wire.js';
+} from '../../src/wire/body.ts';
+import { DEPTH_MAX, isBoundedBody, VALUES_MAX } from '../../src/wire/body-shape.ts';
+import { fc } from '../support/fast-check.ts';
+import { withFrame, written } from '../support/wire.ts';
 
 const hex = (text: string) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'));
 const bytes = () => fc.uint8Array({ maxLength: 60 });

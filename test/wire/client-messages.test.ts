@@ -1,8 +1,8 @@
 import t from 'tap';
-import { readU64, viewOf } from '../../src/base/bytes.js';
-import { EXPIRY_MS_MAX } from '../../src/base/limits.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { VERSION_TIME_MAX } from '../../src/version/version.js';
+import { readU64, viewOf } from '../../src/base/bytes.ts';
+import { EXPIRY_MS_MAX } from '../../src/base/limits.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { VERSION_TIME_MAX } from '../../src/version/version.ts';
 import {
   REQUEST_BODY_BYTES,
   readExpiryField,
@@ -16,8 +16,8 @@ import {
   writeGet,
   writeSet,
   writeValue,
-} from '../../src/wire/client-messages.js';
-import type { Frame } from '../../src/wire/frame.js';
+} from '../../src/wire/client-messages.ts';
+import type { Frame } from '../../src/wire/frame.ts';
 import {
   ABSENT,
   DELETE,
@@ -28,10 +28,10 @@ import {
   GET,
   SET,
   VALUE,
-} from '../../src/wire/message-type.js';
-import { decodeRecord } from '../support/decoded-record.js';
-import { fc } from '../support/fast-check.js';
-import { withFrame, written } from '../support/wire.js';
+} from '../../src/wire/message-type.ts';
+import { decodeRecord } from '../support/decoded-record.ts';
+import { fc } from '../support/fast-check.ts';
+import { withFrame, written } from '../support/wire.ts';
 
 const u8 = () => fc.integer({ min: 0, max: 255 });
 const u16 = () => fc.integer({ min: 0, max: 0xffff });

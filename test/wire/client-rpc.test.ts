@@ -3,18 +3,18 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
-import { toBytes } from '../../src/base/bytes.js';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { type Body, encodeBody } from '../../src/wire/body.js';
-import * as type from '../../src/wire/message-type.js';
-import type { ClientRequest, ClientRpc, SteppedRpc } from '../../src/wire/requests/client-rpc.js';
-import * as s from '../../src/wire/schema.js';
-import { Cluster } from '../support/cluster.js';
-import { brief } from '../support/frame-client.js';
-import { projectRoot } from '../support/project-root.js';
-import { reportWith } from '../support/space-reports.js';
-import { notation, parseTable } from './format-document.js';
-import { mutated, transmitted, violation } from './schema-properties.js';
+import { toBytes } from '../../src/base/bytes.ts';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type Body, encodeBody } from '../../src/wire/body.ts';
+import * as type from '../../src/wire/message-type.ts';
+import type { ClientRequest, ClientRpc, SteppedRpc } from '../../src/wire/requests/client-rpc.ts';
+import * as s from '../../src/wire/schema.ts';
+import { Cluster } from '../support/cluster.ts';
+import { brief } from '../support/frame-client.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { reportWith } from '../support/space-reports.ts';
+import { notation, parseTable } from './format-document.ts';
+import { mutated, transmitted, violation } from './schema-properties.ts';
 
 const SEED = Number(process.env.QUORAL_FUZZ_SEED ?? 1);
 const ROUNDS = 100;
@@ -23,7 +23,7 @@ type Declaration = ClientRequest & Partial<ClientRpc & SteppedRpc>;
 
 const DECLARED = new Map<string, Declaration>();
 for (const file of readdirSync(join(projectRoot(), 'src/wire/requests'))) {
-  const module: object = await import(`../../src/wire/requests/${file.replace(/ts$/, 'js')}`);
+  const module: object = await import(`../../src/wire/requests/${file}`);
   for (const [name, value] of Object.entries(module))
     if (typeof value === 'object' && 'request' in value) DECLARED.set(name, value);
 }

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { REASONS, type Reason, reasonOf } from '../../src/base/error-reasons.js';
-import { definite, type ErrorCode, errorFor, hasReason, KEY_HELD } from '../../src/base/errors.js';
-import { writeBody } from '../../src/wire/body.js';
-import { readError, readRefusal, writeError } from '../../src/wire/error-message.js';
-import { ERROR } from '../../src/wire/message-type.js';
-import { fc } from '../support/fast-check.js';
-import { projectRoot } from '../support/project-root.js';
-import { withFrame, written } from '../support/wire.js';
+import { REASONS, type Reason, reasonOf } from '../../src/base/error-reasons.ts';
+import { definite, type ErrorCode, errorFor, hasReason, KEY_HELD } from '../../src/base/errors.ts';
+import { writeBody } from '../../src/wire/body.ts';
+import { readError, readRefusal, writeError } from '../../src/wire/error-message.ts';
+import { ERROR } from '../../src/wire/message-type.ts';
+import { fc } from '../support/fast-check.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { withFrame, written } from '../support/wire.ts';
 
 t.test('an error round-trips', async () => {
   const code = fc.constantFrom('BUSY', 'QUORUM_TIMEOUT', 'INTERNAL');

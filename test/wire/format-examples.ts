@@ -2,8 +2,8 @@
  * The messages that FORMAT.md shows, made with the writers that the programs use. The document has one block for each,
  * under the same title; its first word is the type's name.
  */
-import { pageName } from '../../src/collections/tree/refs.js';
-import { CLIENT_END, CLIENT_KILL, CLIENT_LIST } from '../../src/gateway/redis/clients/cluster-clients.js';
+import { pageName } from '../../src/collections/tree/refs.ts';
+import { CLIENT_END, CLIENT_KILL, CLIENT_LIST } from '../../src/gateway/redis/clients/cluster-clients.ts';
 import {
   CONFIG_ACCEPT,
   CONFIG_PREPARE,
@@ -12,10 +12,10 @@ import {
   JOIN,
   LEVEL_PREPARE,
   MOVE_PROGRESS,
-} from '../../src/membership/rpcs.js';
-import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.js';
-import { STOPPING } from '../../src/node/background/outage-events.js';
-import { systemCrypto } from '../../src/os/system-crypto.js';
+} from '../../src/membership/rpcs.ts';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from '../../src/membership/swim/swim-rpcs.ts';
+import { STOPPING } from '../../src/node/background/outage-events.ts';
+import { systemCrypto } from '../../src/os/system-crypto.ts';
 import {
   packGroups,
   packKeyedRecords,
@@ -24,62 +24,62 @@ import {
   packRecords,
   packSlots,
   packVersions,
-} from '../../src/replication/anti-entropy/packed.js';
+} from '../../src/replication/anti-entropy/packed.ts';
 import {
   RECORDS,
   RECORDS_PUSH,
   TREE_DIGEST,
   TREE_KEYS,
   TREE_LEAVES,
-} from '../../src/replication/anti-entropy/rpcs.js';
+} from '../../src/replication/anti-entropy/rpcs.ts';
 import {
   BACKUP_HOLD,
   BACKUP_KEEP,
   BACKUP_RELEASE,
   BACKUP_RESUME,
-} from '../../src/replication/backup/rpcs.js';
-import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.js';
-import { LAGGING } from '../../src/replication/lag-detection.js';
-import { PAGES_FETCH, PAGES_PIN } from '../../src/replication/pages/rpcs.js';
-import { REPLICA_LIST } from '../../src/replication/ranges/by-key/rpc.js';
-import { RunWriter } from '../../src/replication/ranges/by-key/run.js';
-import { REMEMBER } from '../../src/replication/recovery/log-history.js';
-import { BARRIER } from '../../src/replication/recovery/recovery-reports.js';
-import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.js';
+} from '../../src/replication/backup/rpcs.ts';
+import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.ts';
+import { LAGGING } from '../../src/replication/lag-detection.ts';
+import { PAGES_FETCH, PAGES_PIN } from '../../src/replication/pages/rpcs.ts';
+import { REPLICA_LIST } from '../../src/replication/ranges/by-key/rpc.ts';
+import { RunWriter } from '../../src/replication/ranges/by-key/run.ts';
+import { REMEMBER } from '../../src/replication/recovery/log-history.ts';
+import { BARRIER } from '../../src/replication/recovery/recovery-reports.ts';
+import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.ts';
 import {
   COLLECT,
   COLLECT_EXCLUDE,
   COLLECT_PROMISE,
   EXPIRE_SLOTS,
-} from '../../src/replication/tombstones/rpcs.js';
-import { TREE_LEASE } from '../../src/replication/transfers/tree-leases.js';
-import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.js';
-import type { Slot } from '../../src/ring/slot.js';
-import { ADVANCE_CLOCK } from '../../src/service/backup/clock-advance.js';
-import { SERVE_WAITERS, WAITED_KEYS } from '../../src/service/blocking/rpcs.js';
-import { EVENT_HISTORY } from '../../src/service/cluster/cluster-events.js';
-import { COUNT_KEYS } from '../../src/service/cluster/key-counts.js';
-import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/service/command-feed/rpcs.js';
-import { AWAIT_LAPSE, CONFIRM_LAPSES, LAPSES } from '../../src/service/events/rpcs.js';
-import { EVICT_KEYS } from '../../src/service/eviction/early-expiry.js';
-import { KEY_AGES } from '../../src/service/eviction/recency.js';
-import { CHANGES } from '../../src/service/execution/forwarded-batch.js';
-import { SCAN_HANDLE } from '../../src/service/execution/scan-handles.js';
-import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.js';
-import { LOAD_TABLE, LOAD_WAITS } from '../../src/service/load/rpcs.js';
-import { INTEREST, MISSED, PUBLISH } from '../../src/service/pubsub/rpcs.js';
-import { PAGES_PREFETCH } from '../../src/service/reads/prefetch.js';
-import { SENTINEL_STATE } from '../../src/service/routing/common-master.js';
-import { SCRIPTS } from '../../src/service/scripts/shared-scripts.js';
-import { SURVEY_SPACE, VALUE_SIZES } from '../../src/service/space/rpc.js';
-import { RELOAD } from '../../src/service/system/record-sync.js';
-import { SlotTrees } from '../../src/storage/trees/slot-trees.js';
-import { CONTEND } from '../../src/transactions/contention/rpcs.js';
-import { FORWARD, INQUIRE, OFFER, OPEN_SESSION } from '../../src/transactions/forwarding/rpcs.js';
-import { encodeRecord } from '../../src/version/record.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { NO_VERSION, packTime } from '../../src/version/version.js';
-import { writeBody } from '../../src/wire/body.js';
+} from '../../src/replication/tombstones/rpcs.ts';
+import { TREE_LEASE } from '../../src/replication/transfers/tree-leases.ts';
+import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.ts';
+import type { Slot } from '../../src/ring/slot.ts';
+import { ADVANCE_CLOCK } from '../../src/service/backup/clock-advance.ts';
+import { SERVE_WAITERS, WAITED_KEYS } from '../../src/service/blocking/rpcs.ts';
+import { EVENT_HISTORY } from '../../src/service/cluster/cluster-events.ts';
+import { COUNT_KEYS } from '../../src/service/cluster/key-counts.ts';
+import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/service/command-feed/rpcs.ts';
+import { AWAIT_LAPSE, CONFIRM_LAPSES, LAPSES } from '../../src/service/events/rpcs.ts';
+import { EVICT_KEYS } from '../../src/service/eviction/early-expiry.ts';
+import { KEY_AGES } from '../../src/service/eviction/recency.ts';
+import { CHANGES } from '../../src/service/execution/forwarded-batch.ts';
+import { SCAN_HANDLE } from '../../src/service/execution/scan-handles.ts';
+import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.ts';
+import { LOAD_TABLE, LOAD_WAITS } from '../../src/service/load/rpcs.ts';
+import { INTEREST, MISSED, PUBLISH } from '../../src/service/pubsub/rpcs.ts';
+import { PAGES_PREFETCH } from '../../src/service/reads/prefetch.ts';
+import { SENTINEL_STATE } from '../../src/service/routing/common-master.ts';
+import { SCRIPTS } from '../../src/service/scripts/shared-scripts.ts';
+import { SURVEY_SPACE, VALUE_SIZES } from '../../src/service/space/rpc.ts';
+import { RELOAD } from '../../src/service/system/record-sync.ts';
+import { SlotTrees } from '../../src/storage/trees/slot-trees.ts';
+import { CONTEND } from '../../src/transactions/contention/rpcs.ts';
+import { FORWARD, INQUIRE, OFFER, OPEN_SESSION } from '../../src/transactions/forwarding/rpcs.ts';
+import { encodeRecord } from '../../src/version/record.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { NO_VERSION, packTime } from '../../src/version/version.ts';
+import { writeBody } from '../../src/wire/body.ts';
 import {
   writeAbsent,
   writeDelete,
@@ -87,20 +87,20 @@ import {
   writeGet,
   writeSet,
   writeValue,
-} from '../../src/wire/client-messages.js';
+} from '../../src/wire/client-messages.ts';
 import {
   beginCompared,
   markSame,
   VersionList,
   writeReplicaCompare,
-} from '../../src/wire/comparison-messages.js';
-import { writeError } from '../../src/wire/error-message.js';
-import { AnswerWriter, NOT_IN_MEMORY, writeReplicaLookup } from '../../src/wire/lookup-messages.js';
-import * as type from '../../src/wire/message-type.js';
-import type { Outbox } from '../../src/wire/outbox.js';
-import { writeReplicaPages } from '../../src/wire/page-messages.js';
-import { type Prover, transcriptBytes } from '../../src/wire/peer-login-messages.js';
-import { writeMessage } from '../../src/wire/pubsub-messages.js';
+} from '../../src/wire/comparison-messages.ts';
+import { writeError } from '../../src/wire/error-message.ts';
+import { AnswerWriter, NOT_IN_MEMORY, writeReplicaLookup } from '../../src/wire/lookup-messages.ts';
+import * as type from '../../src/wire/message-type.ts';
+import type { Outbox } from '../../src/wire/outbox.ts';
+import { writeReplicaPages } from '../../src/wire/page-messages.ts';
+import { type Prover, transcriptBytes } from '../../src/wire/peer-login-messages.ts';
+import { writeMessage } from '../../src/wire/pubsub-messages.ts';
 import {
   writeApplied,
   writePing,
@@ -113,9 +113,9 @@ import {
   writeReplicaRead,
   writeStale,
   writeUnsure,
-} from '../../src/wire/replica-messages.js';
-import { stateBody } from '../../src/wire/watch-event.js';
-import { VIRTUAL_START_MS } from '../support/virtual-clock.js';
+} from '../../src/wire/replica-messages.ts';
+import { stateBody } from '../../src/wire/watch-event.ts';
+import { VIRTUAL_START_MS } from '../support/virtual-clock.ts';
 
 const text = (value: string) => new TextEncoder().encode(value);
 

@@ -3,20 +3,20 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 // Loads the declarations of all peer RPCs.
-import '../../src/node/node.js';
-import * as limits from '../../src/base/limits.js';
-import { clientFeatures } from '../../src/links/features.js';
-import { memberSchema, parseConfig } from '../../src/membership/config/cluster-config.js';
-import { loadKeyHasher } from '../../src/ring/hash.js';
-import { checkRecord, isRecordShape } from '../../src/version/record.js';
-import { decodeBody, mapField } from '../../src/wire/body.js';
-import * as bodyShape from '../../src/wire/body-shape.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import * as messageType from '../../src/wire/message-type.js';
-import { declaredRpcs } from '../../src/wire/peer-rpc.js';
-import * as s from '../../src/wire/schema.js';
-import { projectRoot } from '../support/project-root.js';
-import { concat, FrameLog, type SeenFrame, written } from '../support/wire.js';
+import '../../src/node/node.ts';
+import * as limits from '../../src/base/limits.ts';
+import { clientFeatures } from '../../src/links/features.ts';
+import { memberSchema, parseConfig } from '../../src/membership/config/cluster-config.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { checkRecord, isRecordShape } from '../../src/version/record.ts';
+import { decodeBody, mapField } from '../../src/wire/body.ts';
+import * as bodyShape from '../../src/wire/body-shape.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import * as messageType from '../../src/wire/message-type.ts';
+import { declaredRpcs } from '../../src/wire/peer-rpc.ts';
+import * as s from '../../src/wire/schema.ts';
+import { projectRoot } from '../support/project-root.ts';
+import { concat, FrameLog, type SeenFrame, written } from '../support/wire.ts';
 import {
   type BodyField,
   type Example,
@@ -26,8 +26,8 @@ import {
   parseBodyFields,
   parseExamples,
   parseTable,
-} from './format-document.js';
-import { EXAMPLES, HASH_HI, HASH_LO, KEY } from './format-examples.js';
+} from './format-document.ts';
+import { EXAMPLES, HASH_HI, HASH_LO, KEY } from './format-examples.ts';
 
 const read = (path: string) => readFileSync(join(projectRoot(), path), 'utf8');
 const PAGES = ['FORMAT', 'CLIENTS', 'PEERS'].map((name) => read(`src/wire/${name}.md`));

@@ -1,12 +1,12 @@
 import t from 'tap';
-import { definite } from '../../src/base/errors.js';
-import { readError } from '../../src/wire/error-message.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameConnection, type FrameConsumer } from '../../src/wire/frame-connection.js';
-import { ERROR } from '../../src/wire/message-type.js';
-import { Flusher } from '../../src/wire/outbox.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { concat, RecordingConnection, rawFrame, withFrame } from '../support/wire.js';
+import { definite } from '../../src/base/errors.ts';
+import { readError } from '../../src/wire/error-message.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameConnection, type FrameConsumer } from '../../src/wire/frame-connection.ts';
+import { ERROR } from '../../src/wire/message-type.ts';
+import { Flusher } from '../../src/wire/outbox.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { concat, RecordingConnection, rawFrame, withFrame } from '../support/wire.ts';
 
 class RecordingConsumer implements FrameConsumer {
   readonly ids: number[] = [];

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { Frame } from '../../src/wire/frame.js';
-import { copyFrame } from '../../src/wire/frame-copy.js';
+import { Frame } from '../../src/wire/frame.ts';
+import { copyFrame } from '../../src/wire/frame-copy.ts';
 
 const contentOf = (frame: Frame) => [frame.type, frame.flags, frame.id, [...frame.key()], [...frame.body()]];
 

@@ -1,9 +1,9 @@
 /** A decoder that is paused, by its handler or from outside, loses nothing and changes no order. */
 
 import t from 'tap';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { fc } from '../support/fast-check.js';
-import { concat, rawFrame } from '../support/wire.js';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { fc } from '../support/fast-check.ts';
+import { concat, rawFrame } from '../support/wire.ts';
 
 const EMPTY = new Uint8Array(0);
 

@@ -1,9 +1,9 @@
 import t from 'tap';
-import { FRAME_BYTES_MAX, KEY_BYTES_MAX } from '../../src/base/limits.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { fc } from '../support/fast-check.js';
-import { concat, FrameLog, rawFrame, type SeenFrame } from '../support/wire.js';
+import { FRAME_BYTES_MAX, KEY_BYTES_MAX } from '../../src/base/limits.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { fc } from '../support/fast-check.ts';
+import { concat, FrameLog, rawFrame, type SeenFrame } from '../support/wire.ts';
 
 const EMPTY = new Uint8Array(0);
 

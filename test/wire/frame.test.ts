@@ -1,8 +1,8 @@
 import t from 'tap';
-import { copyRange } from '../../src/base/bytes.js';
-import { Frame } from '../../src/wire/frame.js';
-import * as messageType from '../../src/wire/message-type.js';
-import { fc } from '../support/fast-check.js';
+import { copyRange } from '../../src/base/bytes.ts';
+import { Frame } from '../../src/wire/frame.ts';
+import * as messageType from '../../src/wire/message-type.ts';
+import { fc } from '../support/fast-check.ts';
 
 t.test('key and body are views into the memory of the frame', async (t) => {
   const frame = new Frame();

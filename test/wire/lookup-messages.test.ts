@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { viewOf } from '../../src/base/bytes.js';
-import { COMPARED_MAX, SHORT_KEY_BYTES } from '../../src/wire/comparison-messages.js';
-import type { Frame } from '../../src/wire/frame.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
+import { viewOf } from '../../src/base/bytes.ts';
+import { COMPARED_MAX, SHORT_KEY_BYTES } from '../../src/wire/comparison-messages.ts';
+import type { Frame } from '../../src/wire/frame.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
 import {
   AnswerList,
   AnswerWriter,
@@ -15,9 +15,9 @@ import {
   readLookedUp,
   readReplicaLookup,
   writeReplicaLookup,
-} from '../../src/wire/lookup-messages.js';
-import { fc } from '../support/fast-check.js';
-import { written } from '../support/wire.js';
+} from '../../src/wire/lookup-messages.ts';
+import { fc } from '../support/fast-check.ts';
+import { written } from '../support/wire.ts';
 
 const RUNS = { numRuns: 30 };
 

@@ -3,9 +3,9 @@
  * replaces it. Found when a burst of acknowledgements brought down a node.
  */
 import t from 'tap';
-import { readU64 } from '../../src/base/bytes.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { Flusher, Outbox } from '../../src/wire/outbox.js';
+import { readU64 } from '../../src/base/bytes.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { Flusher, Outbox } from '../../src/wire/outbox.ts';
 import {
   writeApplied,
   writePing,
@@ -14,9 +14,9 @@ import {
   writeReadVersion,
   writeStale,
   writeUnsure,
-} from '../../src/wire/replica-messages.js';
-import { VirtualClock } from '../support/virtual-clock.js';
-import { RecordingConnection } from '../support/wire.js';
+} from '../../src/wire/replica-messages.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
+import { RecordingConnection } from '../support/wire.ts';
 
 const CLOCK = 0x1234_5678_9abc;
 const RECORD = new RecordRef().setWhole(new Uint8Array(40).fill(7));

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { Flusher, Outbox } from '../../src/wire/outbox.js';
-import { fc } from '../support/fast-check.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { Flusher, Outbox } from '../../src/wire/outbox.ts';
+import { fc } from '../support/fast-check.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 import {
   concat,
   FrameLog,
@@ -10,7 +10,7 @@ import {
   rawFrame,
   recordingOutbox,
   type SeenFrame,
-} from '../support/wire.js';
+} from '../support/wire.ts';
 
 function send(outbox: Outbox, frame: SeenFrame): void {
   const at = outbox.begin(frame.type, frame.flags, frame.id, frame.key.length, frame.body.length);

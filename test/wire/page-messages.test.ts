@@ -1,11 +1,11 @@
 /** The codec of REPLICA_PAGES. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { latin1 } from '../../src/base/bytes.js';
-import { FrameDecoder } from '../../src/wire/frame-decoder.js';
-import { readReplicaPages, writeReplicaPages } from '../../src/wire/page-messages.js';
-import { fc } from '../support/fast-check.js';
-import { FrameLog, rawFrame, withFrame, written } from '../support/wire.js';
+import { latin1 } from '../../src/base/bytes.ts';
+import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import { readReplicaPages, writeReplicaPages } from '../../src/wire/page-messages.ts';
+import { fc } from '../support/fast-check.ts';
+import { FrameLog, rawFrame, withFrame, written } from '../support/wire.ts';
 
 const page = fc.record({
   name: fc.uint8Array({ minLength: 12, maxLength: 12 }).map((name) => latin1(name)),

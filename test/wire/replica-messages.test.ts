@@ -1,8 +1,8 @@
 import t from 'tap';
-import { viewOf } from '../../src/base/bytes.js';
-import { RecordRef } from '../../src/version/record-ref.js';
-import { VERSION_TIME_MAX } from '../../src/version/version.js';
-import type { Frame } from '../../src/wire/frame.js';
+import { viewOf } from '../../src/base/bytes.ts';
+import { RecordRef } from '../../src/version/record-ref.ts';
+import { VERSION_TIME_MAX } from '../../src/version/version.ts';
+import type { Frame } from '../../src/wire/frame.ts';
 import {
   APPLIED,
   FLAG_EXISTED,
@@ -17,8 +17,8 @@ import {
   REPLICA_READ,
   STALE,
   UNSURE,
-} from '../../src/wire/message-type.js';
-import type { Outbox } from '../../src/wire/outbox.js';
+} from '../../src/wire/message-type.ts';
+import type { Outbox } from '../../src/wire/outbox.ts';
 import {
   PING_BYTES,
   REPLICA_PREFIX_BYTES,
@@ -44,9 +44,9 @@ import {
   writeReplicaRead,
   writeStale,
   writeUnsure,
-} from '../../src/wire/replica-messages.js';
-import { fc } from '../support/fast-check.js';
-import { withFrame, written } from '../support/wire.js';
+} from '../../src/wire/replica-messages.ts';
+import { fc } from '../support/fast-check.ts';
+import { withFrame, written } from '../support/wire.ts';
 
 const u32 = () => fc.integer({ min: 0, max: 0xffffffff });
 const time = () => fc.integer({ min: 0, max: VERSION_TIME_MAX });

@@ -1,12 +1,12 @@
 /** Sequence numbers, acknowledgements and stamps of requests. */
 import t from 'tap';
-import { SeededRandom } from '../../src/base/seeded-random.js';
-import { CHAIN_MS_MAX } from '../../src/version/version.js';
-import { requestIdField } from '../../src/wire/request-id.js';
-import { RequestIssuer } from '../../src/wire/request-issuer.js';
-import { CHANGE_RPC } from '../../src/wire/requests/change.js';
-import { readClientRequest } from '../../src/wire/requests/client-rpc.js';
-import { VirtualClock } from '../support/virtual-clock.js';
+import { SeededRandom } from '../../src/base/seeded-random.ts';
+import { CHAIN_MS_MAX } from '../../src/version/version.ts';
+import { requestIdField } from '../../src/wire/request-id.ts';
+import { RequestIssuer } from '../../src/wire/request-issuer.ts';
+import { CHANGE_RPC } from '../../src/wire/requests/change.ts';
+import { readClientRequest } from '../../src/wire/requests/client-rpc.ts';
+import { VirtualClock } from '../support/virtual-clock.ts';
 
 const [KEY, OTHER_KEY] = [Uint8Array.of(1), Uint8Array.of(2)];
 const CLOCK_STAMP = 900;

@@ -1,11 +1,11 @@
 /** What the tests of peer and client RPCs check of a schema, and the bodies on which they check it. */
 import { isDeepStrictEqual } from 'node:util';
-import type { SeededRandom } from '../../src/base/seeded-random.js';
-import { type Body, decodeBody, encodeBody, isMap } from '../../src/wire/body.js';
-import { HEADER_BYTES } from '../../src/wire/frame.js';
-import * as s from '../../src/wire/schema.js';
-import { written } from '../support/wire.js';
-import { EXAMPLES } from './format-examples.js';
+import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import { type Body, decodeBody, encodeBody, isMap } from '../../src/wire/body.ts';
+import { HEADER_BYTES } from '../../src/wire/frame.ts';
+import * as s from '../../src/wire/schema.ts';
+import { written } from '../support/wire.ts';
+import { EXAMPLES } from './format-examples.ts';
 
 const ODD_VALUES = [
   undefined,

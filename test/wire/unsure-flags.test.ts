@@ -1,9 +1,9 @@
 /** A coordinator that missed a flag of UNSURE would count the reply towards a majority, and one that missed a fence would pass it. */
 import t from 'tap';
-import { LinkClient, readReply } from '../../src/links/reply-frames.js';
-import { Reply } from '../../src/replication/reply.js';
-import type { HybridClock } from '../../src/version/hybrid-clock.js';
-import { withFrame, written } from '../support/wire.js';
+import { LinkClient, readReply } from '../../src/links/reply-frames.ts';
+import { Reply } from '../../src/replication/reply.ts';
+import type { HybridClock } from '../../src/version/hybrid-clock.ts';
+import { withFrame, written } from '../support/wire.ts';
 
 t.test('both flags of UNSURE cross a link, into a reused reply', async (t) => {
   const clock = { current: () => 1 } as HybridClock;

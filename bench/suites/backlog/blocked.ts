@@ -1,8 +1,8 @@
 /** Many idle workers, each with its own connection, as in Sidekiq or Celery. */
 import assert from 'node:assert/strict';
-import { poll } from '../../harness/shell.js';
-import type { Redis } from '../../protocols/ioredis.js';
-import { expectCount, expectItems, fill, numbered, openScene, type Situations } from './situation.js';
+import { poll } from '../../harness/shell.ts';
+import type { Redis } from '../../protocols/ioredis.ts';
+import { expectCount, expectItems, fill, numbered, openScene, type Situations } from './situation.ts';
 
 const QUEUES = ['critical', 'high', 'default', 'low'];
 /** Stays within the servers' backlog of connections. */

@@ -1,5 +1,5 @@
 /** Transactions on as much data as a node of 512 MiB admits. Each replaces existing values, which is the costlier case. */
-import { execute } from '../../protocols/ioredis.js';
+import { execute } from '../../protocols/ioredis.ts';
 import {
   expectCount,
   expectItems,
@@ -8,7 +8,7 @@ import {
   type Scene,
   type Situation,
   type Situations,
-} from './situation.js';
+} from './situation.ts';
 
 const BYTES_PER_PIPELINE = 256 * 1024;
 const PAGE_BYTES = 20_000;

@@ -1,9 +1,9 @@
 /** BullMQ with its default settings. The setups write jobs directly, which is several times as fast as running them. */
 import assert from 'node:assert/strict';
-import { splitAddress } from '../../../src/ports/network.js';
-import { poll } from '../../harness/shell.js';
-import { writeBacklog, writeJobs } from '../queue/backlog.js';
-import { prepareFlow } from '../queue/bulk.js';
+import { splitAddress } from '../../../src/ports/network.ts';
+import { poll } from '../../harness/shell.ts';
+import { writeBacklog, writeJobs } from '../queue/backlog.ts';
+import { prepareFlow } from '../queue/bulk.ts';
 import {
   dataOf,
   JOB_NAME,
@@ -11,8 +11,8 @@ import {
   type Queue,
   type Worker,
   type WorkerOptions,
-} from '../queue/client.js';
-import { expectCount, expectKeys, fill, type Scene, type Situations } from './situation.js';
+} from '../queue/client.ts';
+import { expectCount, expectKeys, fill, type Scene, type Situations } from './situation.ts';
 
 const HOUR_MS = 3_600_000;
 const POLLING = { intervalMs: 20, limitMs: 60_000 };

@@ -9,7 +9,7 @@ import {
   type Situation,
   type Situations,
   type Step,
-} from './situation.js';
+} from './situation.ts';
 
 /** The checks read a list in parts, so that they do not depend on the command that `lrange` measures. */
 const JOBS_PER_READ = 5000;

@@ -1,13 +1,13 @@
 /** Measures one situation at one size. Linux only. */
 
-import type { Address } from '../../../src/ports/network.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import type { Shell } from '../../harness/shell.js';
-import { processGroupCpuUs } from '../../servers/process-cpu.js';
-import { processMib, resetPeakMemory } from '../../servers/process-memory.js';
-import { type ProbeResult, startProbe } from './probe.js';
-import { openScene, type Situation } from './situation.js';
+import type { Address } from '../../../src/ports/network.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import type { Shell } from '../../harness/shell.ts';
+import { processGroupCpuUs } from '../../servers/process-cpu.ts';
+import { processMib, resetPeakMemory } from '../../servers/process-memory.ts';
+import { type ProbeResult, startProbe } from './probe.ts';
+import { openScene, type Situation } from './situation.ts';
 
 const QUIET_MS = 200;
 /** Of one core, per server. An idle node needs about a third of this. */

@@ -1,13 +1,13 @@
 /** Another client's small requests. They run in a thread of their own, because parsing a large reply blocks the main one. */
 import { once } from 'node:events';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { messageOf } from '../../../src/base/errors.js';
-import { type Address, splitAddress } from '../../../src/ports/network.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { systemShell } from '../../harness/shell.js';
-import { LatencyHistogram, type LatencySummary } from '../../load/histogram.js';
-import { loadIoredis } from '../../protocols/ioredis.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { type Address, splitAddress } from '../../../src/ports/network.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { systemShell } from '../../harness/shell.ts';
+import { LatencyHistogram, type LatencySummary } from '../../load/histogram.ts';
+import { loadIoredis } from '../../protocols/ioredis.ts';
 
 export const PROBE_INTERVAL_MS = 20;
 const SCRIPT = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])";

@@ -1,8 +1,8 @@
 /** A situation in which an application has built up a backlog, and the helpers that write and check its data. */
 import assert from 'node:assert/strict';
-import type { Address } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import { connectIoredis, type Redis } from '../../protocols/ioredis.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import { connectIoredis, type Redis } from '../../protocols/ioredis.ts';
 
 /** Keeps each write of a setup small, so that it takes the ordinary path on every build. */
 const BYTES_PER_WRITE = 256 * 1024;

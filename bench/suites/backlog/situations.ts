@@ -1,9 +1,9 @@
 /** All situations, for the benchmark and for the tests that run them at a small size. */
-import { BLOCKED_SITUATIONS } from './blocked.js';
-import { BULKY_SITUATIONS } from './bulky.js';
-import { BULLMQ_SITUATIONS } from './bullmq.js';
-import { COLLECTION_SITUATIONS } from './collections.js';
-import { TRANSACTION_SITUATIONS } from './transactions.js';
+import { BLOCKED_SITUATIONS } from './blocked.ts';
+import { BULKY_SITUATIONS } from './bulky.ts';
+import { BULLMQ_SITUATIONS } from './bullmq.ts';
+import { COLLECTION_SITUATIONS } from './collections.ts';
+import { TRANSACTION_SITUATIONS } from './transactions.ts';
 
 export const SITUATIONS = {
   ...TRANSACTION_SITUATIONS,

@@ -1,16 +1,16 @@
 /** `npm run bench -- backlog` */
-import { messageOf } from '../../../src/base/errors.js';
-import { within } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { decimal, helpLine, integers, toggle, unsaved, type Values } from '../../harness/options.js';
-import { DATA, KVD, selection } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { type Column, duration, grouped, table } from '../../harness/table.js';
-import { REDIS, startRedis } from '../../servers/redis-group.js';
-import { programVersion } from '../../servers/server-process.js';
-import { type Measurement, measure, type Servers } from './measure.js';
-import { PROBE_INTERVAL_MS } from './probe.js';
-import { SITUATIONS, type SituationName } from './situations.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { within } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { decimal, helpLine, integers, toggle, unsaved, type Values } from '../../harness/options.ts';
+import { DATA, KVD, selection } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { type Column, duration, grouped, table } from '../../harness/table.ts';
+import { REDIS, startRedis } from '../../servers/redis-group.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { type Measurement, measure, type Servers } from './measure.ts';
+import { PROBE_INTERVAL_MS } from './probe.ts';
+import { SITUATIONS, type SituationName } from './situations.ts';
 
 const MAX_MEMORY_MIB = 512;
 const P99_AIM_MS = 100;

@@ -1,8 +1,8 @@
 /** Scripts and MULTI blocks on many keys or elements. The scripts have the shape of those in the libraries that they name. */
 import assert from 'node:assert/strict';
-import { execute } from '../../protocols/ioredis.js';
-import { writeEach } from '../queue/backlog.js';
-import { expectCount, expectItems, expectKeys, fill, numbered, type Situations } from './situation.js';
+import { execute } from '../../protocols/ioredis.ts';
+import { writeEach } from '../queue/backlog.ts';
+import { expectCount, expectItems, expectKeys, fill, numbered, type Situations } from './situation.ts';
 
 /** As Laravel does before every pop: moves the due jobs to the queue, and adds a notification for each. */
 const MIGRATE = `

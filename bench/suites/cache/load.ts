@@ -1,11 +1,11 @@
 /** Sends the trace to the cluster and to Redis. Each step has as many reads and writes as any other, so their costs compare. */
-import type { Clock } from '../../../src/ports/clock.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { type BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.js';
-import type { Plan } from './options.js';
-import { REFERENCE_VALUE } from './reference.js';
-import { type Item, Trace } from './trace.js';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { type BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.ts';
+import type { Plan } from './options.ts';
+import { REFERENCE_VALUE } from './reference.ts';
+import { type Item, Trace } from './trace.ts';
 
 const STEP = { writes: 100, skewedReads: 50, hotReads: 10 };
 export const OTHER_KEYS = 2000;

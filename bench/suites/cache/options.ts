@@ -8,9 +8,9 @@ import {
   optionalText,
   usageError,
   type Values,
-} from '../../harness/options.js';
-import { DATA, KVD } from '../../harness/shared-options.js';
-import { KEY_BYTES_MIN, type Mix } from './trace.js';
+} from '../../harness/options.ts';
+import { DATA, KVD } from '../../harness/shared-options.ts';
+import { KEY_BYTES_MIN, type Mix } from './trace.ts';
 
 export const MIB = 1024 * 1024;
 const LIMITS = ['disk', 'size', 'memory'] as const;

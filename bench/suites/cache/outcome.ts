@@ -1,7 +1,7 @@
 /** What a run under one limit has measured, whether it passes, and its report. */
-import { grouped, shown, textTable } from '../../harness/table.js';
-import type { Load } from './load.js';
-import { type Limit, MIB } from './options.js';
+import { grouped, shown, textTable } from '../../harness/table.ts';
+import type { Load } from './load.ts';
+import { type Limit, MIB } from './options.ts';
 
 const HIT_GAP_MAX = 5;
 const SIZE_ERROR_MAX = 0.1;

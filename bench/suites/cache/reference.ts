@@ -2,10 +2,10 @@
  * The Redis whose hit rate is the reference. It runs beside the cluster, because its LRU clock counts whole seconds: in a fast
  * replay it would evict at random. Its choice of victims ignores their size, so it gets values of one size and a capacity in keys.
  */
-import type { Address } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import { BatchConnection, textOf } from '../../protocols/batch-connection.js';
-import { REDIS, startRedis } from '../../servers/redis-group.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import { BatchConnection, textOf } from '../../protocols/batch-connection.ts';
+import { REDIS, startRedis } from '../../servers/redis-group.ts';
 
 /** Large enough that the clients' buffers, which count towards `maxmemory`, displace few keys. */
 export const REFERENCE_VALUE = 'v'.repeat(1000);

@@ -1,16 +1,16 @@
 /** Starts the servers for one limit, declares the cache, and reads their state. */
-import { readStatus } from '../../../src/base/node-status.js';
-import { STATUS } from '../../../src/wire/message-type.js';
-import type { Host } from '../../harness/host.js';
-import { textOf } from '../../protocols/batch-connection.js';
-import { ControlConnection } from '../../protocols/control-connection.js';
-import { openLibrary } from '../../protocols/library.js';
-import { serverCpuUs } from '../../servers/process-cpu.js';
-import { SmallDisk } from '../faults/small-disk.js';
-import { type Lane, Load, OTHER_KEYS } from './load.js';
-import { MIB, type Plan } from './options.js';
-import { connect, Reference } from './reference.js';
-import { PREFIX } from './trace.js';
+import { readStatus } from '../../../src/base/node-status.ts';
+import { STATUS } from '../../../src/wire/message-type.ts';
+import type { Host } from '../../harness/host.ts';
+import { textOf } from '../../protocols/batch-connection.ts';
+import { ControlConnection } from '../../protocols/control-connection.ts';
+import { openLibrary } from '../../protocols/library.ts';
+import { serverCpuUs } from '../../servers/process-cpu.ts';
+import { SmallDisk } from '../faults/small-disk.ts';
+import { type Lane, Load, OTHER_KEYS } from './load.ts';
+import { MIB, type Plan } from './options.ts';
+import { connect, Reference } from './reference.ts';
+import { PREFIX } from './trace.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const LANES = 6;

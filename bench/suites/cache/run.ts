@@ -1,11 +1,11 @@
 /** Runs the load under one limit, and samples the servers until the cache has turned over. */
-import { messageOf } from '../../../src/base/errors.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { growthPer } from '../../harness/statistics.js';
-import { MIB, type Plan } from './options.js';
-import { type Outcome, progressLine, type Sample } from './outcome.js';
-import { type Rig, startRig } from './rig.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { growthPer } from '../../harness/statistics.ts';
+import { MIB, type Plan } from './options.ts';
+import { type Outcome, progressLine, type Sample } from './outcome.ts';
+import { type Rig, startRig } from './rig.ts';
 
 const TICK_MS = 2000;
 const SAMPLE_MS = 10_000;

@@ -1,10 +1,10 @@
 /** `npm run bench -- cache`: overfills a declared cache, and checks that it refuses no write and keeps the keys that matter. */
-import { defineSuite } from '../../harness/suite.js';
-import { REDIS } from '../../servers/redis-group.js';
-import { programVersion } from '../../servers/server-process.js';
-import { OPTIONS, planOf } from './options.js';
-import { failuresOf, type Outcome, reportLines, totalsOf } from './outcome.js';
-import { runLimit } from './run.js';
+import { defineSuite } from '../../harness/suite.ts';
+import { REDIS } from '../../servers/redis-group.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { OPTIONS, planOf } from './options.ts';
+import { failuresOf, type Outcome, reportLines, totalsOf } from './outcome.ts';
+import { runLimit } from './run.ts';
 
 export const cacheSuite = defineSuite({
   name: 'cache',

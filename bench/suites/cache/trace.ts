@@ -1,6 +1,6 @@
 /** The keys and values of the cache suite's load. They are the same in every run. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { ZipfianRanks } from '../../load/zipfian.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { ZipfianRanks } from '../../load/zipfian.ts';
 
 export const PREFIX = 'cache:';
 export const KEY_BYTES_MIN = PREFIX.length + 9;

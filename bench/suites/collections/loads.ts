@@ -1,9 +1,9 @@
 /** Fills collections, and measures each workload on them. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { CollectionType } from '../../../src/collections/collection.js';
-import { textOf } from '../../protocols/batch-connection.js';
-import { type Costs, costsOf, interleaved, type Load, measure, type Route, type Timing } from './meter.js';
-import { scattered, WORKLOADS, type Workload } from './workloads.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { CollectionType } from '../../../src/collections/collection.ts';
+import { textOf } from '../../protocols/batch-connection.ts';
+import { type Costs, costsOf, interleaved, type Load, measure, type Route, type Timing } from './meter.ts';
+import { scattered, WORKLOADS, type Workload } from './workloads.ts';
 
 const ELEMENTS_PER_FILL = 10_000;
 const PIPELINED_FILL_MAX = 100_000;

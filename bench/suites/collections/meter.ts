@@ -1,8 +1,8 @@
 /** Measures commands on one connection. Any error or wrong reply ends the benchmark. */
-import { growthPer, median } from '../../harness/statistics.js';
-import { type BatchConnection, itemsOf, textOf } from '../../protocols/batch-connection.js';
-import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import type { Request } from './workloads.js';
+import { growthPer, median } from '../../harness/statistics.ts';
+import { type BatchConnection, itemsOf, textOf } from '../../protocols/batch-connection.ts';
+import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import type { Request } from './workloads.ts';
 
 const ROUNDS = 3;
 

@@ -1,7 +1,7 @@
 /** Tables with a row for each command and a column for each size. */
-import { duration, grouped, shown, textTable } from '../../harness/table.js';
-import type { CollectionCosts } from './loads.js';
-import type { Costs } from './meter.js';
+import { duration, grouped, shown, textTable } from '../../harness/table.ts';
+import type { CollectionCosts } from './loads.ts';
+import type { Costs } from './meter.ts';
 
 type Figure = readonly [
   title: string,

@@ -1,13 +1,13 @@
 /** Starts the servers, and connects to them. */
 import { spawnSync } from 'node:child_process';
-import { connect } from '../../../src/client/index.js';
-import type { Address } from '../../../src/ports/network.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { BatchConnection } from '../../protocols/batch-connection.js';
-import type { ClusterOptions } from '../../servers/cluster.js';
-import { REDIS, startRedis } from '../../servers/redis-group.js';
-import type { Router } from './loads.js';
+import { connect } from '../../../src/client/index.ts';
+import type { Address } from '../../../src/ports/network.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { BatchConnection } from '../../protocols/batch-connection.ts';
+import type { ClusterOptions } from '../../servers/cluster.ts';
+import { REDIS, startRedis } from '../../servers/redis-group.ts';
+import type { Router } from './loads.ts';
 
 const REPLICAS = 3;
 const READY_MS_MAX = 30_000;

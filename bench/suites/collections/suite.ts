@@ -1,14 +1,14 @@
 /** `npm run bench -- collections` */
-import type { Host } from '../../harness/host.js';
-import { decimal, integer, option, type Settings, toggle, usageError } from '../../harness/options.js';
-import { DATA, FSYNC, KVD, nodeCount, SEED, selection } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { duration, grouped, shown, textTable } from '../../harness/table.js';
-import { type CollectionCosts, measureAppends, measureHashLoads, measureType, type Router } from './loads.js';
-import type { Cost } from './meter.js';
-import { sizeTables } from './report.js';
-import { quoralRouters, redisRouter } from './stores.js';
-import { WORKLOADS } from './workloads.js';
+import type { Host } from '../../harness/host.ts';
+import { decimal, integer, option, type Settings, toggle, usageError } from '../../harness/options.ts';
+import { DATA, FSYNC, KVD, nodeCount, SEED, selection } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { duration, grouped, shown, textTable } from '../../harness/table.ts';
+import { type CollectionCosts, measureAppends, measureHashLoads, measureType, type Router } from './loads.ts';
+import type { Cost } from './meter.ts';
+import { sizeTables } from './report.ts';
+import { quoralRouters, redisRouter } from './stores.ts';
+import { WORKLOADS } from './workloads.ts';
 
 /** A sorted set of this many elements is within the default size limit of a collection. */
 const ELEMENTS_MAX = 5_000_000;

@@ -1,6 +1,6 @@
 /** The commands that the benchmark sends for each type, with the replies that it expects. */
-import type { CollectionType } from '../../../src/collections/collection.js';
-import type { CommandArgs } from '../../protocols/batch-connection.js';
+import type { CollectionType } from '../../../src/collections/collection.ts';
+import type { CommandArgs } from '../../protocols/batch-connection.ts';
 
 export interface Request {
   readonly args: CommandArgs;

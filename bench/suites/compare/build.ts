@@ -1,18 +1,18 @@
 /** `npm run bench -- compare build` */
-import type { Host } from '../../harness/host.js';
-import type { Values } from '../../harness/options.js';
-import { decimal, integer, mapped } from '../../harness/options.js';
-import { FSYNC, turnTimes } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { grouped, table } from '../../harness/table.js';
-import { Contest, inTurns } from './contest.js';
-import { clusterContestant } from './contestants.js';
-import { type Block, type BlockPlan, type BuildResult, measureInBlocks } from './cpu-ratio.js';
-import { GET_SET_LOADS } from './loads.js';
-import { loadOptions, PROTOCOL } from './options.js';
-import { buildOptions, buildsLine, otherBuild, startBuilds } from './other-build.js';
-import { formatLoad, legendLines } from './report.js';
-import { isComplete } from './result.js';
+import type { Host } from '../../harness/host.ts';
+import type { Values } from '../../harness/options.ts';
+import { decimal, integer, mapped } from '../../harness/options.ts';
+import { FSYNC, turnTimes } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { grouped, table } from '../../harness/table.ts';
+import { Contest, inTurns } from './contest.ts';
+import { clusterContestant } from './contestants.ts';
+import { type Block, type BlockPlan, type BuildResult, measureInBlocks } from './cpu-ratio.ts';
+import { GET_SET_LOADS } from './loads.ts';
+import { loadOptions, PROTOCOL } from './options.ts';
+import { buildOptions, buildsLine, otherBuild, startBuilds } from './other-build.ts';
+import { formatLoad, legendLines } from './report.ts';
+import { isComplete } from './result.ts';
 
 /** Fixed, because changes that each stay within the noise of the one before can add up to a large loss. */
 const RELEASE = '0.2.0';

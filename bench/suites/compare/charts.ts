@@ -1,11 +1,11 @@
 /** Draws the two charts of `compare etcd`: the results per load, and latency through a kill. */
-import type { Environment } from '../../harness/environment.js';
-import { grouped, shown } from '../../harness/table.js';
-import { INTERVAL_MS, type Interval, type KillResult } from './kill-timeline.js';
-import type { ComparisonSettings } from './options.js';
-import type { LoadResult } from './result.js';
-import { type Metric, summarize } from './result.js';
-import { BLUE, element, image, line, ORANGE, text } from './svg.js';
+import type { Environment } from '../../harness/environment.ts';
+import { grouped, shown } from '../../harness/table.ts';
+import { INTERVAL_MS, type Interval, type KillResult } from './kill-timeline.ts';
+import type { ComparisonSettings } from './options.ts';
+import type { LoadResult } from './result.ts';
+import { type Metric, summarize } from './result.ts';
+import { BLUE, element, image, line, ORANGE, text } from './svg.ts';
 
 export const STORES = ['quoral', 'etcd'] as const;
 type Store = (typeof STORES)[number];

@@ -1,13 +1,13 @@
 /** The loads of `compare cold`, and one turn of a load on one cluster. */
-import type { Shell } from '../../harness/shell.js';
-import { growthPer } from '../../harness/statistics.js';
-import { LoadDriver } from '../../load/driver.js';
-import { Measurement } from '../../load/measurement.js';
-import { preloadOver } from '../../load/preload.js';
-import { type OperationSource, Workload } from '../../load/workload.js';
-import { cacheFiles, evictFiles } from '../../servers/page-cache.js';
-import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import type { Contestant } from './contest.js';
+import type { Shell } from '../../harness/shell.ts';
+import { growthPer } from '../../harness/statistics.ts';
+import { LoadDriver } from '../../load/driver.ts';
+import { Measurement } from '../../load/measurement.ts';
+import { preloadOver } from '../../load/preload.ts';
+import { type OperationSource, Workload } from '../../load/workload.ts';
+import { cacheFiles, evictFiles } from '../../servers/page-cache.ts';
+import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import type { Contestant } from './contest.ts';
 
 export const CONNECTIONS = 16;
 export const PIPELINE = 16;

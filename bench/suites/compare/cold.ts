@@ -1,10 +1,10 @@
 /** `npm run bench -- compare cold` */
-import type { Host } from '../../harness/host.js';
-import { decimal, integer, type Values } from '../../harness/options.js';
-import { keyCount, nodeCount, turnTimes } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { grouped } from '../../harness/table.js';
-import { Monitor } from '../healing/monitor.js';
+import type { Host } from '../../harness/host.ts';
+import { decimal, integer, type Values } from '../../harness/options.ts';
+import { keyCount, nodeCount, turnTimes } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { grouped } from '../../harness/table.ts';
+import { Monitor } from '../healing/monitor.ts';
 import {
   CONNECTIONS,
   type ColdLoad,
@@ -13,14 +13,14 @@ import {
   coldLoads,
   measureColdTurn,
   PIPELINE,
-} from './cold-turn.js';
-import { Contest, inTurns, orderOf, runRounds } from './contest.js';
-import { clusterContestant } from './contestants.js';
-import { GET_SET_LOADS } from './loads.js';
-import { loadOptions, PROTOCOL } from './options.js';
-import { buildOptions, buildsLine, otherBuild, startBuilds } from './other-build.js';
-import { errorWarning, type MetricRow, mediansLine, methodLine, metricTable, TITLES } from './report.js';
-import type { Pair, Series } from './result.js';
+} from './cold-turn.ts';
+import { Contest, inTurns, orderOf, runRounds } from './contest.ts';
+import { clusterContestant } from './contestants.ts';
+import { GET_SET_LOADS } from './loads.ts';
+import { loadOptions, PROTOCOL } from './options.ts';
+import { buildOptions, buildsLine, otherBuild, startBuilds } from './other-build.ts';
+import { errorWarning, type MetricRow, mediansLine, methodLine, metricTable, TITLES } from './report.ts';
+import type { Pair, Series } from './result.ts';
 
 const RELEASE = '0.4.0';
 

@@ -1,13 +1,13 @@
 /** `npm run bench -- compare NAME`: selects the comparison with Redis, etcd, another build or plaintext. */
-import type { Host } from '../../harness/host.js';
-import { usageError } from '../../harness/options.js';
-import type { Command, CommandOutput } from '../../harness/suite.js';
-import { buildSuite } from './build.js';
-import { coldSuite } from './cold.js';
-import { etcdSuite } from './etcd.js';
-import { queueComparison } from './queue.js';
-import { redisSuite } from './redis.js';
-import { tlsSuite } from './tls.js';
+import type { Host } from '../../harness/host.ts';
+import { usageError } from '../../harness/options.ts';
+import type { Command, CommandOutput } from '../../harness/suite.ts';
+import { buildSuite } from './build.ts';
+import { coldSuite } from './cold.ts';
+import { etcdSuite } from './etcd.ts';
+import { queueComparison } from './queue.ts';
+import { redisSuite } from './redis.ts';
+import { tlsSuite } from './tls.ts';
 
 const HELP = `Usage: npm run bench -- compare etcd [options]    durable, linearizable operations, then a kill
        npm run bench -- compare redis [options]   a Redis primary with two replicas

@@ -1,12 +1,12 @@
 /** Runs each load on Quoral and on a rival store in alternating turns, with the same keys and the same operations. */
-import type { Shell } from '../../harness/shell.js';
-import { preloadOver } from '../../load/preload.js';
-import { measureTurn } from '../../load/turn.js';
-import { type WarmUp, warmUntilSteady } from '../../load/warm-up.js';
-import { needsKeys, transactionSize, WORKLOADS, Workload, type WorkloadName } from '../../load/workload.js';
-import type { DrivenConnection } from '../../protocols/connection.js';
-import type { ComparisonSettings } from './options.js';
-import type { Load, LoadResult, Pair, Rival, Round } from './result.js';
+import type { Shell } from '../../harness/shell.ts';
+import { preloadOver } from '../../load/preload.ts';
+import { measureTurn } from '../../load/turn.ts';
+import { type WarmUp, warmUntilSteady } from '../../load/warm-up.ts';
+import { needsKeys, transactionSize, WORKLOADS, Workload, type WorkloadName } from '../../load/workload.ts';
+import type { DrivenConnection } from '../../protocols/connection.ts';
+import type { ComparisonSettings } from './options.ts';
+import type { Load, LoadResult, Pair, Rival, Round } from './result.ts';
 
 const PRELOAD_PIPELINE = 64;
 const PRELOAD_CONNECTIONS = 6;

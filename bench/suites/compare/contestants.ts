@@ -1,12 +1,12 @@
 /** Makes contestants of running servers, for each protocol that a Quoral node speaks. */
-import type { Address } from '../../../src/ports/network.js';
-import type { Shell } from '../../harness/shell.js';
-import { WORKLOADS } from '../../load/workload.js';
-import { connectionSettings, openEach } from '../../protocols/connection.js';
-import { openConnections } from '../../protocols/native-connection.js';
-import { PipelineConnection } from '../../protocols/pipeline-connection.js';
-import type { Contestant } from './contest.js';
-import type { ComparisonSettings } from './options.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Shell } from '../../harness/shell.ts';
+import { WORKLOADS } from '../../load/workload.ts';
+import { connectionSettings, openEach } from '../../protocols/connection.ts';
+import { openConnections } from '../../protocols/native-connection.ts';
+import { PipelineConnection } from '../../protocols/pipeline-connection.ts';
+import type { Contestant } from './contest.ts';
+import type { ComparisonSettings } from './options.ts';
 
 interface Servers {
   /** The servers that clients connect to. */

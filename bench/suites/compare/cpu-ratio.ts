@@ -4,8 +4,8 @@
  * Two clusters of one build differ for as long as they run, by their compiled code and memory layout, so their rounds are not
  * independent. The rounds therefore run in blocks, each on new clusters, and each block counts as one observation.
  */
-import type { Turn } from '../../load/turn.js';
-import type { Load, LoadResult, Round } from './result.js';
+import type { Turn } from '../../load/turn.ts';
+import type { Load, LoadResult, Round } from './result.ts';
 
 /**
  * Student's t for 2 to 10 blocks, at 97 % two-sided. Stopping at the first narrow interval favours samples that underestimate

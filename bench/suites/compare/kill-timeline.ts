@@ -1,10 +1,10 @@
 /** Measures latency over time while one server is killed under a constant, open-loop load. */
 import { loadavg } from 'node:os';
-import type { Clock } from '../../../src/ports/clock.js';
-import { pause } from '../../../src/ports/pause.js';
-import { drained, OpenLoad, type OpenLoadOptions } from '../faults/open-load.js';
-import { PhaseTally } from '../faults/phase-tally.js';
-import { type PhaseResult, phaseResult } from '../faults/result.js';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { drained, OpenLoad, type OpenLoadOptions } from '../faults/open-load.ts';
+import { PhaseTally } from '../faults/phase-tally.ts';
+import { type PhaseResult, phaseResult } from '../faults/result.ts';
 
 export const INTERVAL_MS = 50;
 /** The timeout that clients must use. It outlasts an election, so that a stall shows as latency and not as errors. */

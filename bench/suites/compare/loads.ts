@@ -1,5 +1,5 @@
 /** The loads that the comparisons run. */
-import type { Load } from './result.js';
+import type { Load } from './result.ts';
 
 /** The same shapes as `--matrix`. */
 export const GET_SET_LOADS: readonly Load[] = [

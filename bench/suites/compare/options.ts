@@ -1,8 +1,8 @@
 /** The options that all comparisons share. */
-import type { Settings } from '../../harness/options.js';
-import { integer, mapped, oneOf, unsaved } from '../../harness/options.js';
-import { keyCount, SEED, selection, TURN_TIMES, VALUE_SIZE } from '../../harness/shared-options.js';
-import type { Load } from './result.js';
+import type { Settings } from '../../harness/options.ts';
+import { integer, mapped, oneOf, unsaved } from '../../harness/options.ts';
+import { keyCount, SEED, selection, TURN_TIMES, VALUE_SIZE } from '../../harness/shared-options.ts';
+import type { Load } from './result.ts';
 
 export type ComparisonSettings = Settings<{ Load: ReturnType<typeof loadOptions> }>;
 

@@ -1,11 +1,11 @@
 /** The rival of the comparisons between builds: a release, another checkout, or this build again. */
-import type { Host } from '../../harness/host.js';
-import { toggle, unsaved, usageError, type Values } from '../../harness/options.js';
-import { DATA, KVD } from '../../harness/shared-options.js';
-import type { Cluster, ClusterOptions } from '../../servers/cluster.js';
-import { type Release, releasedKvd } from '../../servers/releases.js';
-import { inTurns } from './contest.js';
-import type { Pair } from './result.js';
+import type { Host } from '../../harness/host.ts';
+import { toggle, unsaved, usageError, type Values } from '../../harness/options.ts';
+import { DATA, KVD } from '../../harness/shared-options.ts';
+import type { Cluster, ClusterOptions } from '../../servers/cluster.ts';
+import { type Release, releasedKvd } from '../../servers/releases.ts';
+import { inTurns } from './contest.ts';
+import type { Pair } from './result.ts';
 
 /** @param release the other build, unless an option names one. */
 export function buildOptions(release: Release) {

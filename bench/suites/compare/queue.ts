@@ -1,19 +1,19 @@
 /** `npm run bench -- compare queue` */
-import type { Host } from '../../harness/host.js';
-import { decimal, integer, integers, type Values } from '../../harness/options.js';
-import { maxWarmup, turnTimes } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { duration, grouped } from '../../harness/table.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { writeBacklog } from '../queue/backlog.js';
-import { type BulkStep, measureBulk, prepareFlow, preparePromotion } from '../queue/bulk.js';
-import { openQueue } from '../queue/client.js';
-import { CONCURRENCY, measureThroughput } from '../queue/loads.js';
-import { inTurns, orderOf, runRounds } from './contest.js';
-import { ROUNDS } from './options.js';
-import { buildOptions, buildsLine, otherBuild, startBuilds } from './other-build.js';
-import { type MetricRow, mediansLine, metricTable, TITLES } from './report.js';
-import type { Series } from './result.js';
+import type { Host } from '../../harness/host.ts';
+import { decimal, integer, integers, type Values } from '../../harness/options.ts';
+import { maxWarmup, turnTimes } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { duration, grouped } from '../../harness/table.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import { writeBacklog } from '../queue/backlog.ts';
+import { type BulkStep, measureBulk, prepareFlow, preparePromotion } from '../queue/bulk.ts';
+import { openQueue } from '../queue/client.ts';
+import { CONCURRENCY, measureThroughput } from '../queue/loads.ts';
+import { inTurns, orderOf, runRounds } from './contest.ts';
+import { ROUNDS } from './options.ts';
+import { buildOptions, buildsLine, otherBuild, startBuilds } from './other-build.ts';
+import { type MetricRow, mediansLine, metricTable, TITLES } from './report.ts';
+import type { Series } from './result.ts';
 
 const RELEASE = '0.4.0';
 const BUSY_QUEUE = 'busy';

@@ -1,18 +1,18 @@
 /** `npm run bench -- compare redis` */
-import { toggle, unsaved } from '../../harness/options.js';
-import { DATA, maxWarmup } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { textTable } from '../../harness/table.js';
-import { BaselineGroup } from '../../servers/baseline-group.js';
-import { REDIS, REPLICAS, startRedis } from '../../servers/redis-group.js';
-import { programVersion } from '../../servers/server-process.js';
-import { runContest } from './contest.js';
-import { redisContestant } from './contestants.js';
-import { COUNTER_LOADS, GET_SET_LOADS, TRANSACTION_LOADS } from './loads.js';
-import { loadOptions } from './options.js';
-import { formatLoad, legendLines, methodLine, ratioCells, TITLES } from './report.js';
-import type { LoadResult } from './result.js';
-import { isComplete, ratioPerRound } from './result.js';
+import { toggle, unsaved } from '../../harness/options.ts';
+import { DATA, maxWarmup } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { textTable } from '../../harness/table.ts';
+import { BaselineGroup } from '../../servers/baseline-group.ts';
+import { REDIS, REPLICAS, startRedis } from '../../servers/redis-group.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { runContest } from './contest.ts';
+import { redisContestant } from './contestants.ts';
+import { COUNTER_LOADS, GET_SET_LOADS, TRANSACTION_LOADS } from './loads.ts';
+import { loadOptions } from './options.ts';
+import { formatLoad, legendLines, methodLine, ratioCells, TITLES } from './report.ts';
+import type { LoadResult } from './result.ts';
+import { isComplete, ratioPerRound } from './result.ts';
 
 /** With the primary this makes two copies of three, as in a Quoral write quorum. */
 const REPLICAS_AWAITED = 1;

@@ -1,9 +1,9 @@
 /** The parts of the text report that all comparisons share. */
-import { errorCount, median } from '../../harness/statistics.js';
-import { duration, grouped, shown, textTable } from '../../harness/table.js';
-import type { Turn } from '../../load/turn.js';
-import { warmUpLines } from '../../load/warm-up.js';
-import type { ComparisonSettings } from './options.js';
+import { errorCount, median } from '../../harness/statistics.ts';
+import { duration, grouped, shown, textTable } from '../../harness/table.ts';
+import type { Turn } from '../../load/turn.ts';
+import { warmUpLines } from '../../load/warm-up.ts';
+import type { ComparisonSettings } from './options.ts';
 import {
   type LoadResult,
   type Measured,
@@ -12,7 +12,7 @@ import {
   type Rival,
   type Summary,
   summarize,
-} from './result.js';
+} from './result.ts';
 
 /** Above this share of a core, the load generator's single thread may be the bottleneck. */
 const GENERATOR_BUSY_CORES = 0.9;

@@ -1,9 +1,9 @@
 /** Measurements of Quoral and a rival, which is another store or another build, and their medians and ratios. */
-import { allKnown, median } from '../../harness/statistics.js';
-import type { Turn } from '../../load/turn.js';
-import { isTurnComplete } from '../../load/turn.js';
-import type { WarmUp } from '../../load/warm-up.js';
-import type { WorkloadName } from '../../load/workload.js';
+import { allKnown, median } from '../../harness/statistics.ts';
+import type { Turn } from '../../load/turn.ts';
+import { isTurnComplete } from '../../load/turn.ts';
+import type { WarmUp } from '../../load/warm-up.ts';
+import type { WorkloadName } from '../../load/workload.ts';
 
 export type Rival = 'redis' | 'etcd' | 'other' | 'plaintext';
 

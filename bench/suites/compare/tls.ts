@@ -1,13 +1,13 @@
 /** `npm run bench -- compare tls` */
-import { DATA, maxWarmup } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { trialTls } from '../../servers/trial-tls.js';
-import { runContest } from './contest.js';
-import { clusterContestant } from './contestants.js';
-import { GET_SET_LOADS } from './loads.js';
-import { loadOptions, PROTOCOL } from './options.js';
-import { formatLoad, legendLines, methodLine } from './report.js';
-import { isComplete } from './result.js';
+import { DATA, maxWarmup } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { trialTls } from '../../servers/trial-tls.ts';
+import { runContest } from './contest.ts';
+import { clusterContestant } from './contestants.ts';
+import { GET_SET_LOADS } from './loads.ts';
+import { loadOptions, PROTOCOL } from './options.ts';
+import { formatLoad, legendLines, methodLine } from './report.ts';
+import { isComplete } from './result.ts';
 
 export const tlsSuite = defineSuite({
   name: 'compare tls',

@@ -1,7 +1,7 @@
 /** Real Redis clients in Sentinel mode, with the settings of `cli/docs/failover.md`. */
-import { type Address, splitAddress } from '../../../src/ports/network.js';
-import { loadIoredis } from '../../protocols/ioredis.js';
-import { SERVICE_NAME } from '../../servers/redis-sentinels.js';
+import { type Address, splitAddress } from '../../../src/ports/network.ts';
+import { loadIoredis } from '../../protocols/ioredis.ts';
+import { SERVICE_NAME } from '../../servers/redis-sentinels.ts';
 
 export interface SentinelClient {
   set(key: string, value: string): Promise<unknown>;

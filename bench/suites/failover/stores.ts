@@ -1,10 +1,10 @@
 /** Starts each store as its Sentinel clients see it. */
-import type { Address } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import { integer } from '../../harness/options.js';
-import { DATA, selection } from '../../harness/shared-options.js';
-import { REDIS, rewriteInProgress, startRedis } from '../../servers/redis-group.js';
-import { FAILOVER_TIMEOUT_MS, startSentinels } from '../../servers/redis-sentinels.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import { integer } from '../../harness/options.ts';
+import { DATA, selection } from '../../harness/shared-options.ts';
+import { REDIS, rewriteInProgress, startRedis } from '../../servers/redis-group.ts';
+import { FAILOVER_TIMEOUT_MS, startSentinels } from '../../servers/redis-sentinels.ts';
 
 export interface Store {
   readonly sentinels: readonly Address[];

@@ -1,15 +1,15 @@
 /** `npm run bench -- failover` */
-import { definite } from '../../../src/base/errors.js';
-import type { Host } from '../../harness/host.js';
-import { integer } from '../../harness/options.js';
-import { allKnown, errorCount, median } from '../../harness/statistics.js';
-import { defineSuite } from '../../harness/suite.js';
-import { type Column, grouped, shown, table } from '../../harness/table.js';
-import { REDIS } from '../../servers/redis-group.js';
-import { programVersion } from '../../servers/server-process.js';
-import { CLIENTS, type SentinelClient } from './clients.js';
-import { STORE_OPTIONS, STORES, type Store, storeNotes } from './stores.js';
-import { type WritesResult, writeThroughKill } from './writes.js';
+import { definite } from '../../../src/base/errors.ts';
+import type { Host } from '../../harness/host.ts';
+import { integer } from '../../harness/options.ts';
+import { allKnown, errorCount, median } from '../../harness/statistics.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { type Column, grouped, shown, table } from '../../harness/table.ts';
+import { REDIS } from '../../servers/redis-group.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { CLIENTS, type SentinelClient } from './clients.ts';
+import { STORE_OPTIONS, STORES, type Store, storeNotes } from './stores.ts';
+import { type WritesResult, writeThroughKill } from './writes.ts';
 
 /** How long a client may take to resume, beyond `--down-after`. */
 const RESUME_MS_MAX = 30_000;

@@ -1,11 +1,11 @@
 /** Writes new keys at a fixed rate through the kill of a server, and then reads back those that were acknowledged. */
-import { messageOf } from '../../../src/base/errors.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import { pause } from '../../../src/ports/pause.js';
-import { poll } from '../../harness/shell.js';
-import { RateSchedule } from '../../load/rate-schedule.js';
-import { longestGapMs } from '../compare/kill-timeline.js';
-import type { SentinelClient } from './clients.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { poll } from '../../harness/shell.ts';
+import { RateSchedule } from '../../load/rate-schedule.ts';
+import { longestGapMs } from '../compare/kill-timeline.ts';
+import type { SentinelClient } from './clients.ts';
 
 /** How long the load runs before the kill, and after the client has resumed. */
 const MARGIN_MS = 1000;

@@ -1,10 +1,10 @@
 /** Pairs of conflicting commands through two healthy nodes. A slow replica should cost them no more than a dead one. */
-import { messageOf } from '../../../src/base/errors.js';
-import { duration } from '../../harness/table.js';
-import { RedisPool } from '../../protocols/redis-pool.js';
-import type { NodeProcess } from '../../servers/node-process.js';
-import type { PhaseContext } from './phase.js';
-import { failureCount, PhaseTally } from './phase-tally.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { duration } from '../../harness/table.ts';
+import { RedisPool } from '../../protocols/redis-pool.ts';
+import type { NodeProcess } from '../../servers/node-process.ts';
+import type { PhaseContext } from './phase.ts';
+import { failureCount, PhaseTally } from './phase-tally.ts';
 
 const INTERVAL_MS = 100;
 const TIMEOUT_MS = 12_000;

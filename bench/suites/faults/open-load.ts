@@ -5,13 +5,13 @@
  * A 1 ms timer sends the due operations, because polling would take a core from the nodes. The load generator therefore adds up to
  * about 1 ms to each latency; the quiet phase shows how much.
  */
-import { KvError } from '../../../src/base/errors.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import { poll } from '../../harness/shell.js';
-import type { Payload } from '../../load/payload.js';
-import { RateSchedule } from '../../load/rate-schedule.js';
-import { type OperationSource, READ } from '../../load/workload.js';
-import type { PhaseTally } from './phase-tally.js';
+import { KvError } from '../../../src/base/errors.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { poll } from '../../harness/shell.ts';
+import type { Payload } from '../../load/payload.ts';
+import { RateSchedule } from '../../load/rate-schedule.ts';
+import { type OperationSource, READ } from '../../load/workload.ts';
+import type { PhaseTally } from './phase-tally.ts';
 
 const TICK_MS = 1;
 const POLL_MS = 50;

@@ -2,7 +2,7 @@
  * Counts the operations that were scheduled to start in one phase, however late they end. Latencies cover only successes. Errors
  * are either definite (`failed`) or indeterminate (`inDoubt`, as in the saved result).
  */
-import { LatencyHistogram, type LatencySummary } from '../../load/histogram.js';
+import { LatencyHistogram, type LatencySummary } from '../../load/histogram.ts';
 
 export interface FailureCount {
   readonly count: number;

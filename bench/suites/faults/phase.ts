@@ -1,10 +1,10 @@
 /** Runs one phase of `faults`: injects a fault under load, and then waits for the cluster to recover. */
-import { pause } from '../../../src/ports/pause.js';
-import type { Shell } from '../../harness/shell.js';
-import { poll } from '../../harness/shell.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { fetchState, healthProblem, type NodeState } from '../../servers/node-state.js';
-import type { PhasedLoad } from './phased-load.js';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Shell } from '../../harness/shell.ts';
+import { poll } from '../../harness/shell.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import { fetchState, healthProblem, type NodeState } from '../../servers/node-state.ts';
+import type { PhasedLoad } from './phased-load.ts';
 
 /** A cluster that is still unhealthy this long after a phase is reported. */
 const RECOVERY_MS_MAX = 10_000;

@@ -1,20 +1,20 @@
 /** The constant load of `faults` and `moving`, which is counted in phases. */
 import { loadavg } from 'node:os';
-import { connect } from '../../../src/client/index.js';
-import type { Host } from '../../harness/host.js';
-import type { Option, Settings } from '../../harness/options.js';
-import { decimal } from '../../harness/options.js';
-import { DATA, FSYNC, GET_SHARE, keyCount, SEED, VALUE_SIZE } from '../../harness/shared-options.js';
-import { growthPer } from '../../harness/statistics.js';
-import { Payload } from '../../load/payload.js';
-import { loadKeys } from '../../load/preload.js';
-import { Workload } from '../../load/workload.js';
-import type { ClusterOptions } from '../../servers/cluster.js';
-import { serverCpuUs } from '../../servers/process-cpu.js';
-import { drained, OpenLoad } from './open-load.js';
-import { PhaseTally } from './phase-tally.js';
-import type { PhaseMeasurement, PhaseResult } from './result.js';
-import { phaseResult } from './result.js';
+import { connect } from '../../../src/client/index.ts';
+import type { Host } from '../../harness/host.ts';
+import type { Option, Settings } from '../../harness/options.ts';
+import { decimal } from '../../harness/options.ts';
+import { DATA, FSYNC, GET_SHARE, keyCount, SEED, VALUE_SIZE } from '../../harness/shared-options.ts';
+import { growthPer } from '../../harness/statistics.ts';
+import { Payload } from '../../load/payload.ts';
+import { loadKeys } from '../../load/preload.ts';
+import { Workload } from '../../load/workload.ts';
+import type { ClusterOptions } from '../../servers/cluster.ts';
+import { serverCpuUs } from '../../servers/process-cpu.ts';
+import { drained, OpenLoad } from './open-load.ts';
+import { PhaseTally } from './phase-tally.ts';
+import type { PhaseMeasurement, PhaseResult } from './result.ts';
+import { phaseResult } from './result.ts';
 
 /** High enough that no operation queues in the client, which would add the load generator's own delay to the latency. */
 export const IN_FLIGHT_MAX = 50_000;

@@ -1,10 +1,10 @@
 /** The columns and notes of the phases under a constant load. */
-import type { Column } from '../../harness/table.js';
-import { duration, grouped, latencyColumns } from '../../harness/table.js';
-import type { Failures } from './phase-tally.js';
-import type { PhaseSettings } from './phased-load.js';
-import type { PhaseResult } from './result.js';
-import { wrongReads } from './result.js';
+import type { Column } from '../../harness/table.ts';
+import { duration, grouped, latencyColumns } from '../../harness/table.ts';
+import type { Failures } from './phase-tally.ts';
+import type { PhaseSettings } from './phased-load.ts';
+import type { PhaseResult } from './result.ts';
+import { wrongReads } from './result.ts';
 
 export const FAILURE_COLUMNS: readonly Column<PhaseResult>[] = [
   ['failed', (phase) => grouped(phase.failed + phase.unanswered)],

@@ -1,6 +1,6 @@
 /** The saved result of one phase. */
-import type { LatencySummary } from '../../load/histogram.js';
-import { type Failures, failureCount, type PhaseTally } from './phase-tally.js';
+import type { LatencySummary } from '../../load/histogram.ts';
+import { type Failures, failureCount, type PhaseTally } from './phase-tally.ts';
 
 export interface PhaseResult {
   readonly name: string;

@@ -1,10 +1,10 @@
 /** The fault of each phase. */
 import { rm } from 'node:fs/promises';
-import type { NodeProcess } from '../../servers/node-process.js';
-import { fetchState, untilResponds } from '../../servers/node-state.js';
-import { measureConflicts } from './conflicts.js';
-import { clusterProblem, type PhaseContext, type PhaseSpec } from './phase.js';
-import type { SmallDisk } from './small-disk.js';
+import type { NodeProcess } from '../../servers/node-process.ts';
+import { fetchState, untilResponds } from '../../servers/node-state.ts';
+import { measureConflicts } from './conflicts.ts';
+import { clusterProblem, type PhaseContext, type PhaseSpec } from './phase.ts';
+import type { SmallDisk } from './small-disk.ts';
 
 /** Longer than any request timeout, and too short for the node's removal. */
 const STOPPED_MS = 10_000;

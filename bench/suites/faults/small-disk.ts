@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { appendFile, mkdtemp, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Resource } from '../../harness/host.js';
+import type { Resource } from '../../harness/host.ts';
 
 const DISK_MIB = 256;
 const BLOCK = Buffer.alloc(256 * 1024);

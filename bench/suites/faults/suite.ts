@@ -1,15 +1,15 @@
 /** `npm run bench -- faults` */
 import { loadavg } from 'node:os';
-import { pause } from '../../../src/ports/pause.js';
-import { decimal, integer } from '../../harness/options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { table } from '../../harness/table.js';
-import { runPhase } from './phase.js';
-import { phaseOptions, startPhasedLoad } from './phased-load.js';
-import { PHASE_COLUMNS, phaseNotes, settingsLine } from './report.js';
-import { isPhaseCorrect, phaseResult } from './result.js';
-import { faultScript, victimsOf } from './script.js';
-import { SmallDisk } from './small-disk.js';
+import { pause } from '../../../src/ports/pause.ts';
+import { decimal, integer } from '../../harness/options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { table } from '../../harness/table.ts';
+import { runPhase } from './phase.ts';
+import { phaseOptions, startPhasedLoad } from './phased-load.ts';
+import { PHASE_COLUMNS, phaseNotes, settingsLine } from './report.ts';
+import { isPhaseCorrect, phaseResult } from './result.ts';
+import { faultScript, victimsOf } from './script.ts';
+import { SmallDisk } from './small-disk.ts';
 
 const WARM_UP_MS = 3000;
 

@@ -1,12 +1,12 @@
 /** The loads that `full` puts on one node. Its keys are numbered, and those from `#oldest` to `#next` exist. */
-import { messageOf } from '../../../src/base/errors.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Shell } from '../../harness/shell.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { fetchState, type NodeState } from '../../servers/node-state.js';
-import { processCpuUs } from '../../servers/process-cpu.js';
-import { processMib } from '../../servers/process-memory.js';
-import { Clients, type Commands } from '../heavy/clients.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Shell } from '../../harness/shell.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import { fetchState, type NodeState } from '../../servers/node-state.ts';
+import { processCpuUs } from '../../servers/process-cpu.ts';
+import { processMib } from '../../servers/process-memory.ts';
+import { Clients, type Commands } from '../heavy/clients.ts';
 
 export const PIPELINE = 100;
 const CONNECTIONS = 4;

@@ -1,9 +1,9 @@
 /** `npm run bench -- full`: checks that a node holds its stated capacity, and stays within its memory limit when it is full. Linux only. */
-import { integer, integers, toggle, unsaved } from '../../harness/options.js';
-import { DATA, KVD, selection } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { grouped, table } from '../../harness/table.js';
-import { FullNode, PIPELINE } from './full-node.js';
+import { integer, integers, toggle, unsaved } from '../../harness/options.ts';
+import { DATA, KVD, selection } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { grouped, table } from '../../harness/table.ts';
+import { FullNode, PIPELINE } from './full-node.ts';
 
 const STEPS = ['flush', 'churn', 'script', 'delete'];
 /** The churn runs at this share of the capacity that its tombstones leave. */

@@ -3,12 +3,12 @@
  * after writes with W = 3 that left no hints. Both shutdowns are graceful, so its Merkle trees match its data.
  */
 import { cp, rename, rm } from 'node:fs/promises';
-import { messageOf } from '../../../src/base/errors.js';
-import { connect, type RepairView } from '../../../src/client/index.js';
-import type { HealingBench } from './bench.js';
-import { between, growth, type Sample } from './monitor.js';
-import { HealingProgress } from './progress.js';
-import { type AntiEntropyResult, cpuResult } from './result.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { connect, type RepairView } from '../../../src/client/index.ts';
+import type { HealingBench } from './bench.ts';
+import { between, growth, type Sample } from './monitor.ts';
+import { HealingProgress } from './progress.ts';
+import { type AntiEntropyResult, cpuResult } from './result.ts';
 
 const HEAL_MS_MAX = 180_000;
 

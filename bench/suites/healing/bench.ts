@@ -1,13 +1,13 @@
 /** The monitored cluster that the steps of `healing` share. */
-import type { Address } from '../../../src/ports/network.js';
-import type { Shell } from '../../harness/shell.js';
-import { preload } from '../../load/preload.js';
-import type { ConnectionSettings } from '../../protocols/connection.js';
-import { connectionSettings } from '../../protocols/connection.js';
-import type { Cluster } from '../../servers/cluster.js';
-import type { NodeProcess } from '../../servers/node-process.js';
-import { untilResponds } from '../../servers/node-state.js';
-import { Monitor } from './monitor.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Shell } from '../../harness/shell.ts';
+import { preload } from '../../load/preload.ts';
+import type { ConnectionSettings } from '../../protocols/connection.ts';
+import { connectionSettings } from '../../protocols/connection.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import type { NodeProcess } from '../../servers/node-process.ts';
+import { untilResponds } from '../../servers/node-state.ts';
+import { Monitor } from './monitor.ts';
 
 const UP_MS_MAX = 60_000;
 

@@ -1,11 +1,11 @@
 /** Deletes every key, checks that the replicas agree, and measures the idle cluster after tombstone GC. */
-import { messageOf } from '../../../src/base/errors.js';
-import { connect, type KvClient } from '../../../src/client/index.js';
-import { Payload } from '../../load/payload.js';
-import { verify } from './anti-entropy.js';
-import type { HealingBench } from './bench.js';
-import type { Sample } from './monitor.js';
-import type { DeletesResult } from './result.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { connect, type KvClient } from '../../../src/client/index.ts';
+import { Payload } from '../../load/payload.ts';
+import { verify } from './anti-entropy.ts';
+import type { HealingBench } from './bench.ts';
+import type { Sample } from './monitor.ts';
+import type { DeletesResult } from './result.ts';
 
 const IN_FLIGHT = 256;
 const ATTEMPTS_MAX = 10;

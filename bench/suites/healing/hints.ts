@@ -1,8 +1,8 @@
 /** Measures hint replay to a node that was down. It shuts down gracefully, so that no Merkle tree rebuild adds to the CPU time. */
-import { pause } from '../../../src/ports/pause.js';
-import type { HealingBench } from './bench.js';
-import { between, growth, type Sample } from './monitor.js';
-import { cpuResult, type HintsResult } from './result.js';
+import { pause } from '../../../src/ports/pause.ts';
+import type { HealingBench } from './bench.ts';
+import { between, growth, type Sample } from './monitor.ts';
+import { cpuResult, type HintsResult } from './result.ts';
 
 const DRAIN_MS_MAX = 180_000;
 /** Long enough for the peers to detect that the node is down. */

@@ -1,11 +1,11 @@
 /** Samples the status and CPU time of a cluster. Idle measurements poll as often as the others, so that both include that cost. */
 import { loadavg } from 'node:os';
-import { pause } from '../../../src/ports/pause.js';
-import type { Shell } from '../../harness/shell.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { fetchState, healthProblem, type NodeState } from '../../servers/node-state.js';
-import { serverCpuUs } from '../../servers/process-cpu.js';
-import { type CpuResult, cpuResult, type IdleResult } from './result.js';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Shell } from '../../harness/shell.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import { fetchState, healthProblem, type NodeState } from '../../servers/node-state.ts';
+import { serverCpuUs } from '../../servers/process-cpu.ts';
+import { type CpuResult, cpuResult, type IdleResult } from './result.ts';
 
 /** Also the resolution of measured durations. */
 export const SAMPLE_MS = 500;

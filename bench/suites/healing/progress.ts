@@ -2,7 +2,7 @@
  * Detects convergence: after the last transfer, the target node has had a round without differences with every peer. The number of
  * transferred keys alone is no proof, because two peers may send the same key.
  */
-import { growth, type Sample } from './monitor.js';
+import { growth, type Sample } from './monitor.ts';
 
 export interface ProgressOptions {
   readonly start: Sample;

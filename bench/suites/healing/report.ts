@@ -1,7 +1,7 @@
 /** The report of `healing` as text. */
-import { grouped, table } from '../../harness/table.js';
-import type { Fsync } from '../../servers/cluster.js';
-import type { HealingSettings } from './bench.js';
+import { grouped, table } from '../../harness/table.ts';
+import type { Fsync } from '../../servers/cluster.ts';
+import type { HealingSettings } from './bench.ts';
 import type {
   AntiEntropyResult,
   CpuResult,
@@ -10,7 +10,7 @@ import type {
   HintsResult,
   IdleResult,
   TreesResult,
-} from './result.js';
+} from './result.ts';
 
 /** The result of a full repair. */
 type Compared = Pick<AntiEntropyResult, 'slotsDifferingAfter' | 'problems'>;

@@ -1,14 +1,14 @@
 /** `npm run bench -- healing` */
-import { decimal, integer, mapped } from '../../harness/options.js';
-import { DATA, FSYNC, SEED, VALUE_SIZE } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { measureAntiEntropy } from './anti-entropy.js';
-import { HealingBench } from './bench.js';
-import { measureDeletes } from './deletes.js';
-import { measureHints } from './hints.js';
-import { formatHealing } from './report.js';
-import type { HealingResult } from './result.js';
-import { measureTrees } from './trees.js';
+import { decimal, integer, mapped } from '../../harness/options.ts';
+import { DATA, FSYNC, SEED, VALUE_SIZE } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { measureAntiEntropy } from './anti-entropy.ts';
+import { HealingBench } from './bench.ts';
+import { measureDeletes } from './deletes.ts';
+import { measureHints } from './hints.ts';
+import { formatHealing } from './report.ts';
+import type { HealingResult } from './result.ts';
+import { measureTrees } from './trees.ts';
 
 const KEYS = integer('keys', 1_000_000, [100, 20_000_000], 'number of keys');
 

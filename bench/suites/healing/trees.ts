@@ -1,8 +1,8 @@
 /** Measures how a killed node rebuilds its Merkle trees while it serves. */
-import { processCpuUs } from '../../servers/process-cpu.js';
-import type { HealingBench } from './bench.js';
-import { between } from './monitor.js';
-import { cpuResult, type TreesResult } from './result.js';
+import { processCpuUs } from '../../servers/process-cpu.ts';
+import type { HealingBench } from './bench.ts';
+import { between } from './monitor.ts';
+import { cpuResult, type TreesResult } from './result.ts';
 
 const BUILD_MS_MAX = 240_000;
 

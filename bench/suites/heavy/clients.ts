@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect, type Socket } from 'node:net';
-import type { Address } from '../../../src/ports/network.js';
-import { splitAddress } from '../../../src/ports/network.js';
-import { encodeCommands } from '../../protocols/command-writer.js';
+import type { Address } from '../../../src/ports/network.ts';
+import { splitAddress } from '../../../src/ports/network.ts';
+import { encodeCommands } from '../../protocols/command-writer.ts';
 
 export type Commands = readonly (readonly string[])[];
 

@@ -1,8 +1,8 @@
 /** Legal requests that ask much of a node. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '../../../src/client/index.js';
-import { encodeCommands } from '../../protocols/command-writer.js';
-import type { Clients } from './clients.js';
+import { connect } from '../../../src/client/index.ts';
+import { encodeCommands } from '../../protocols/command-writer.ts';
+import type { Clients } from './clients.ts';
 
 export interface HeavyLoad {
   readonly prepare?: (clients: Clients) => Promise<unknown>;

@@ -1,17 +1,17 @@
 /** `npm run bench -- heavy`: a node's memory, and the delay of another client's GET, under each of `loads.ts`. Linux only. */
-import { messageOf } from '../../../src/base/errors.js';
-import { pause } from '../../../src/ports/pause.js';
-import { optionalText, unsaved, usageError } from '../../harness/options.js';
-import { DATA, KVD, nodeCount } from '../../harness/shared-options.js';
-import type { Shell } from '../../harness/shell.js';
-import { defineSuite } from '../../harness/suite.js';
-import { grouped, table } from '../../harness/table.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { freeAddress } from '../../servers/free-ports.js';
-import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { processMib, resetPeakMemory } from '../../servers/process-memory.js';
-import { Clients } from './clients.js';
-import { HEAVY_LOADS, type HeavyLoad } from './loads.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { optionalText, unsaved, usageError } from '../../harness/options.ts';
+import { DATA, KVD, nodeCount } from '../../harness/shared-options.ts';
+import type { Shell } from '../../harness/shell.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { grouped, table } from '../../harness/table.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import { freeAddress } from '../../servers/free-ports.ts';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { processMib, resetPeakMemory } from '../../servers/process-memory.ts';
+import { Clients } from './clients.ts';
+import { HEAVY_LOADS, type HeavyLoad } from './loads.ts';
 
 const PROBE_PAUSE_MS = 5;
 

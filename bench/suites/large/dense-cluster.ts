@@ -1,16 +1,16 @@
 /** Three nodes that emulate large ones: their keys fill a few slots, and sparse files stand for the rest of their data. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pause } from '../../../src/ports/pause.js';
-import { SLOT_COUNT } from '../../../src/ring/slot.js';
-import type { Host } from '../../harness/host.js';
-import { BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.js';
-import { openEach } from '../../protocols/connection.js';
-import type { Cluster } from '../../servers/cluster.js';
-import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { Monitor } from '../healing/monitor.js';
-import { addColdFiles, filesOfNode } from './cold-files.js';
-import { denseKeys } from './dense-keys.js';
+import { pause } from '../../../src/ports/pause.ts';
+import { SLOT_COUNT } from '../../../src/ring/slot.ts';
+import type { Host } from '../../harness/host.ts';
+import { BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.ts';
+import { openEach } from '../../protocols/connection.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { Monitor } from '../healing/monitor.ts';
+import { addColdFiles, filesOfNode } from './cold-files.ts';
+import { denseKeys } from './dense-keys.ts';
 
 const CONNECTIONS = 6;
 const PIPELINE = 16;

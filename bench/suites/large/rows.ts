@@ -1,8 +1,8 @@
 /** The measurements of `large`, in the order in which they run. Each checks its results. */
 import { rm } from 'node:fs/promises';
-import { itemsOf, textOf } from '../../protocols/batch-connection.js';
-import { untilResponds } from '../../servers/node-state.js';
-import type { Cost, DenseCluster } from './dense-cluster.js';
+import { itemsOf, textOf } from '../../protocols/batch-connection.ts';
+import { untilResponds } from '../../servers/node-state.ts';
+import type { Cost, DenseCluster } from './dense-cluster.ts';
 
 const VALUE = 'v'.repeat(100);
 const LARGE_VALUE = 'v'.repeat(100_000);

@@ -1,14 +1,14 @@
 /** `npm run bench -- large`: whether the cost per key, and the longest step, grow with the size of a node. */
-import { messageOf } from '../../../src/base/errors.js';
-import type { Host } from '../../harness/host.js';
-import { decimal, integer, integers, type Values } from '../../harness/options.js';
-import { DATA, KVD, keyCount } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { grouped, textTable } from '../../harness/table.js';
-import { rounded } from '../scale/figure.js';
-import { COLD_FILE_BYTES } from './cold-files.js';
-import { type Cost, DenseCluster } from './dense-cluster.js';
-import { ROWS, readAll, writeAll } from './rows.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import type { Host } from '../../harness/host.ts';
+import { decimal, integer, integers, type Values } from '../../harness/options.ts';
+import { DATA, KVD, keyCount } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { grouped, textTable } from '../../harness/table.ts';
+import { rounded } from '../scale/figure.ts';
+import { COLD_FILE_BYTES } from './cold-files.ts';
+import { type Cost, DenseCluster } from './dense-cluster.ts';
+import { ROWS, readAll, writeAll } from './rows.ts';
 
 const OPTIONS = {
   Data: {

@@ -1,15 +1,15 @@
 /** `npm run bench -- new-keys` */
 import { randomUUID } from 'node:crypto';
-import type { Host } from '../../harness/host.js';
-import { integer, oneOf } from '../../harness/options.js';
-import { DATA, KVD } from '../../harness/shared-options.js';
-import { growthPer } from '../../harness/statistics.js';
-import { defineSuite } from '../../harness/suite.js';
-import { grouped, shown, table } from '../../harness/table.js';
-import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { releasedKvd } from '../../servers/releases.js';
-import { scatteredKey } from './queries.js';
-import { createKeys, STORES, type Store } from './stores.js';
+import type { Host } from '../../harness/host.ts';
+import { integer, oneOf } from '../../harness/options.ts';
+import { DATA, KVD } from '../../harness/shared-options.ts';
+import { growthPer } from '../../harness/statistics.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { grouped, shown, table } from '../../harness/table.ts';
+import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { releasedKvd } from '../../servers/releases.ts';
+import { scatteredKey } from './queries.ts';
+import { createKeys, STORES, type Store } from './stores.ts';
 
 const WITHOUT_INDEX = '0.3.0';
 const PREVIOUS = '0.4.0';

@@ -1,8 +1,8 @@
 /** The keys of the listing benchmark, and the queries on them. Keys are numbered, so dropping n digits gives a prefix of 10^n keys. */
 import { strictEqual } from 'node:assert';
 import { randomInt } from 'node:crypto';
-import { latin1 } from '../../../src/base/bytes.js';
-import { type Store, VALUE } from './stores.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { type Store, VALUE } from './stores.ts';
 
 /** A prime above any number of keys, so that its multiples visit each key once. */
 const STRIDE = 61_803_419;

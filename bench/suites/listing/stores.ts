@@ -1,10 +1,10 @@
 /** Starts each store with three servers and one client. */
-import type { Host } from '../../harness/host.js';
-import { grouped } from '../../harness/table.js';
-import { EtcdClient } from '../../protocols/etcd-client.js';
-import { openLibrary } from '../../protocols/library.js';
-import type { ClusterOptions } from '../../servers/cluster.js';
-import { ETCD, leaderOf, startEtcd } from '../../servers/etcd-group.js';
+import type { Host } from '../../harness/host.ts';
+import { grouped } from '../../harness/table.ts';
+import { EtcdClient } from '../../protocols/etcd-client.ts';
+import { openLibrary } from '../../protocols/library.ts';
+import type { ClusterOptions } from '../../servers/cluster.ts';
+import { ETCD, leaderOf, startEtcd } from '../../servers/etcd-group.ts';
 
 const TIMEOUT_MS = 10_000;
 /** By default, etcd allows 128 operations in a transaction. */

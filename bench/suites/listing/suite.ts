@@ -1,19 +1,19 @@
 /** `npm run bench -- listing` */
 
-import type { Clock } from '../../../src/ports/clock.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { decimal, integer, type Values } from '../../harness/options.js';
-import { DATA, KVD, selection } from '../../harness/shared-options.js';
-import { growthPer, median } from '../../harness/statistics.js';
-import { defineSuite } from '../../harness/suite.js';
-import { duration, grouped, shown, table } from '../../harness/table.js';
-import { ETCD } from '../../servers/etcd-group.js';
-import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { programVersion } from '../../servers/server-process.js';
-import { measureNewKeys } from './new-keys.js';
-import { QUERIES, runQuery, scatteredKey } from './queries.js';
-import { createKeys, STORES, type Store } from './stores.js';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { decimal, integer, type Values } from '../../harness/options.ts';
+import { DATA, KVD, selection } from '../../harness/shared-options.ts';
+import { growthPer, median } from '../../harness/statistics.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { duration, grouped, shown, table } from '../../harness/table.ts';
+import { ETCD } from '../../servers/etcd-group.ts';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { measureNewKeys } from './new-keys.ts';
+import { QUERIES, runQuery, scatteredKey } from './queries.ts';
+import { createKeys, STORES, type Store } from './stores.ts';
 
 const ROUNDS = 5;
 /** The nodes compile their code during the first listings. */

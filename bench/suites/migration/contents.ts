@@ -1,9 +1,9 @@
 /** Fills a store with a dataset, and checks a store against one without the help of kvcli. */
 import { isDeepStrictEqual } from 'node:util';
-import type { Shell } from '../../harness/shell.js';
-import { grouped } from '../../harness/table.js';
-import { execute, type Redis } from '../../protocols/ioredis.js';
-import { type Dataset, EXPIRES } from './dataset.js';
+import type { Shell } from '../../harness/shell.ts';
+import { grouped } from '../../harness/table.ts';
+import { execute, type Redis } from '../../protocols/ioredis.ts';
+import { type Dataset, EXPIRES } from './dataset.ts';
 
 const BATCH_COMMANDS = 500;
 const PROGRESS_MS = 5000;

@@ -2,10 +2,10 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Event, Status } from '../../../cli/transfer/migration/follow/status.js';
-import type { Shell } from '../../harness/shell.js';
-import { grouped } from '../../harness/table.js';
-import { processBytes } from '../../servers/process-memory.js';
+import type { Event, Status } from '../../../cli/transfer/migration/follow/status.ts';
+import type { Shell } from '../../harness/shell.ts';
+import { grouped } from '../../harness/table.ts';
+import { processBytes } from '../../servers/process-memory.ts';
 
 const KVCLI = join(import.meta.dirname, '../../../cli/kvcli.js');
 const PROGRESS_MS = 5000;

@@ -1,19 +1,19 @@
 /** `npm run bench -- migration`: moves a store that is in use from Redis to a cluster and back, and times the pause. */
-import type { Address } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import { decimal, integer, oneOf } from '../../harness/options.js';
-import { DATA, keyCount } from '../../harness/shared-options.js';
-import { poll } from '../../harness/shell.js';
-import { median } from '../../harness/statistics.js';
-import { defineSuite } from '../../harness/suite.js';
-import { grouped, shown, table } from '../../harness/table.js';
-import { connectIoredis } from '../../protocols/ioredis.js';
-import { REDIS, startRedis } from '../../servers/redis-group.js';
-import { programVersion } from '../../servers/server-process.js';
-import { differences, fill } from './contents.js';
-import { Dataset } from './dataset.js';
-import { FollowProcess, type FollowSummary } from './follow-process.js';
-import { Writer } from './writer.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import { decimal, integer, oneOf } from '../../harness/options.ts';
+import { DATA, keyCount } from '../../harness/shared-options.ts';
+import { poll } from '../../harness/shell.ts';
+import { median } from '../../harness/statistics.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { grouped, shown, table } from '../../harness/table.ts';
+import { connectIoredis } from '../../protocols/ioredis.ts';
+import { REDIS, startRedis } from '../../servers/redis-group.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { differences, fill } from './contents.ts';
+import { Dataset } from './dataset.ts';
+import { FollowProcess, type FollowSummary } from './follow-process.ts';
+import { Writer } from './writer.ts';
 
 const DIRECTIONS = ['import', 'export'] as const;
 const TIMEOUT_MS = 60_000;

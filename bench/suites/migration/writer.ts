@@ -2,12 +2,12 @@
  * The application during a migration: paced writes on one connection, so that the last write of each key is known. A write that
  * fails ends the writer, because its key could then hold either value.
  */
-import { messageOf } from '../../../src/base/errors.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import { pause } from '../../../src/ports/pause.js';
-import { RateSchedule } from '../../load/rate-schedule.js';
-import { execute, type Redis } from '../../protocols/ioredis.js';
-import type { Command, Dataset } from './dataset.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { RateSchedule } from '../../load/rate-schedule.ts';
+import { execute, type Redis } from '../../protocols/ioredis.ts';
+import type { Command, Dataset } from './dataset.ts';
 
 const TICK_MS = 5;
 /** Bounds the burst with which the writer catches up after a stall. */

@@ -1,12 +1,12 @@
 /** Requests a cluster change, waits for the rebalance, and sums up the data that it copied. */
-import { definite } from '../../../src/base/errors.js';
-import type { ClusterChange, KvClient } from '../../../src/client/index.js';
-import { pause } from '../../../src/ports/pause.js';
-import { SLOT_COUNT } from '../../../src/ring/slot.js';
-import type { Shell } from '../../harness/shell.js';
-import type { Cluster } from '../../servers/cluster.js';
-import type { NodeProcess } from '../../servers/node-process.js';
-import { fetchState, type MovingState } from '../../servers/node-state.js';
+import { definite } from '../../../src/base/errors.ts';
+import type { ClusterChange, KvClient } from '../../../src/client/index.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { SLOT_COUNT } from '../../../src/ring/slot.ts';
+import type { Shell } from '../../harness/shell.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import type { NodeProcess } from '../../servers/node-process.ts';
+import { fetchState, type MovingState } from '../../servers/node-state.ts';
 
 const POLL_MS = 200;
 const MOVE_MS_MAX = 600_000;

@@ -1,19 +1,19 @@
 /** `npm run bench -- moving` */
-import type { ClusterChange } from '../../../src/client/index.js';
-import { pause } from '../../../src/ports/pause.js';
-import { SLOT_COUNT } from '../../../src/ring/slot.js';
-import { RECORD_HEADER_BYTES } from '../../../src/version/record.js';
-import { decimal, integer } from '../../harness/options.js';
-import { defineSuite } from '../../harness/suite.js';
-import type { Column } from '../../harness/table.js';
-import { grouped, table } from '../../harness/table.js';
-import { KEY_BYTES } from '../../load/payload.js';
-import type { PhasedLoad, PhaseSettings } from '../faults/phased-load.js';
-import { phaseOptions, startPhasedLoad } from '../faults/phased-load.js';
-import { PHASE_COLUMNS, phaseNotes, settingsLine } from '../faults/report.js';
-import { isPhaseCorrect } from '../faults/result.js';
-import type { Moved } from './moves.js';
-import { Moves } from './moves.js';
+import type { ClusterChange } from '../../../src/client/index.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { SLOT_COUNT } from '../../../src/ring/slot.ts';
+import { RECORD_HEADER_BYTES } from '../../../src/version/record.ts';
+import { decimal, integer } from '../../harness/options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import type { Column } from '../../harness/table.ts';
+import { grouped, table } from '../../harness/table.ts';
+import { KEY_BYTES } from '../../load/payload.ts';
+import type { PhasedLoad, PhaseSettings } from '../faults/phased-load.ts';
+import { phaseOptions, startPhasedLoad } from '../faults/phased-load.ts';
+import { PHASE_COLUMNS, phaseNotes, settingsLine } from '../faults/report.ts';
+import { isPhaseCorrect } from '../faults/result.ts';
+import type { Moved } from './moves.ts';
+import { Moves } from './moves.ts';
 
 /** New nodes are slow until the JIT compiler has run. */
 const WARM_UP_MS = 5000;

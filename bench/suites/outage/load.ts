@@ -1,12 +1,12 @@
 /** Writes new keys with a TTL at a fixed rate, and never retries. */
-import type { Address } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import { LoadDriver, type Tally } from '../../load/driver.js';
-import { RateSchedule } from '../../load/rate-schedule.js';
-import { type Kind, WriteEach } from '../../load/workload.js';
-import { connectionSettings } from '../../protocols/connection.js';
-import { openConnections } from '../../protocols/native-connection.js';
-import { KEYS_END, VALUES } from './witnesses.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import { LoadDriver, type Tally } from '../../load/driver.ts';
+import { RateSchedule } from '../../load/rate-schedule.ts';
+import { type Kind, WriteEach } from '../../load/workload.ts';
+import { connectionSettings } from '../../protocols/connection.ts';
+import { openConnections } from '../../protocols/native-connection.ts';
+import { KEYS_END, VALUES } from './witnesses.ts';
 
 const TTL_MS = 2000;
 const PIPELINE = 256;

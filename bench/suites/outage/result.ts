@@ -1,7 +1,7 @@
 /** The samples of an outage, its report, and what makes it a failure. */
-import { type Column, grouped, table } from '../../harness/table.js';
-import { lateGrowth } from '../steady/samples.js';
-import type { Findings } from './witnesses.js';
+import { type Column, grouped, table } from '../../harness/table.ts';
+import { lateGrowth } from '../steady/samples.ts';
+import type { Findings } from './witnesses.ts';
 
 /** In a shorter outage, the growth before the excusal and the first merges would reach into the thirds that are compared. */
 export const LEVEL_AFTER_S = 900;

@@ -1,14 +1,14 @@
 /** `npm run bench -- outage`: keeps one node down under a load of expiring keys, and then restarts it. */
-import { type ReportedStatus, readStatus } from '../../../src/base/node-status.js';
-import { STATUS } from '../../../src/wire/message-type.js';
-import { integer, option } from '../../harness/options.js';
-import { DATA, KVD } from '../../harness/shared-options.js';
-import { poll } from '../../harness/shell.js';
-import { errorCount } from '../../harness/statistics.js';
-import { defineSuite } from '../../harness/suite.js';
-import { loadKeys } from '../../load/preload.js';
-import { ControlConnection } from '../../protocols/control-connection.js';
-import { ExpiringLoad } from './load.js';
+import { type ReportedStatus, readStatus } from '../../../src/base/node-status.ts';
+import { STATUS } from '../../../src/wire/message-type.ts';
+import { integer, option } from '../../harness/options.ts';
+import { DATA, KVD } from '../../harness/shared-options.ts';
+import { poll } from '../../harness/shell.ts';
+import { errorCount } from '../../harness/statistics.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { loadKeys } from '../../load/preload.ts';
+import { ControlConnection } from '../../protocols/control-connection.ts';
+import { ExpiringLoad } from './load.ts';
 import {
   GROWTH_MAX,
   LEVEL_AFTER_S,
@@ -17,8 +17,8 @@ import {
   problemsOf,
   progressLine,
   type Sample,
-} from './result.js';
-import { changeWitnesses, checkWitnesses, GROUP_KEYS, OLD_KEYS, VALUES } from './witnesses.js';
+} from './result.ts';
+import { changeWitnesses, checkWitnesses, GROUP_KEYS, OLD_KEYS, VALUES } from './witnesses.ts';
 
 const POLL_MS = 500;
 const RETURN_MS_MAX = 600_000;

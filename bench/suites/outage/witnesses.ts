@@ -1,12 +1,12 @@
 /** The keys without a TTL, in three groups: deleted during the outage, left alone, and written during the outage. */
-import type { Address } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import { LoadDriver, type Tally } from '../../load/driver.js';
-import { Payload } from '../../load/payload.js';
-import { READ } from '../../load/workload.js';
-import { connectionSettings } from '../../protocols/connection.js';
-import { openLibrary } from '../../protocols/library.js';
-import { openConnections } from '../../protocols/native-connection.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import { LoadDriver, type Tally } from '../../load/driver.ts';
+import { Payload } from '../../load/payload.ts';
+import { READ } from '../../load/workload.ts';
+import { connectionSettings } from '../../protocols/connection.ts';
+import { openLibrary } from '../../protocols/library.ts';
+import { openConnections } from '../../protocols/native-connection.ts';
 
 export const VALUES = { valueBytes: 30, seed: 1 };
 export const GROUP_KEYS = 2000;

@@ -1,8 +1,8 @@
 /** `npm run bench -- overload` */
-import type { Address } from '../../../src/ports/network.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Settings } from '../../harness/options.js';
-import { decimal, integer } from '../../harness/options.js';
+import type { Address } from '../../../src/ports/network.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Settings } from '../../harness/options.ts';
+import { decimal, integer } from '../../harness/options.ts';
 import {
   DATA,
   FSYNC,
@@ -11,20 +11,20 @@ import {
   nodeCount,
   SEED,
   VALUE_SIZE,
-} from '../../harness/shared-options.js';
-import type { Shell } from '../../harness/shell.js';
-import { errorCount } from '../../harness/statistics.js';
-import { defineSuite } from '../../harness/suite.js';
-import type { Column } from '../../harness/table.js';
-import { duration, grouped, latencyColumns, table } from '../../harness/table.js';
-import { LoadDriver } from '../../load/driver.js';
-import { loadKeys } from '../../load/preload.js';
-import { RateSchedule } from '../../load/rate-schedule.js';
-import { Workload } from '../../load/workload.js';
-import { connectionSettings } from '../../protocols/connection.js';
-import { openConnections } from '../../protocols/native-connection.js';
-import type { OverloadPhase } from './tally.js';
-import { OverloadTally, overloadPhase } from './tally.js';
+} from '../../harness/shared-options.ts';
+import type { Shell } from '../../harness/shell.ts';
+import { errorCount } from '../../harness/statistics.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import type { Column } from '../../harness/table.ts';
+import { duration, grouped, latencyColumns, table } from '../../harness/table.ts';
+import { LoadDriver } from '../../load/driver.ts';
+import { loadKeys } from '../../load/preload.ts';
+import { RateSchedule } from '../../load/rate-schedule.ts';
+import { Workload } from '../../load/workload.ts';
+import { connectionSettings } from '../../protocols/connection.ts';
+import { openConnections } from '../../protocols/native-connection.ts';
+import type { OverloadPhase } from './tally.ts';
+import { OverloadTally, overloadPhase } from './tally.ts';
 
 /** New nodes are slow until the JIT compiler has run. */
 const WARM_UP_MS = 8000;

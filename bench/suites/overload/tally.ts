@@ -1,9 +1,9 @@
 /** Counts one phase of `overload`. A response is useful if it arrives within the default client timeout. */
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../src/base/limits.js';
-import type { Tally } from '../../load/driver.js';
-import type { LatencySummary } from '../../load/histogram.js';
-import { LatencyHistogram } from '../../load/histogram.js';
-import type { Kind } from '../../load/workload.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../src/base/limits.ts';
+import type { Tally } from '../../load/driver.ts';
+import type { LatencySummary } from '../../load/histogram.ts';
+import { LatencyHistogram } from '../../load/histogram.ts';
+import type { Kind } from '../../load/workload.ts';
 
 const SLICE_MS = 250;
 const NORMAL_SLICES = 4;

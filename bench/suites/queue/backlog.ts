@@ -1,10 +1,10 @@
 /** Writes the keys of jobs directly, which is several times as fast as BullMQ's script. */
-import type { Clock } from '../../../src/ports/clock.js';
-import type { Address } from '../../../src/ports/network.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { connectIoredis, execute, type Redis } from '../../protocols/ioredis.js';
-import { dataOf, JOB_NAME } from './client.js';
+import type { Clock } from '../../../src/ports/clock.ts';
+import type { Address } from '../../../src/ports/network.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { connectIoredis, execute, type Redis } from '../../protocols/ioredis.ts';
+import { dataOf, JOB_NAME } from './client.ts';
 
 type Word = string | number;
 

@@ -1,12 +1,12 @@
 /** Steps in which one script or transaction of BullMQ changes many jobs. */
 import assert, { AssertionError } from 'node:assert/strict';
-import { messageOf } from '../../../src/base/errors.js';
-import type { Address } from '../../../src/ports/network.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { growthPer } from '../../harness/statistics.js';
-import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { type ConnectionOptions, connectionTo, dataOf, JOB_NAME, loadBullmq, type Queue } from './client.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import type { Address } from '../../../src/ports/network.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { growthPer } from '../../harness/statistics.ts';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { type ConnectionOptions, connectionTo, dataOf, JOB_NAME, loadBullmq, type Queue } from './client.ts';
 
 const JOBS_PER_ADD = 100;
 const DELAY_MS = 1;

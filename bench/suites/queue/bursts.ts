@@ -1,14 +1,14 @@
 /** `npm run bench -- bursts` */
-import { pause } from '../../../src/ports/pause.js';
-import { decimal, integer } from '../../harness/options.js';
-import { DATA, KVD, nodeCount } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { duration, grouped, shown, table } from '../../harness/table.js';
-import { warmUpLines } from '../../load/warm-up.js';
-import { processMib } from '../../servers/process-memory.js';
-import { writeBacklog } from './backlog.js';
-import { openQueue } from './client.js';
-import { measureThroughput } from './loads.js';
+import { pause } from '../../../src/ports/pause.ts';
+import { decimal, integer } from '../../harness/options.ts';
+import { DATA, KVD, nodeCount } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { duration, grouped, shown, table } from '../../harness/table.ts';
+import { warmUpLines } from '../../load/warm-up.ts';
+import { processMib } from '../../servers/process-memory.ts';
+import { writeBacklog } from './backlog.ts';
+import { openQueue } from './client.ts';
+import { measureThroughput } from './loads.ts';
 
 const QUEUE = 'bursts';
 const BACKLOG = 100;

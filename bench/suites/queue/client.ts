@@ -1,9 +1,9 @@
 /** BullMQ with its default settings, on ioredis in Sentinel mode. */
 import type { ConnectionOptions, Queue, Worker, WorkerOptions } from 'bullmq';
-import type { Clock } from '../../../src/ports/clock.js';
-import { type Address, splitAddress } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import { SERVICE_NAME } from '../../servers/redis-sentinels.js';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { type Address, splitAddress } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import { SERVICE_NAME } from '../../servers/redis-sentinels.ts';
 
 export type { ConnectionOptions, Queue, Worker, WorkerOptions };
 

@@ -1,15 +1,15 @@
 /** The measurements on one queue. */
-import { definite } from '../../../src/base/errors.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import { pause } from '../../../src/ports/pause.js';
-import { integer } from '../../harness/options.js';
-import { poll } from '../../harness/shell.js';
-import { growthPer } from '../../harness/statistics.js';
-import { LatencyHistogram, type LatencySummary } from '../../load/histogram.js';
-import { type WarmUp, warmUntilSteady, watchWindow } from '../../load/warm-up.js';
-import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { longestGapMs } from '../compare/kill-timeline.js';
-import type { AddedJob, JobQueue } from './client.js';
+import { definite } from '../../../src/base/errors.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { integer } from '../../harness/options.ts';
+import { poll } from '../../harness/shell.ts';
+import { growthPer } from '../../harness/statistics.ts';
+import { LatencyHistogram, type LatencySummary } from '../../load/histogram.ts';
+import { type WarmUp, warmUntilSteady, watchWindow } from '../../load/warm-up.ts';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { longestGapMs } from '../compare/kill-timeline.ts';
+import type { AddedJob, JobQueue } from './client.ts';
 
 export const CONCURRENCY = integer('concurrency', 50, [1, 1000], "the worker's concurrency");
 

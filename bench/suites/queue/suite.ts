@@ -1,16 +1,16 @@
 /** `npm run bench -- queue` */
-import type { Host } from '../../harness/host.js';
-import { integers, type Values } from '../../harness/options.js';
-import { maxWarmup, turnTimes } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { type Column, duration, grouped, latencyColumns, shown, table } from '../../harness/table.js';
-import type { LatencySummary } from '../../load/histogram.js';
-import { warmUpLines } from '../../load/warm-up.js';
-import { REDIS } from '../../servers/redis-group.js';
-import { programVersion } from '../../servers/server-process.js';
-import { STORE_OPTIONS, STORES, type Store, storeNotes } from '../failover/stores.js';
-import { writeBacklog } from './backlog.js';
-import { openQueue } from './client.js';
+import type { Host } from '../../harness/host.ts';
+import { integers, type Values } from '../../harness/options.ts';
+import { maxWarmup, turnTimes } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { type Column, duration, grouped, latencyColumns, shown, table } from '../../harness/table.ts';
+import type { LatencySummary } from '../../load/histogram.ts';
+import { warmUpLines } from '../../load/warm-up.ts';
+import { REDIS } from '../../servers/redis-group.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { STORE_OPTIONS, STORES, type Store, storeNotes } from '../failover/stores.ts';
+import { writeBacklog } from './backlog.ts';
+import { openQueue } from './client.ts';
 import {
   CONCURRENCY,
   type Failover,
@@ -18,7 +18,7 @@ import {
   measureLatency,
   measureThroughput,
   type Throughput,
-} from './loads.js';
+} from './loads.ts';
 
 const BUSY_QUEUE = 'busy';
 const IDLE_QUEUE = 'idle';

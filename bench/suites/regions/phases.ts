@@ -1,11 +1,11 @@
 /** Sends each operation from each region at a fixed rate, first with all regions and then through the loss of one. */
 import assert from 'node:assert/strict';
-import type { Clock } from '../../../src/ports/clock.js';
-import { pause } from '../../../src/ports/pause.js';
-import { type OutcomeSummary, Outcomes } from '../../load/outcomes.js';
-import { RateSchedule } from '../../load/rate-schedule.js';
-import { longestGapMs } from '../compare/kill-timeline.js';
-import type { RegionClient, Store } from './stores.js';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { type OutcomeSummary, Outcomes } from '../../load/outcomes.ts';
+import { RateSchedule } from '../../load/rate-schedule.ts';
+import { longestGapMs } from '../compare/kill-timeline.ts';
+import type { RegionClient, Store } from './stores.ts';
 
 export const REGIONS = ['A', 'B', 'C'];
 const READ_KEY = 'read';

@@ -1,11 +1,11 @@
 /** Starts each store with one server and one client per region. */
-import type { Address } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import { EtcdClient } from '../../protocols/etcd-client.js';
-import { RedisPool } from '../../protocols/redis-pool.js';
-import type { DelayedLinks } from '../../servers/delayed-links.js';
-import { ETCD, leaderOf, startEtcd } from '../../servers/etcd-group.js';
-import { OPERATION_TIMEOUT_MS } from '../compare/kill-timeline.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import { EtcdClient } from '../../protocols/etcd-client.ts';
+import { RedisPool } from '../../protocols/redis-pool.ts';
+import type { DelayedLinks } from '../../servers/delayed-links.ts';
+import { ETCD, leaderOf, startEtcd } from '../../servers/etcd-group.ts';
+import { OPERATION_TIMEOUT_MS } from '../compare/kill-timeline.ts';
 
 export interface RegionClient {
   get(key: string): Promise<string | null>;

@@ -1,16 +1,16 @@
 /** `npm run bench -- regions` */
-import { decimal, integer } from '../../harness/options.js';
-import { DATA, KVD, LATENCY, selection } from '../../harness/shared-options.js';
-import { allKnown, errorCount } from '../../harness/statistics.js';
-import { defineSuite } from '../../harness/suite.js';
-import { type Column, grouped, shown, table } from '../../harness/table.js';
-import { errorLines } from '../../load/outcomes.js';
-import { DelayedLinks } from '../../servers/delayed-links.js';
-import { ETCD, timingFlags } from '../../servers/etcd-group.js';
-import { programVersion } from '../../servers/server-process.js';
-import { OPERATION_TIMEOUT_MS } from '../compare/kill-timeline.js';
-import { measureRegions, type OperationResult, REGIONS } from './phases.js';
-import { STORES } from './stores.js';
+import { decimal, integer } from '../../harness/options.ts';
+import { DATA, KVD, LATENCY, selection } from '../../harness/shared-options.ts';
+import { allKnown, errorCount } from '../../harness/statistics.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { type Column, grouped, shown, table } from '../../harness/table.ts';
+import { errorLines } from '../../load/outcomes.ts';
+import { DelayedLinks } from '../../servers/delayed-links.ts';
+import { ETCD, timingFlags } from '../../servers/etcd-group.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { OPERATION_TIMEOUT_MS } from '../compare/kill-timeline.ts';
+import { measureRegions, type OperationResult, REGIONS } from './phases.ts';
+import { STORES } from './stores.ts';
 
 type Row = OperationResult & { readonly store: string };
 

@@ -1,10 +1,10 @@
 /** The rows for requests that spread over all keys. They control the page cache, because a machine may drop idle pages at any time. */
-import { cacheFiles, evictFiles } from '../../servers/page-cache.js';
-import { groupIo, mainThreadDiskShare } from '../../servers/process-cpu.js';
-import type { ClusterStore } from './cluster-store.js';
-import { atomicKeys, pipelinedCostUs } from './commands.js';
-import { asRatio, type Figure, rounded } from './figure.js';
-import type { Store } from './store.js';
+import { cacheFiles, evictFiles } from '../../servers/page-cache.ts';
+import { groupIo, mainThreadDiskShare } from '../../servers/process-cpu.ts';
+import type { ClusterStore } from './cluster-store.ts';
+import { atomicKeys, pipelinedCostUs } from './commands.ts';
+import { asRatio, type Figure, rounded } from './figure.ts';
+import type { Store } from './store.ts';
 
 const EVICTION_GAP_S = 0.5;
 const SMALL_CACHE_MB = 64;

@@ -3,10 +3,10 @@ import { execFile } from 'node:child_process';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { duration, grouped } from '../../harness/table.js';
-import type { ClusterStore } from './cluster-store.js';
-import { asRatio, type Figure, rounded } from './figure.js';
-import { SETS } from './store.js';
+import { duration, grouped } from '../../harness/table.ts';
+import type { ClusterStore } from './cluster-store.ts';
+import { asRatio, type Figure, rounded } from './figure.ts';
+import { SETS } from './store.ts';
 
 const KVCLI = join(import.meta.dirname, '../../../cli/kvcli.js');
 

@@ -1,15 +1,15 @@
 /** The Quoral cluster under test: a {@link Store} whose nodes can also be watched, stopped and restarted. */
 
-import { connect, type KvClient } from '../../../src/client/index.js';
-import type { Shell } from '../../harness/shell.js';
-import type { Cluster } from '../../servers/cluster.js';
-import type { NodeState } from '../../servers/node-state.js';
-import { cacheFiles } from '../../servers/page-cache.js';
-import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { HealingBench } from '../healing/bench.js';
-import { Monitor, type MonitorTimes, type Sample } from '../healing/monitor.js';
-import type { ScaleSettings } from './settings.js';
-import { Store } from './store.js';
+import { connect, type KvClient } from '../../../src/client/index.ts';
+import type { Shell } from '../../harness/shell.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import type { NodeState } from '../../servers/node-state.ts';
+import { cacheFiles } from '../../servers/page-cache.ts';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { HealingBench } from '../healing/bench.ts';
+import { Monitor, type MonitorTimes, type Sample } from '../healing/monitor.ts';
+import type { ScaleSettings } from './settings.ts';
+import { Store } from './store.ts';
 
 export const NODES = 3;
 /** The shortest `--tombstone-grace` that `kvd` accepts. */

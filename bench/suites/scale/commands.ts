@@ -1,10 +1,10 @@
 /** The rows that measure the CPU cost of a command. Each works on Quoral and on Redis, and checks the replies. */
-import { KvError } from '../../../src/base/errors.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { grouped } from '../../harness/table.js';
-import { type CommandArgs, itemsOf, textOf } from '../../protocols/batch-connection.js';
-import type { Figure } from './figure.js';
-import type { Store } from './store.js';
+import { KvError } from '../../../src/base/errors.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { grouped } from '../../harness/table.ts';
+import { type CommandArgs, itemsOf, textOf } from '../../protocols/batch-connection.ts';
+import type { Figure } from './figure.ts';
+import type { Store } from './store.ts';
 
 const MGET_KEYS = 100;
 const ATOMIC_KEYS_MAX = 100_000;

@@ -1,5 +1,5 @@
 /** One cell of the table: a measured value with its text. */
-import { grouped } from '../../harness/table.js';
+import { grouped } from '../../harness/table.ts';
 
 export interface Figure {
   /** In the unit that `text` names first; null if a wait reached its limit or the row failed. */

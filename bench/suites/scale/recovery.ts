@@ -1,18 +1,18 @@
 /** The rows that measure how a node gets its data: hint replay, Merkle trees, a rebuild and a join. */
 import { rm } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
-import { KvError } from '../../../src/base/errors.js';
-import type { Address } from '../../../src/ports/network.js';
-import { duration, grouped } from '../../harness/table.js';
-import type { NodeProcess } from '../../servers/node-process.js';
-import { addReplica, replyTo } from '../../servers/redis-group.js';
-import type { ServerGroup } from '../../servers/server-group.js';
-import { measureHints } from '../healing/hints.js';
-import { measureTrees } from '../healing/trees.js';
-import { Moves } from '../moving/moves.js';
-import { type ClusterStore, NODES } from './cluster-store.js';
-import { asRatio, type Figure, inSeconds, moreThan, rounded } from './figure.js';
-import type { Store } from './store.js';
+import { KvError } from '../../../src/base/errors.ts';
+import type { Address } from '../../../src/ports/network.ts';
+import { duration, grouped } from '../../harness/table.ts';
+import type { NodeProcess } from '../../servers/node-process.ts';
+import { addReplica, replyTo } from '../../servers/redis-group.ts';
+import type { ServerGroup } from '../../servers/server-group.ts';
+import { measureHints } from '../healing/hints.ts';
+import { measureTrees } from '../healing/trees.ts';
+import { Moves } from '../moving/moves.ts';
+import { type ClusterStore, NODES } from './cluster-store.ts';
+import { asRatio, type Figure, inSeconds, moreThan, rounded } from './figure.ts';
+import type { Store } from './store.ts';
 
 const HALF_GETS = 0.5;
 const FOREGROUND_CONNECTIONS = 48;

@@ -1,11 +1,11 @@
 /** The rows that measure how deleted and expired keys are removed: tombstone collection, expiry and disk space. */
-import { formatBytes } from '../../../src/base/quantity.js';
-import { grouped } from '../../harness/table.js';
-import type { Sample } from '../healing/monitor.js';
-import { type ClusterStore, GRACE_S, perNode } from './cluster-store.js';
-import { flush } from './commands.js';
-import { type Figure, inSeconds, moreThan, rounded } from './figure.js';
-import { GETS, type Store } from './store.js';
+import { formatBytes } from '../../../src/base/quantity.ts';
+import { grouped } from '../../harness/table.ts';
+import type { Sample } from '../healing/monitor.ts';
+import { type ClusterStore, GRACE_S, perNode } from './cluster-store.ts';
+import { flush } from './commands.ts';
+import { type Figure, inSeconds, moreThan, rounded } from './figure.ts';
+import { GETS, type Store } from './store.ts';
 
 const TOMBSTONES_MAX = 10_000;
 /** The undisturbed window ends this long before the first tombstone may be collected. */

@@ -1,11 +1,11 @@
 /** The result of `scale`, as `--json` saves it and as text. */
-import { formatBytes } from '../../../src/base/quantity.js';
-import type { Column } from '../../harness/table.js';
-import { duration, grouped, table, textTable } from '../../harness/table.js';
-import type { Figure } from './figure.js';
-import { ROWS } from './rows.js';
-import type { ScaleSettings } from './settings.js';
-import { type Levels, STEADY_TTL_S, type SteadyInterval } from './steady.js';
+import { formatBytes } from '../../../src/base/quantity.ts';
+import type { Column } from '../../harness/table.ts';
+import { duration, grouped, table, textTable } from '../../harness/table.ts';
+import type { Figure } from './figure.ts';
+import { ROWS } from './rows.ts';
+import type { ScaleSettings } from './settings.ts';
+import { type Levels, STEADY_TTL_S, type SteadyInterval } from './steady.ts';
 
 /** Measured at every size, because the other rows are relative to them. */
 const BASE_ROWS = [

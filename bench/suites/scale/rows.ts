@@ -3,8 +3,8 @@
  * restart a node, then those that leave tombstones, and last those that change the members or delete everything.
  */
 
-import type { Address } from '../../../src/ports/network.js';
-import type { ServerGroup } from '../../servers/server-group.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { ServerGroup } from '../../servers/server-group.ts';
 import {
   anyKeyCost,
   deleteCost,
@@ -12,11 +12,11 @@ import {
   restartCost,
   withCachedFiles,
   withEvictedFiles,
-} from './any-key.js';
-import { backupPause, backupTime, restoreTime } from './backups.js';
-import type { ClusterStore } from './cluster-store.js';
-import { atomicCost, dbsizeCost, flushCost, infoCost, mgetCost, setNxCost } from './commands.js';
-import type { Figure } from './figure.js';
+} from './any-key.ts';
+import { backupPause, backupTime, restoreTime } from './backups.ts';
+import type { ClusterStore } from './cluster-store.ts';
+import { atomicCost, dbsizeCost, flushCost, infoCost, mgetCost, setNxCost } from './commands.ts';
+import type { Figure } from './figure.ts';
 import {
   foregroundLatency,
   fullSyncTime,
@@ -25,7 +25,7 @@ import {
   join,
   rebuild,
   treeBuildTime,
-} from './recovery.js';
+} from './recovery.ts';
 import {
   collectionCost,
   DISK_SHARE_TARGET,
@@ -33,11 +33,11 @@ import {
   expiryLag,
   expiryLagWithNodeDown,
   getsDuringCollection,
-} from './removal.js';
-import { matchScanTime, prefixScanTime, scanCost } from './scans.js';
-import type { ScaleSettings } from './settings.js';
-import { spaceReportTime } from './space.js';
-import type { Store } from './store.js';
+} from './removal.ts';
+import { matchScanTime, prefixScanTime, scanCost } from './scans.ts';
+import type { ScaleSettings } from './settings.ts';
+import { spaceReportTime } from './space.ts';
+import type { Store } from './store.ts';
 
 /** The name of the steady run in `--only`. */
 export const STEADY = 'steady';

@@ -1,10 +1,10 @@
 /** Gets and sets that run beside a measurement, counted in consecutive windows. */
-import type { Clock } from '../../../src/ports/clock.js';
-import { LoadDriver, type Tally } from '../../load/driver.js';
-import { LatencyHistogram } from '../../load/histogram.js';
-import { RateSchedule } from '../../load/rate-schedule.js';
-import type { Kind, OperationSource } from '../../load/workload.js';
-import type { DrivenConnection } from '../../protocols/connection.js';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { LoadDriver, type Tally } from '../../load/driver.ts';
+import { LatencyHistogram } from '../../load/histogram.ts';
+import { RateSchedule } from '../../load/rate-schedule.ts';
+import type { Kind, OperationSource } from '../../load/workload.ts';
+import type { DrivenConnection } from '../../protocols/connection.ts';
 
 const DRAIN_MS = 10_000;
 /** The load generator's codes for a response that arrived but is not right. */

@@ -1,10 +1,10 @@
 /** The rows that measure scans, and the check that a scan returns each key exactly once. */
-import { grouped } from '../../harness/table.js';
-import { indexOfKey } from '../../load/payload.js';
-import { type BatchConnection, type CommandArgs, itemsOf, textOf } from '../../protocols/batch-connection.js';
-import type { ClusterStore } from './cluster-store.js';
-import { type Figure, inSeconds, moreThan, rounded } from './figure.js';
-import type { Store } from './store.js';
+import { grouped } from '../../harness/table.ts';
+import { indexOfKey } from '../../load/payload.ts';
+import { type BatchConnection, type CommandArgs, itemsOf, textOf } from '../../protocols/batch-connection.ts';
+import type { ClusterStore } from './cluster-store.ts';
+import { type Figure, inSeconds, moreThan, rounded } from './figure.ts';
+import type { Store } from './store.ts';
 
 const RARE_PREFIX = 'rare:';
 const RARE_KEYS = Array.from({ length: 10 }, (_, i) => `${RARE_PREFIX}${i}`);

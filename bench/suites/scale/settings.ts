@@ -1,7 +1,7 @@
 /** The options of `scale`. */
-import type { Settings } from '../../harness/options.js';
-import { decimal, integer, mapped, toggle } from '../../harness/options.js';
-import { DATA, KVD, SEED, selection, VALUE_SIZE } from '../../harness/shared-options.js';
+import type { Settings } from '../../harness/options.ts';
+import { decimal, integer, mapped, toggle } from '../../harness/options.ts';
+import { DATA, KVD, SEED, selection, VALUE_SIZE } from '../../harness/shared-options.ts';
 
 const SIZE_FACTOR = 10;
 

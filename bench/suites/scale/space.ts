@@ -1,7 +1,7 @@
 /** The row that measures `kvcli du`, and checks its estimate. */
-import { grouped } from '../../harness/table.js';
-import type { ClusterStore } from './cluster-store.js';
-import { type Figure, inSeconds, rounded } from './figure.js';
+import { grouped } from '../../harness/table.ts';
+import type { ClusterStore } from './cluster-store.ts';
+import { type Figure, inSeconds, rounded } from './figure.ts';
 
 /** The store may also hold the keys of other rows, so only an estimate that is too low is certainly wrong. */
 const FOUND_SHARE_MIN = 0.95;

@@ -1,5 +1,5 @@
 /** The steady run: short-lived keys at a fixed rate beside the permanent ones, and whether its figures stay level. */
-import { type ClusterStore, perNode } from './cluster-store.js';
+import { type ClusterStore, perNode } from './cluster-store.ts';
 
 export const STEADY_TTL_S = 5;
 const SAMPLE_S = 5;

@@ -1,18 +1,18 @@
 /** A store that holds the permanent keys of one size, and the loads that Quoral and Redis share. */
-import type { Address } from '../../../src/ports/network.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Shell } from '../../harness/shell.js';
-import type { Payload } from '../../load/payload.js';
-import { preloadOver } from '../../load/preload.js';
-import { type OperationSource, Workload, WriteEach } from '../../load/workload.js';
-import { BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.js';
-import type { ConnectionSettings } from '../../protocols/connection.js';
-import { connectionSettings, openEach } from '../../protocols/connection.js';
-import { PipelineConnection } from '../../protocols/pipeline-connection.js';
-import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { type Figure, rounded } from './figure.js';
-import { RunningLoad } from './running-load.js';
-import type { ScaleSettings } from './settings.js';
+import type { Address } from '../../../src/ports/network.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Shell } from '../../harness/shell.ts';
+import type { Payload } from '../../load/payload.ts';
+import { preloadOver } from '../../load/preload.ts';
+import { type OperationSource, Workload, WriteEach } from '../../load/workload.ts';
+import { BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.ts';
+import type { ConnectionSettings } from '../../protocols/connection.ts';
+import { connectionSettings, openEach } from '../../protocols/connection.ts';
+import { PipelineConnection } from '../../protocols/pipeline-connection.ts';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { type Figure, rounded } from './figure.ts';
+import { RunningLoad } from './running-load.ts';
+import type { ScaleSettings } from './settings.ts';
 
 export interface LoadShape {
   readonly connections: number;

@@ -2,23 +2,23 @@
  * `npm run bench -- scale`: runs the rows at both sizes, first on Redis and then on Quoral, so that the two never compete
  * for the CPU. Each figure is printed as soon as it is known, and a failure costs only its own row.
  */
-import { messageOf } from '../../../src/base/errors.js';
-import type { Host } from '../../harness/host.js';
-import { helpLine } from '../../harness/options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { grouped } from '../../harness/table.js';
-import { processCpuUs } from '../../servers/process-cpu.js';
-import { REDIS, rewriteInProgress, startRedis } from '../../servers/redis-group.js';
-import { programVersion } from '../../servers/server-process.js';
-import { ClusterStore, GRACE_S, NODES, perNode } from './cluster-store.js';
-import { type Figure, failure, inSeconds } from './figure.js';
-import type { Cell, ScaleResult, SteadyResult } from './report.js';
-import { cellLine, formatScale, intervalLine } from './report.js';
-import { ROW_NAMES, ROWS, type Row, rowsAt, STEADY } from './rows.js';
-import type { ScaleSettings } from './settings.js';
-import { scaleOptions } from './settings.js';
-import { levelsOf, runSteady, type SteadyInterval } from './steady.js';
-import { Store } from './store.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import type { Host } from '../../harness/host.ts';
+import { helpLine } from '../../harness/options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { grouped } from '../../harness/table.ts';
+import { processCpuUs } from '../../servers/process-cpu.ts';
+import { REDIS, rewriteInProgress, startRedis } from '../../servers/redis-group.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { ClusterStore, GRACE_S, NODES, perNode } from './cluster-store.ts';
+import { type Figure, failure, inSeconds } from './figure.ts';
+import type { Cell, ScaleResult, SteadyResult } from './report.ts';
+import { cellLine, formatScale, intervalLine } from './report.ts';
+import { ROW_NAMES, ROWS, type Row, rowsAt, STEADY } from './rows.ts';
+import type { ScaleSettings } from './settings.ts';
+import { scaleOptions } from './settings.ts';
+import { levelsOf, runSteady, type SteadyInterval } from './steady.ts';
+import { Store } from './store.ts';
 
 export const scaleSuite = defineSuite({
   name: 'scale',

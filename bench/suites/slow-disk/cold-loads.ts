@@ -1,5 +1,5 @@
 /** The requests for keys beyond the record cache, one kind for each path that reads a file. */
-import type { CommandArgs } from '../../protocols/batch-connection.js';
+import type { CommandArgs } from '../../protocols/batch-connection.ts';
 
 export const HASHES = 40;
 export const HASH_FIELDS = 5000;

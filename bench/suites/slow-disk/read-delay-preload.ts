@@ -5,7 +5,7 @@
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import type { DiskCounts } from './disk-counts.js';
+import type { DiskCounts } from './disk-counts.ts';
 
 const READ_MS = 1;
 const PAGE_BYTES = 4096;

@@ -1,21 +1,21 @@
 /** `npm run bench -- slow-disk` */
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { Host } from '../../harness/host.js';
-import { decimal, integer, type Values } from '../../harness/options.js';
-import { DATA, KVD, keyCount, SEED, selection } from '../../harness/shared-options.js';
-import { median } from '../../harness/statistics.js';
-import { defineSuite } from '../../harness/suite.js';
-import { duration, grouped, shown, table } from '../../harness/table.js';
-import { textOf } from '../../protocols/batch-connection.js';
-import type { Cluster } from '../../servers/cluster.js';
-import type { NodeProcess } from '../../servers/node-process.js';
-import { cacheFiles } from '../../servers/page-cache.js';
-import { Monitor } from '../healing/monitor.js';
-import { GETS, Store, type StoreSettings } from '../scale/store.js';
-import { COLD_LOADS, type ColdLoad, fieldWrite, HASH_FIELDS, HASHES } from './cold-loads.js';
-import type { DiskCounts } from './disk-counts.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { Host } from '../../harness/host.ts';
+import { decimal, integer, type Values } from '../../harness/options.ts';
+import { DATA, KVD, keyCount, SEED, selection } from '../../harness/shared-options.ts';
+import { median } from '../../harness/statistics.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { duration, grouped, shown, table } from '../../harness/table.ts';
+import { textOf } from '../../protocols/batch-connection.ts';
+import type { Cluster } from '../../servers/cluster.ts';
+import type { NodeProcess } from '../../servers/node-process.ts';
+import { cacheFiles } from '../../servers/page-cache.ts';
+import { Monitor } from '../healing/monitor.ts';
+import { GETS, Store, type StoreSettings } from '../scale/store.ts';
+import { COLD_LOADS, type ColdLoad, fieldWrite, HASH_FIELDS, HASHES } from './cold-loads.ts';
+import type { DiskCounts } from './disk-counts.ts';
 
 const HOT_KEYS = 100;
 const HOT_LOAD = { connections: 3, pipeline: 64, rate: 1000 };

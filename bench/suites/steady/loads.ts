@@ -1,11 +1,11 @@
 /** Loads at a fixed rate, whose data keeps a constant size. */
-import { messageOf } from '../../../src/base/errors.js';
-import { type Address, splitAddress } from '../../../src/ports/network.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { RateSchedule } from '../../load/rate-schedule.js';
-import { connectIoredis } from '../../protocols/ioredis.js';
-import { dataOf, JOB_NAME, loadBullmq } from '../queue/client.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { type Address, splitAddress } from '../../../src/ports/network.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { RateSchedule } from '../../load/rate-schedule.ts';
+import { connectIoredis } from '../../protocols/ioredis.ts';
+import { dataOf, JOB_NAME, loadBullmq } from '../queue/client.ts';
 
 const QUEUE = 'steady';
 const STREAM = 'steady:stream';

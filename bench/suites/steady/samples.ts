@@ -1,7 +1,7 @@
 /** What the nodes hold, reduced to one row per period. */
-import { readStatus } from '../../../src/base/node-status.js';
-import { STATUS } from '../../../src/wire/message-type.js';
-import type { ControlConnection } from '../../protocols/control-connection.js';
+import { readStatus } from '../../../src/base/node-status.ts';
+import { STATUS } from '../../../src/wire/message-type.ts';
+import type { ControlConnection } from '../../protocols/control-connection.ts';
 
 const MIB = 1024 * 1024;
 

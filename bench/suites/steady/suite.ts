@@ -1,12 +1,12 @@
 /** `npm run bench -- steady` */
-import { pause } from '../../../src/ports/pause.js';
-import { decimal, integer, option } from '../../harness/options.js';
-import { DATA, KVD, nodeCount } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { type Column, grouped, shown, table } from '../../harness/table.js';
-import { ControlConnection } from '../../protocols/control-connection.js';
-import { SteadyLoads } from './loads.js';
-import { lateGrowth, type Sample, sampleOf, summarize } from './samples.js';
+import { pause } from '../../../src/ports/pause.ts';
+import { decimal, integer, option } from '../../harness/options.ts';
+import { DATA, KVD, nodeCount } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { type Column, grouped, shown, table } from '../../harness/table.ts';
+import { ControlConnection } from '../../protocols/control-connection.ts';
+import { SteadyLoads } from './loads.ts';
+import { lateGrowth, type Sample, sampleOf, summarize } from './samples.ts';
 
 const SAMPLE_MS = 2000;
 

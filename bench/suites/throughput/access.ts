@@ -1,12 +1,12 @@
 /** The options for a running cluster that requires a login or TLS. They are the same as kvcli's. */
-import { ACCESS_OPTIONS, type AccessFlags, resolveAccess } from '../../../cli/access.js';
-import { UsageError } from '../../../cli/usage-error.js';
-import { type ClusterUrl, isUrlLike, parseUrl } from '../../../src/client/options/url.js';
-import { loginOf } from '../../../src/client/transport/login.js';
-import { TcpNetwork } from '../../../src/os/tcp-network.js';
-import type { Arguments } from '../../harness/options.js';
-import { optionalText, usageError } from '../../harness/options.js';
-import type { Shell } from '../../harness/shell.js';
+import { ACCESS_OPTIONS, type AccessFlags, resolveAccess } from '../../../cli/access.ts';
+import { UsageError } from '../../../cli/usage-error.ts';
+import { type ClusterUrl, isUrlLike, parseUrl } from '../../../src/client/options/url.ts';
+import { loginOf } from '../../../src/client/transport/login.ts';
+import { TcpNetwork } from '../../../src/os/tcp-network.ts';
+import type { Arguments } from '../../harness/options.ts';
+import { optionalText, usageError } from '../../harness/options.ts';
+import type { Shell } from '../../harness/shell.ts';
 
 const LOGIN_FLAGS = ACCESS_OPTIONS.filter(({ name }) => name !== 'tls');
 

@@ -1,10 +1,10 @@
 /** Puts a saved result beside a new one. Runs are matched by name. */
-import { messageOf } from '../../../src/base/errors.js';
-import { usageError } from '../../harness/options.js';
-import { errorCount } from '../../harness/statistics.js';
-import { RESULT_FORMAT } from '../../harness/suite.js';
-import { duration, grouped, textTable } from '../../harness/table.js';
-import type { BenchResult, RunResult, RunSettings } from './result.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { usageError } from '../../harness/options.ts';
+import { errorCount } from '../../harness/statistics.ts';
+import { RESULT_FORMAT } from '../../harness/suite.ts';
+import { duration, grouped, textTable } from '../../harness/table.ts';
+import type { BenchResult, RunResult, RunSettings } from './result.ts';
 
 interface Metric {
   readonly name: string;

@@ -1,8 +1,8 @@
 /** The command line of `npm run bench` without a subcommand. */
-import { isUrlLike, parseUrl } from '../../../src/client/options/url.js';
-import { addressProblem, REPLICAS_MAX } from '../../../src/membership/config/cluster-config.js';
-import type { Address } from '../../../src/ports/network.js';
-import type { Arguments, Values } from '../../harness/options.js';
+import { isUrlLike, parseUrl } from '../../../src/client/options/url.ts';
+import { addressProblem, REPLICAS_MAX } from '../../../src/membership/config/cluster-config.ts';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Arguments, Values } from '../../harness/options.ts';
 import {
   decimal,
   integer,
@@ -13,7 +13,7 @@ import {
   parseOptions,
   toggle,
   usageError,
-} from '../../harness/options.js';
+} from '../../harness/options.ts';
 import {
   DATA,
   FSYNC,
@@ -23,13 +23,13 @@ import {
   maxWarmup,
   SEED,
   VALUE_SIZE,
-} from '../../harness/shared-options.js';
-import type { Command } from '../../harness/suite.js';
-import type { WorkloadName } from '../../load/workload.js';
-import { WORKLOADS } from '../../load/workload.js';
-import { GET_SET_LOADS } from '../compare/loads.js';
-import { accessOf, LOGIN_OPTIONS } from './access.js';
-import type { RunSettings } from './result.js';
+} from '../../harness/shared-options.ts';
+import type { Command } from '../../harness/suite.ts';
+import type { WorkloadName } from '../../load/workload.ts';
+import { WORKLOADS } from '../../load/workload.ts';
+import { GET_SET_LOADS } from '../compare/loads.ts';
+import { accessOf, LOGIN_OPTIONS } from './access.ts';
+import type { RunSettings } from './result.ts';
 
 const NATIVE_WORKLOADS = Object.entries(WORKLOADS).filter(([, shape]) => !shape.needsRedisProtocol);
 

@@ -1,11 +1,11 @@
 /** The text report of the throughput runs. */
-import { environmentLine } from '../../harness/environment.js';
-import { errorCount } from '../../harness/statistics.js';
-import type { Column } from '../../harness/table.js';
-import { duration, grouped, latencyColumns, table } from '../../harness/table.js';
-import type { LatencyBucket, LatencySummary } from '../../load/histogram.js';
-import { warmUpLines } from '../../load/warm-up.js';
-import type { BenchResult, CpuPerOperation, RunResult, RunSettings } from './result.js';
+import { environmentLine } from '../../harness/environment.ts';
+import { errorCount } from '../../harness/statistics.ts';
+import type { Column } from '../../harness/table.ts';
+import { duration, grouped, latencyColumns, table } from '../../harness/table.ts';
+import type { LatencyBucket, LatencySummary } from '../../load/histogram.ts';
+import { warmUpLines } from '../../load/warm-up.ts';
+import type { BenchResult, CpuPerOperation, RunResult, RunSettings } from './result.ts';
 
 const BAR_CHARACTERS = 40;
 /** A backlog below this is normal jitter. */

@@ -1,10 +1,10 @@
 /** The result of a benchmark, as it is printed, saved (`--json`) and compared (`--compare`). */
-import type { Environment } from '../../harness/environment.js';
-import type { RESULT_FORMAT } from '../../harness/suite.js';
-import type { LatencyBucket, LatencySummary } from '../../load/histogram.js';
-import type { WarmUp } from '../../load/warm-up.js';
-import type { Distribution, WorkloadName } from '../../load/workload.js';
-import type { Fsync, Storage } from '../../servers/cluster.js';
+import type { Environment } from '../../harness/environment.ts';
+import type { RESULT_FORMAT } from '../../harness/suite.ts';
+import type { LatencyBucket, LatencySummary } from '../../load/histogram.ts';
+import type { WarmUp } from '../../load/warm-up.ts';
+import type { Distribution, WorkloadName } from '../../load/workload.ts';
+import type { Fsync, Storage } from '../../servers/cluster.ts';
 
 export interface RunSettings {
   readonly workload: WorkloadName;

@@ -1,12 +1,12 @@
 /** Routes as the client library does: to the first replica of the key. */
-import { definite } from '../../../src/base/errors.js';
-import { parseConfig } from '../../../src/membership/config/cluster-config.js';
-import { SlotOwners } from '../../../src/membership/config/slot-owners.js';
-import type { Address } from '../../../src/ports/network.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { slotOf } from '../../../src/ring/slot.js';
-import { RING } from '../../../src/wire/message-type.js';
-import type { ControlConnection } from '../../protocols/control-connection.js';
+import { definite } from '../../../src/base/errors.ts';
+import { parseConfig } from '../../../src/membership/config/cluster-config.ts';
+import { SlotOwners } from '../../../src/membership/config/slot-owners.ts';
+import type { Address } from '../../../src/ports/network.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { slotOf } from '../../../src/ring/slot.ts';
+import { RING } from '../../../src/wire/message-type.ts';
+import type { ControlConnection } from '../../protocols/control-connection.ts';
 
 export type Router = (key: Uint8Array) => Address;
 

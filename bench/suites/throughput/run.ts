@@ -2,21 +2,21 @@
  * One throughput run. The nodes' CPU time comes from their status at both ends of the window. A busy node responds late, so each
  * node's use is divided by the time between its own two responses.
  */
-import type { Address } from '../../../src/ports/network.js';
-import { usageError } from '../../harness/options.js';
-import type { CpuTime, Shell } from '../../harness/shell.js';
-import type { DriverOptions } from '../../load/driver.js';
-import type { Measurement } from '../../load/measurement.js';
-import { Payload } from '../../load/payload.js';
-import { RateSchedule } from '../../load/rate-schedule.js';
-import { measureWindow } from '../../load/turn.js';
-import { warmUntilSteady, watchWindow } from '../../load/warm-up.js';
-import { INCREMENT, INCREMENT_WITH_ID, Workload } from '../../load/workload.js';
-import { connectionSettings } from '../../protocols/connection.js';
-import { ControlConnection } from '../../protocols/control-connection.js';
-import type { NativeConnection } from '../../protocols/native-connection.js';
-import { openConnections } from '../../protocols/native-connection.js';
-import { fetchRing, fetchUsage, type NodeUsage, type RingMember } from '../../servers/node-info.js';
+import type { Address } from '../../../src/ports/network.ts';
+import { usageError } from '../../harness/options.ts';
+import type { CpuTime, Shell } from '../../harness/shell.ts';
+import type { DriverOptions } from '../../load/driver.ts';
+import type { Measurement } from '../../load/measurement.ts';
+import { Payload } from '../../load/payload.ts';
+import { RateSchedule } from '../../load/rate-schedule.ts';
+import { measureWindow } from '../../load/turn.ts';
+import { warmUntilSteady, watchWindow } from '../../load/warm-up.ts';
+import { INCREMENT, INCREMENT_WITH_ID, Workload } from '../../load/workload.ts';
+import { connectionSettings } from '../../protocols/connection.ts';
+import { ControlConnection } from '../../protocols/control-connection.ts';
+import type { NativeConnection } from '../../protocols/native-connection.ts';
+import { openConnections } from '../../protocols/native-connection.ts';
+import { fetchRing, fetchUsage, type NodeUsage, type RingMember } from '../../servers/node-info.ts';
 import {
   type ClusterInfo,
   type CpuPerOperation,
@@ -24,8 +24,8 @@ import {
   type RunResult,
   type RunSettings,
   runName,
-} from './result.js';
-import { fetchRouter } from './routing.js';
+} from './result.ts';
+import { fetchRouter } from './routing.ts';
 
 const MS_PER_S = 1000;
 const US_PER_MS = 1000;

@@ -1,23 +1,23 @@
 /** `npm run bench` without a subcommand. Its help lists the subcommands, and its result has settings per run. */
 import { readFile } from 'node:fs/promises';
-import type { Address } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import type { Shell } from '../../harness/shell.js';
-import type { Command, CommandOutput } from '../../harness/suite.js';
-import { RESULT_FORMAT } from '../../harness/suite.js';
-import { loadKeys } from '../../load/preload.js';
-import { needsKeys } from '../../load/workload.js';
-import type { Fsync } from '../../servers/cluster.js';
-import { trialTls } from '../../servers/trial-tls.js';
-import { withAccess } from './access.js';
-import { formatComparison, parseResult } from './compare.js';
-import type { ThroughputOptions } from './options.js';
-import { mainHelp, matrixEverysecRun, parseThroughputOptions } from './options.js';
-import { formatResult } from './report.js';
-import type { BenchResult, RunResult, RunSettings } from './result.js';
-import { runName } from './result.js';
-import type { Target } from './run.js';
-import { runLoad } from './run.js';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import type { Shell } from '../../harness/shell.ts';
+import type { Command, CommandOutput } from '../../harness/suite.ts';
+import { RESULT_FORMAT } from '../../harness/suite.ts';
+import { loadKeys } from '../../load/preload.ts';
+import { needsKeys } from '../../load/workload.ts';
+import type { Fsync } from '../../servers/cluster.ts';
+import { trialTls } from '../../servers/trial-tls.ts';
+import { withAccess } from './access.ts';
+import { formatComparison, parseResult } from './compare.ts';
+import type { ThroughputOptions } from './options.ts';
+import { mainHelp, matrixEverysecRun, parseThroughputOptions } from './options.ts';
+import { formatResult } from './report.ts';
+import type { BenchResult, RunResult, RunSettings } from './result.ts';
+import { runName } from './result.ts';
+import type { Target } from './run.ts';
+import { runLoad } from './run.ts';
 
 export async function measureThroughput(
   args: readonly string[],

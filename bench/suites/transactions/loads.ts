@@ -1,6 +1,6 @@
 /** Loads of scripts and transactions, which assert that their results are correct. */
 import assert from 'node:assert/strict';
-import { execute, type Redis } from '../../protocols/ioredis.js';
+import { execute, type Redis } from '../../protocols/ioredis.ts';
 
 /** Prepares one run on keys that start with `prefix`. */
 export type Load = (connections: readonly Redis[], prefix: string) => Promise<LoadRun>;

@@ -1,13 +1,13 @@
 /** The rows that run a closed loop, and their measurement. */
-import type { Address } from '../../../src/ports/network.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { errorCount, growthPer } from '../../harness/statistics.js';
-import { type OutcomeSummary, Outcomes } from '../../load/outcomes.js';
-import { type WarmUp, warmUntilSteady } from '../../load/warm-up.js';
-import { connectIoredis } from '../../protocols/ioredis.js';
-import { preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import { hotScript, jobs, type Load, type LoadRun, newPairs, samePair, sum } from './loads.js';
+import type { Address } from '../../../src/ports/network.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { errorCount, growthPer } from '../../harness/statistics.ts';
+import { type OutcomeSummary, Outcomes } from '../../load/outcomes.ts';
+import { type WarmUp, warmUntilSteady } from '../../load/warm-up.ts';
+import { connectIoredis } from '../../protocols/ioredis.ts';
+import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { hotScript, jobs, type Load, type LoadRun, newPairs, samePair, sum } from './loads.ts';
 
 /** Longer than a node's own limit for a transaction. */
 const TIMEOUT_MS = 60_000;

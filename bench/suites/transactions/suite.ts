@@ -1,23 +1,23 @@
 /** `npm run bench -- transactions` */
-import type { Host } from '../../harness/host.js';
-import { decimal, helpLine, integer, type Values } from '../../harness/options.js';
-import { DATA, KVD, keyCount, LATENCY, maxWarmup, selection } from '../../harness/shared-options.js';
-import { errorCount } from '../../harness/statistics.js';
-import { defineSuite } from '../../harness/suite.js';
-import { type Column, duration, grouped, shown, table } from '../../harness/table.js';
-import { errorLines } from '../../load/outcomes.js';
-import { warmUpLines } from '../../load/warm-up.js';
-import { WORKLOADS } from '../../load/workload.js';
-import { DelayedLinks } from '../../servers/delayed-links.js';
-import { ETCD } from '../../servers/etcd-group.js';
-import { REDIS, startRedis } from '../../servers/redis-group.js';
-import { programVersion } from '../../servers/server-process.js';
-import { runContest } from '../compare/contest.js';
-import { startContestants } from '../compare/etcd.js';
-import { TRANSACTION_LOADS } from '../compare/loads.js';
-import { formatLoad } from '../compare/report.js';
-import { isComplete, type Load } from '../compare/result.js';
-import { DELAYED_ROWS, measureRow, type Row, type RowResult, SCRIPT_ROWS } from './rows.js';
+import type { Host } from '../../harness/host.ts';
+import { decimal, helpLine, integer, type Values } from '../../harness/options.ts';
+import { DATA, KVD, keyCount, LATENCY, maxWarmup, selection } from '../../harness/shared-options.ts';
+import { errorCount } from '../../harness/statistics.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { type Column, duration, grouped, shown, table } from '../../harness/table.ts';
+import { errorLines } from '../../load/outcomes.ts';
+import { warmUpLines } from '../../load/warm-up.ts';
+import { WORKLOADS } from '../../load/workload.ts';
+import { DelayedLinks } from '../../servers/delayed-links.ts';
+import { ETCD } from '../../servers/etcd-group.ts';
+import { REDIS, startRedis } from '../../servers/redis-group.ts';
+import { programVersion } from '../../servers/server-process.ts';
+import { runContest } from '../compare/contest.ts';
+import { startContestants } from '../compare/etcd.ts';
+import { TRANSACTION_LOADS } from '../compare/loads.ts';
+import { formatLoad } from '../compare/report.ts';
+import { isComplete, type Load } from '../compare/result.ts';
+import { DELAYED_ROWS, measureRow, type Row, type RowResult, SCRIPT_ROWS } from './rows.ts';
 
 const ROWS = [
   ...TRANSACTION_LOADS.map(({ workload }) => ({

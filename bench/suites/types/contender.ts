@@ -1,11 +1,11 @@
 /** One store under the load of `types`. Each key has one command in flight at a time, through a random server. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { Address } from '../../../src/ports/network.js';
-import type { Host } from '../../harness/host.js';
-import { BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.js';
-import { openEach } from '../../protocols/connection.js';
-import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.js';
-import type { Data, Row } from './workloads.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { Address } from '../../../src/ports/network.ts';
+import type { Host } from '../../harness/host.ts';
+import { BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.ts';
+import { openEach } from '../../protocols/connection.ts';
+import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import type { Data, Row } from './workloads.ts';
 
 const WORKERS = 12;
 const WAIT: CommandArgs = ['WAIT', '1', '2000'];

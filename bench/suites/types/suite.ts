@@ -1,14 +1,14 @@
 /** `npm run bench -- types`: what the common commands of each type cost, at each size, beside Redis or another build. */
-import { pause } from '../../../src/ports/pause.js';
-import type { Host } from '../../harness/host.js';
-import { decimal, toggle, type Values } from '../../harness/options.js';
-import { DATA, KVD, selection } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import { textTable } from '../../harness/table.js';
-import { REDIS, startRedis } from '../../servers/redis-group.js';
-import { rounded } from '../scale/figure.js';
-import { Contender, type Servers, type Usage } from './contender.js';
-import { type Data, isStringRow, ROWS, type Row } from './workloads.js';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Host } from '../../harness/host.ts';
+import { decimal, toggle, type Values } from '../../harness/options.ts';
+import { DATA, KVD, selection } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import { textTable } from '../../harness/table.ts';
+import { REDIS, startRedis } from '../../servers/redis-group.ts';
+import { rounded } from '../scale/figure.ts';
+import { Contender, type Servers, type Usage } from './contender.ts';
+import { type Data, isStringRow, ROWS, type Row } from './workloads.ts';
 
 const ROUNDS = 3;
 /** In measured times: how long each row runs first, so that its code is compiled. */

@@ -1,5 +1,5 @@
 /** The cells of `types`: a command on many keys of one type and size. No write changes a key's size for good, except APPEND. */
-import type { CommandArgs } from '../../protocols/batch-connection.js';
+import type { CommandArgs } from '../../protocols/batch-connection.ts';
 
 const ELEMENT_BYTES = 100;
 const FILL_ELEMENTS = 500;

@@ -1,8 +1,8 @@
 /** One scenario of the watch benchmark: opens the watches, writes at a fixed rate, and times every event. */
-import type { KvClient, Watch } from '../../../src/client/index.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import { pause } from '../../../src/ports/pause.js';
-import { LatencyHistogram, type LatencySummary } from '../../load/histogram.js';
+import type { KvClient, Watch } from '../../../src/client/index.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { LatencyHistogram, type LatencySummary } from '../../load/histogram.ts';
 
 const POLL_MS = 10;
 /** How long the watchers may take to start, and to catch up after the last write. */

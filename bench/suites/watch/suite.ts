@@ -1,13 +1,13 @@
 /** `npm run bench -- watch` */
-import type { KvClient } from '../../../src/client/index.js';
-import { decimal, integer } from '../../harness/options.js';
-import { DATA, FSYNC, nodeCount, VALUE_SIZE } from '../../harness/shared-options.js';
-import { defineSuite } from '../../harness/suite.js';
-import type { Column } from '../../harness/table.js';
-import { duration, grouped, table } from '../../harness/table.js';
-import { openLibrary } from '../../protocols/library.js';
-import type { ScenarioResult } from './scenario.js';
-import { runScenario } from './scenario.js';
+import type { KvClient } from '../../../src/client/index.ts';
+import { decimal, integer } from '../../harness/options.ts';
+import { DATA, FSYNC, nodeCount, VALUE_SIZE } from '../../harness/shared-options.ts';
+import { defineSuite } from '../../harness/suite.ts';
+import type { Column } from '../../harness/table.ts';
+import { duration, grouped, table } from '../../harness/table.ts';
+import { openLibrary } from '../../protocols/library.ts';
+import type { ScenarioResult } from './scenario.ts';
+import { runScenario } from './scenario.ts';
 
 const COLUMNS: readonly Column<ScenarioResult>[] = [
   ['watchers', (row) => grouped(row.watchers)],

@@ -1,15 +1,15 @@
 /** The background work that an overview shows: rebalancing, recovery, repairs and hints, in the words of `kvcli`. */
-import { formatDuration } from '../../../src/base/duration.js';
-import type { Overview, OverviewMember } from '../../../src/base/overview.js';
-import { formatBytes, plural } from '../../../src/base/quantity.js';
+import { formatDuration } from '../../../src/base/duration.ts';
+import type { Overview, OverviewMember } from '../../../src/base/overview.ts';
+import { formatBytes, plural } from '../../../src/base/quantity.ts';
 import {
   movesLine,
   progressLine,
   recoveryLine,
   repairLine,
   slotsToCopy,
-} from '../../../src/monitoring/progress-text.js';
-import type { Pace } from './pace.js';
+} from '../../../src/monitoring/progress-text.ts';
+import type { Pace } from './pace.ts';
 
 export interface Activity {
   /** Unique. */

@@ -1,13 +1,13 @@
 /** The progress of the cluster's background work. */
 import './activity.css';
 import { useMemo, useState } from 'preact/hooks';
-import type { Overview } from '../../../src/base/overview.js';
-import { Badge } from '../ui/badge.js';
-import { Card } from '../ui/card.js';
-import { Progress } from '../ui/progress.js';
-import { Notice } from '../ui/states.js';
-import { activitiesOf } from './activities.js';
-import { Pace } from './pace.js';
+import type { Overview } from '../../../src/base/overview.ts';
+import { Badge } from '../ui/badge.tsx';
+import { Card } from '../ui/card.tsx';
+import { Progress } from '../ui/progress.tsx';
+import { Notice } from '../ui/states.tsx';
+import { activitiesOf } from './activities.ts';
+import { Pace } from './pace.ts';
 
 export function ActivityCard({ overview }: { overview: Overview }) {
   const [pace] = useState(() => new Pace());

@@ -1,6 +1,6 @@
 /** Requests to the HTTP API of the node that served the page. Paths are relative, so the console works under a proxy's path. */
-import { Store } from '../store.js';
-import { type ApiError, responseError, unreachableError } from './api-error.js';
+import { Store } from '../store.ts';
+import { type ApiError, responseError, unreachableError } from './api-error.ts';
 
 export interface RequestOptions {
   readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE';

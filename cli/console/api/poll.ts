@@ -1,5 +1,5 @@
 /** Repeats a task while the tab is visible. */
-import { Store } from '../store.js';
+import { Store } from '../store.ts';
 
 export const isTabVisible = new Store(!document.hidden);
 document.addEventListener('visibilitychange', () => isTabVisible.set(!document.hidden));

@@ -1,6 +1,6 @@
 /** Redis commands over the HTTP API. Arguments and replies travel in base64, so they can have any bytes. */
-import { redisError } from './api-error.js';
-import { type RequestOptions, requestJson, requestJsonUpTo } from './client.js';
+import { redisError } from './api-error.ts';
+import { type RequestOptions, requestJson, requestJsonUpTo } from './client.ts';
 
 export type Command = readonly (string | number | Uint8Array)[];
 

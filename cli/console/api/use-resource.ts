@@ -1,6 +1,6 @@
 /** Loads data for a component, once or repeatedly. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { poll } from './poll.js';
+import { poll } from './poll.ts';
 
 export interface Resource<T> {
   /** The last result for the current inputs. It stays when a later load fails. */

@@ -1,5 +1,5 @@
 /** Rates and latencies as text. */
-import { formatCount } from '../../../src/base/quantity.js';
+import { formatCount } from '../../../src/base/quantity.ts';
 
 /** Stands for a value that is not known. */
 export const NO_VALUE = '–';

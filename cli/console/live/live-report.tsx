@@ -2,15 +2,15 @@
 import './live-report.css';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { MissingMember } from '../../../src/base/load-report.js';
-import { missingTexts } from '../../text/attribution.js';
-import { requestJson } from '../api/client.js';
-import { type Resource, useResource } from '../api/use-resource.js';
-import type { Ability } from '../session/abilities.js';
-import { useDenial } from '../session/session.js';
-import { Button } from '../ui/button.js';
-import { Card } from '../ui/card.js';
-import { ErrorNotice, ErrorState, Loading, Notice, NotPermitted } from '../ui/states.js';
+import type { MissingMember } from '../../../src/base/load-report.ts';
+import { missingTexts } from '../../text/attribution.ts';
+import { requestJson } from '../api/client.ts';
+import { type Resource, useResource } from '../api/use-resource.ts';
+import type { Ability } from '../session/abilities.ts';
+import { useDenial } from '../session/session.ts';
+import { Button } from '../ui/button.tsx';
+import { Card } from '../ui/card.tsx';
+import { ErrorNotice, ErrorState, Loading, Notice, NotPermitted } from '../ui/states.tsx';
 
 const EVERY_MS = 2000;
 

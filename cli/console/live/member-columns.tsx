@@ -1,11 +1,11 @@
 /** The columns of the member tables in the views Overview and Members. Unknown values sort below all others. */
-import type { OverviewMember, SpaceState } from '../../../src/base/overview.js';
-import { formatCountOf } from '../../../src/base/quantity.js';
-import { describeMember, type MemberCondition } from '../../../src/monitoring/member-words.js';
-import { escapeText, formatBytes, formatCount, formatDuration, formatShare } from '../format.js';
-import { Badge } from '../ui/badge.js';
-import type { Column } from '../ui/table.js';
-import { formatLatency, formatRate, NO_VALUE } from './figures.js';
+import type { OverviewMember, SpaceState } from '../../../src/base/overview.ts';
+import { formatCountOf } from '../../../src/base/quantity.ts';
+import { describeMember, type MemberCondition } from '../../../src/monitoring/member-words.ts';
+import { escapeText, formatBytes, formatCount, formatDuration, formatShare } from '../format.ts';
+import { Badge } from '../ui/badge.tsx';
+import type { Column } from '../ui/table.tsx';
+import { formatLatency, formatRate, NO_VALUE } from './figures.ts';
 
 type MemberColumn = Column<OverviewMember>;
 

@@ -1,11 +1,11 @@
 /** The live overview. All components share one stream, which is open only while one of them is shown in a visible tab. */
 import { useEffect } from 'preact/hooks';
-import type { Overview } from '../../../src/base/overview.js';
-import { ApiError, hasCode, unreachableError } from '../api/api-error.js';
-import { authorization, request } from '../api/client.js';
-import { isTabVisible, poll } from '../api/poll.js';
-import { Store, useStore } from '../store.js';
-import { EventParser } from './event-parser.js';
+import type { Overview } from '../../../src/base/overview.ts';
+import { ApiError, hasCode, unreachableError } from '../api/api-error.ts';
+import { authorization, request } from '../api/client.ts';
+import { isTabVisible, poll } from '../api/poll.ts';
+import { Store, useStore } from '../store.ts';
+import { EventParser } from './event-parser.ts';
 
 const RECONNECT_MS = 1000;
 /** A frozen or cut-off node leaves the stream open. */

@@ -1,8 +1,8 @@
 /** Renders a view from the live overview, or the state that stands in for it. */
 import type { ComponentChildren } from 'preact';
-import type { Overview } from '../../../src/base/overview.js';
-import { ErrorState, Loading } from '../ui/states.js';
-import { useOverview } from './use-overview.js';
+import type { Overview } from '../../../src/base/overview.ts';
+import { ErrorState, Loading } from '../ui/states.tsx';
+import { useOverview } from './use-overview.ts';
 
 export function WithOverview({ children }: { children: (overview: Overview) => ComponentChildren }) {
   const { overview, error } = useOverview();

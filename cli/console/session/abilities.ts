@@ -1,5 +1,5 @@
 /** What a user may do in the console, and the reason if not. The node enforces the permissions; this only explains them. */
-import type { Identity } from '../../../src/base/identity.js';
+import type { Identity } from '../../../src/base/identity.ts';
 
 const ABILITIES = {
   status: { permission: 'quoral|status', action: 'see the state of the cluster' },

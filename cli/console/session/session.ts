@@ -2,14 +2,14 @@
  * Who is signed in, and whether the serving node responds. One small request every few seconds tells both, so a revoked
  * login, a changed permission and a dead node show on every view.
  */
-import type { Identity } from '../../../src/base/identity.js';
-import { ApiError, unreachableError } from '../api/api-error.js';
-import { authorization, lastFailure, requestJson } from '../api/client.js';
-import { poll } from '../api/poll.js';
-import { readSetting, writeSetting } from '../storage.js';
-import { Store, useStore } from '../store.js';
-import { clearAnnouncements } from '../ui/announce.js';
-import { type Ability, denialOf } from './abilities.js';
+import type { Identity } from '../../../src/base/identity.ts';
+import { ApiError, unreachableError } from '../api/api-error.ts';
+import { authorization, lastFailure, requestJson } from '../api/client.ts';
+import { poll } from '../api/poll.ts';
+import { readSetting, writeSetting } from '../storage.ts';
+import { Store, useStore } from '../store.ts';
+import { clearAnnouncements } from '../ui/announce.tsx';
+import { type Ability, denialOf } from './abilities.ts';
 
 const CHECK_EVERY_MS = 2000;
 /** A frozen or cut-off node leaves the request open. */

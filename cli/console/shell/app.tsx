@@ -1,15 +1,15 @@
 /** The root component: the console for a signed-in user, and otherwise what leads there. */
 import './shell.css';
 import type { ComponentChildren } from 'preact';
-import { authorization } from '../api/client.js';
-import { outage, session, signOut } from '../session/session.js';
-import { useStore } from '../store.js';
-import { Announcements } from '../ui/announce.js';
-import { Button } from '../ui/button.js';
-import { ErrorState, Loading } from '../ui/states.js';
-import { Brand } from './brand.js';
-import { Frame } from './frame.js';
-import { SignIn } from './sign-in.js';
+import { authorization } from '../api/client.ts';
+import { outage, session, signOut } from '../session/session.ts';
+import { useStore } from '../store.ts';
+import { Announcements } from '../ui/announce.tsx';
+import { Button } from '../ui/button.tsx';
+import { ErrorState, Loading } from '../ui/states.tsx';
+import { Brand } from './brand.tsx';
+import { Frame } from './frame.tsx';
+import { SignIn } from './sign-in.tsx';
 
 export function App() {
   const current = useStore(session);

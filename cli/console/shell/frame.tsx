@@ -1,18 +1,18 @@
 /** The frame around every view: navigation, the user, the serving node and its state. */
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
-import type { Identity } from '../../../src/base/identity.js';
-import { authorization } from '../api/client.js';
-import { hrefOf, useRoute } from '../route.js';
-import { denialOf } from '../session/abilities.js';
-import { outage, signOut } from '../session/session.js';
-import { useStore } from '../store.js';
-import { Badge } from '../ui/badge.js';
-import { Button } from '../ui/button.js';
-import { Empty, ErrorState, NotPermitted } from '../ui/states.js';
-import { Brand } from './brand.js';
-import { OutageNotice } from './outage-notice.js';
-import { ThemeSwitch } from './theme-switch.js';
-import { VIEWS, type View } from './views.js';
+import type { Identity } from '../../../src/base/identity.ts';
+import { authorization } from '../api/client.ts';
+import { hrefOf, useRoute } from '../route.ts';
+import { denialOf } from '../session/abilities.ts';
+import { outage, signOut } from '../session/session.ts';
+import { useStore } from '../store.ts';
+import { Badge } from '../ui/badge.tsx';
+import { Button } from '../ui/button.tsx';
+import { Empty, ErrorState, NotPermitted } from '../ui/states.tsx';
+import { Brand } from './brand.tsx';
+import { OutageNotice } from './outage-notice.tsx';
+import { ThemeSwitch } from './theme-switch.tsx';
+import { VIEWS, type View } from './views.ts';
 
 export function Frame({ identity }: { identity: Identity }) {
   const route = useRoute();

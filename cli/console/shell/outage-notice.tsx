@@ -1,14 +1,14 @@
 /** Says that the serving node is down, and links to the consoles of the other members. */
 import { useEffect, useRef } from 'preact/hooks';
-import { type ApiError, sentenceOf } from '../api/api-error.js';
-import { requestJson } from '../api/client.js';
-import { useResource } from '../api/use-resource.js';
-import { consoleUrl } from '../console-url.js';
-import { useRoute } from '../route.js';
-import { outage, useDenial, useIdentity } from '../session/session.js';
-import { useStore } from '../store.js';
-import { announce } from '../ui/announce.js';
-import { Notice } from '../ui/states.js';
+import { type ApiError, sentenceOf } from '../api/api-error.ts';
+import { requestJson } from '../api/client.ts';
+import { useResource } from '../api/use-resource.ts';
+import { consoleUrl } from '../console-url.ts';
+import { useRoute } from '../route.ts';
+import { outage, useDenial, useIdentity } from '../session/session.ts';
+import { useStore } from '../store.ts';
+import { announce } from '../ui/announce.tsx';
+import { Notice } from '../ui/states.tsx';
 
 const REFRESH_MS = 15_000;
 const LINKS_MAX = 8;

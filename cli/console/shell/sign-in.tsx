@@ -1,11 +1,11 @@
 /** The sign-in form. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { hasCode } from '../api/api-error.js';
-import { signIn } from '../session/session.js';
-import { announce } from '../ui/announce.js';
-import { Button } from '../ui/button.js';
-import { TextField } from '../ui/field.js';
-import { ErrorNotice, Notice } from '../ui/states.js';
+import { hasCode } from '../api/api-error.ts';
+import { signIn } from '../session/session.ts';
+import { announce } from '../ui/announce.tsx';
+import { Button } from '../ui/button.tsx';
+import { TextField } from '../ui/field.tsx';
+import { ErrorNotice, Notice } from '../ui/states.tsx';
 
 const REFUSED = 'The user name or the password is wrong, or the user is disabled.';
 

@@ -1,6 +1,6 @@
 /** The control that selects the theme. */
-import { useStore } from '../store.js';
-import { THEME_CHOICES, type ThemeChoice, themeChoice } from './theme.js';
+import { useStore } from '../store.ts';
+import { THEME_CHOICES, type ThemeChoice, themeChoice } from './theme.ts';
 
 const LABELS: Readonly<Record<ThemeChoice, string>> = {
   system: 'System',

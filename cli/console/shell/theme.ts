@@ -1,6 +1,6 @@
 /** Light or dark: the system's setting, unless the user has chosen one. */
-import { readSetting, writeSetting } from '../storage.js';
-import { Store, useStore } from '../store.js';
+import { readSetting, writeSetting } from '../storage.ts';
+import { Store, useStore } from '../store.ts';
 
 export const THEME_CHOICES = ['system', 'light', 'dark'] as const;
 export type ThemeChoice = (typeof THEME_CHOICES)[number];

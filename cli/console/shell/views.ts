@@ -1,15 +1,15 @@
 /** The views, in the order of the navigation. */
 import type { ComponentType } from 'preact';
-import type { ViewName } from '../route.js';
-import type { Ability } from '../session/abilities.js';
-import { EventsView } from '../views/events/events-view.js';
-import { KeysView } from '../views/keys/keys-view.js';
-import { LoadView } from '../views/load/load-view.js';
-import { MembersView } from '../views/members/members-view.js';
-import { OperationsView } from '../views/operations/operations-view.js';
-import { OverviewView } from '../views/overview/overview-view.js';
-import { RingView } from '../views/ring/ring-view.js';
-import { SpaceView } from '../views/space/space-view.js';
+import type { ViewName } from '../route.ts';
+import type { Ability } from '../session/abilities.ts';
+import { EventsView } from '../views/events/events-view.tsx';
+import { KeysView } from '../views/keys/keys-view.tsx';
+import { LoadView } from '../views/load/load-view.tsx';
+import { MembersView } from '../views/members/members-view.tsx';
+import { OperationsView } from '../views/operations/operations-view.tsx';
+import { OverviewView } from '../views/overview/overview-view.tsx';
+import { RingView } from '../views/ring/ring-view.tsx';
+import { SpaceView } from '../views/space/space-view.tsx';
 
 export interface View {
   readonly name: ViewName;

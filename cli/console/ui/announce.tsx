@@ -1,5 +1,5 @@
 /** Tells screen readers about state changes. */
-import { Store, useStore } from '../store.js';
+import { Store, useStore } from '../store.ts';
 
 const KEPT_MAX = 5;
 

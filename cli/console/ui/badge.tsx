@@ -1,7 +1,7 @@
 /** A short state label. Each tone but `neutral` has an icon, so that colour is never the only signal. */
 import './badge.css';
 import type { ComponentChildren } from 'preact';
-import { Icon, type Tone } from './icon.js';
+import { Icon, type Tone } from './icon.tsx';
 
 export function Badge({ tone = 'neutral', children }: { tone?: Tone; children: ComponentChildren }) {
   return (

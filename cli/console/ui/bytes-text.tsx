@@ -1,6 +1,6 @@
 /** A key or a name on one line. Unsafe characters and invalid UTF-8 are escaped, and its direction cannot affect the text around it. */
 import './bytes-text.css';
-import { escapeBytes, escapeText } from '../format.js';
+import { escapeBytes, escapeText } from '../format.ts';
 
 interface BytesTextProps {
   readonly value: Uint8Array | string;

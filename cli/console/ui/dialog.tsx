@@ -2,8 +2,8 @@
 import './dialog.css';
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { Button } from './button.js';
-import { ErrorNotice } from './states.js';
+import { Button } from './button.tsx';
+import { ErrorNotice } from './states.tsx';
 
 interface DialogProps {
   readonly title: ComponentChildren;

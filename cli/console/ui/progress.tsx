@@ -1,6 +1,6 @@
 /** A progress bar. */
 import './progress.css';
-import type { Tone } from './icon.js';
+import type { Tone } from './icon.tsx';
 
 interface ProgressProps {
   /** The bar's name for screen readers. */

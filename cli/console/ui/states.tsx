@@ -1,9 +1,9 @@
 /** What a view shows in place of data, and notices that it shows beside data. */
 import './states.css';
 import type { ComponentChildren } from 'preact';
-import { ApiError, hasCode, sentenceOf } from '../api/api-error.js';
-import { Button } from './button.js';
-import { Icon, type IconName, type Tone } from './icon.js';
+import { ApiError, hasCode, sentenceOf } from '../api/api-error.ts';
+import { Button } from './button.tsx';
+import { Icon, type IconName, type Tone } from './icon.tsx';
 
 export function Empty({ title, children }: { title: string; children?: ComponentChildren }) {
   return <State title={title}>{children}</State>;

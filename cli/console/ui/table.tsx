@@ -2,7 +2,7 @@
 import './table.css';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { Icon } from './icon.js';
+import { Icon } from './icon.tsx';
 
 export interface Column<Row> {
   /** Unique in the table. */

@@ -1,7 +1,7 @@
 /** Identifies the endpoint that opened a connection, from its first bytes. */
-import { decodeBody } from '../../../src/wire/body.js';
-import { HEADER_BYTES, LENGTH_BYTES, TYPE_OFFSET } from '../../../src/wire/frame.js';
-import { HELLO } from '../../../src/wire/message-type.js';
+import { decodeBody } from '../../../src/wire/body.ts';
+import { HEADER_BYTES, LENGTH_BYTES, TYPE_OFFSET } from '../../../src/wire/frame.ts';
+import { HELLO } from '../../../src/wire/message-type.ts';
 
 /**
  * Returns a server's name or one of the client names below; undefined while more bytes are needed. An etcd member, for example,

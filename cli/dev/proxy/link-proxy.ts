@@ -6,8 +6,8 @@
  */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import { DelayedStream } from './delayed-stream.js';
-import { type DiallerOf, isClient, quoralDialler } from './dialler.js';
+import { DelayedStream } from './delayed-stream.ts';
+import { type DiallerOf, isClient, quoralDialler } from './dialler.ts';
 
 /** The one-way delay in milliseconds. It is called for each chunk, so it may vary. */
 export type LinkDelay = (from: string, to: string, chunk?: Buffer) => number;

@@ -1,13 +1,13 @@
-import type { Session } from '../../session.js';
-import { UsageError } from '../../usage-error.js';
-import { Cluster } from './cluster.js';
-import { checkCommands } from './commands.js';
-import type { Compatibility, Finding } from './compatibility.js';
-import { checkFunctions, checkModules } from './extensions.js';
-import { checkDurability, checkEviction, checkNotifications } from './settings.js';
-import { type Ask, Source } from './source.js';
-import { checkClusterMode, checkDatabases, checkSentinel } from './topology.js';
-import { checkUsers } from './users.js';
+import type { Session } from '../../session.ts';
+import { UsageError } from '../../usage-error.ts';
+import { Cluster } from './cluster.ts';
+import { checkCommands } from './commands.ts';
+import type { Compatibility, Finding } from './compatibility.ts';
+import { checkFunctions, checkModules } from './extensions.ts';
+import { checkDurability, checkEviction, checkNotifications } from './settings.ts';
+import { type Ask, Source } from './source.ts';
+import { checkClusterMode, checkDatabases, checkSentinel } from './topology.ts';
+import { checkUsers } from './users.ts';
 
 const CHECKS: readonly ((source: Source, cluster: Cluster) => Promise<Finding[]>)[] = [
   checkCommands,

@@ -2,14 +2,14 @@
  * Reads the cluster's settings, to tell which remedies have been applied. It connects only when a check first needs one. A setting
  * that cannot be read is undefined, and the check then assumes the default.
  */
-import { KvError } from '../../../src/base/errors.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import type { RedisConnection } from '../../redis/connection.js';
-import { openSessionRedis } from '../../redis/open.js';
-import type { Session } from '../../session.js';
-import { UsageError } from '../../usage-error.js';
-import type { Unchecked } from './compatibility.js';
-import { fieldIn, refusalIn, textIn } from './replies.js';
+import { KvError } from '../../../src/base/errors.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import type { RedisConnection } from '../../redis/connection.ts';
+import { openSessionRedis } from '../../redis/open.ts';
+import type { Session } from '../../session.ts';
+import { UsageError } from '../../usage-error.ts';
+import type { Unchecked } from './compatibility.ts';
+import { fieldIn, refusalIn, textIn } from './replies.ts';
 
 const TIMEOUT_MS = 5000;
 

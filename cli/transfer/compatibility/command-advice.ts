@@ -1,4 +1,4 @@
-import type { Topic } from './compatibility.js';
+import type { Topic } from './compatibility.ts';
 
 /** The commands that share an advice are reported together. */
 export interface Advice {

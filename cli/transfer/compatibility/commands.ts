@@ -1,13 +1,13 @@
 /** Compares the commands that the source has run, according to INFO commandstats, with those of Quoral. */
-import { formatDuration } from '../../../src/base/duration.js';
-import { plural } from '../../../src/base/quantity.js';
-import type { Cluster } from './cluster.js';
-import { type Advice, adviceOn, MSET, spelling } from './command-advice.js';
-import { COMMAND_NAMES } from './command-names.js';
-import type { Difference, Finding, Unchecked } from './compatibility.js';
-import { showList, showName } from './names.js';
-import { textIn } from './replies.js';
-import { Refusal, type Source } from './source.js';
+import { formatDuration } from '../../../src/base/duration.ts';
+import { plural } from '../../../src/base/quantity.ts';
+import type { Cluster } from './cluster.ts';
+import { type Advice, adviceOn, MSET, spelling } from './command-advice.ts';
+import { COMMAND_NAMES } from './command-names.ts';
+import type { Difference, Finding, Unchecked } from './compatibility.ts';
+import { showList, showName } from './names.ts';
+import { textIn } from './replies.ts';
+import { Refusal, type Source } from './source.ts';
 
 interface Use {
   /** In lower case, and safe on a terminal. */

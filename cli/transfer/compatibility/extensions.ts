@@ -1,11 +1,11 @@
 /** Checks the code that has been loaded into the source: modules and function libraries. */
-import { plural } from '../../../src/base/quantity.js';
-import type { Cluster } from './cluster.js';
-import { KEEP_REDIS } from './command-advice.js';
-import type { Finding } from './compatibility.js';
-import { showList, showName } from './names.js';
-import { textsIn } from './replies.js';
-import { Refusal, type Source } from './source.js';
+import { plural } from '../../../src/base/quantity.ts';
+import type { Cluster } from './cluster.ts';
+import { KEEP_REDIS } from './command-advice.ts';
+import type { Finding } from './compatibility.ts';
+import { showList, showName } from './names.ts';
+import { textsIn } from './replies.ts';
+import { Refusal, type Source } from './source.ts';
 
 /** Redis 8, Redis Stack and Valkey load these unasked, so only the use of their commands says anything. */
 const BUNDLED = /^(lua|vectorset|search|searchlight|rejson|json|bf|timeseries|rediscompat|redisgears_2)$/i;

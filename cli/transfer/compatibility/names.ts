@@ -1,7 +1,7 @@
 /** Shows names that a server has supplied. */
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { formatCount } from '../../../src/base/quantity.js';
-import { escapeBytes } from '../../text/byte-encoding.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { formatCount } from '../../../src/base/quantity.ts';
+import { escapeBytes } from '../../text/byte-encoding.ts';
 
 const NAME_BYTES_MAX = 64;
 const LISTED_MAX = 10;

@@ -1,6 +1,6 @@
 /** Reads replies without ever throwing: a proxy may answer in any shape, and a check must not fail the dry run. */
-import { latin1 } from '../../../src/base/bytes.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
 
 /** In Latin-1. Undefined for an error or another type. */
 export function textIn(reply: Reply | undefined): string | undefined {

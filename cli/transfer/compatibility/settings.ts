@@ -1,17 +1,17 @@
 /** Compares the settings that applications rely on: eviction, keyspace notifications and fsync. */
-import { DATABASE_COUNT } from '../../../src/base/databases.js';
-import { plural } from '../../../src/base/quantity.js';
+import { DATABASE_COUNT } from '../../../src/base/databases.ts';
+import { plural } from '../../../src/base/quantity.ts';
 import {
   canonicalFlags,
   flagsProblem,
   NOTIFY_SETTING,
   parseFlags,
-} from '../../../src/service/events/flags.js';
-import { shellWord } from '../../text/shell-word.js';
-import type { Cluster } from './cluster.js';
-import type { Difference, Finding } from './compatibility.js';
-import { showName } from './names.js';
-import { Refusal, type Source } from './source.js';
+} from '../../../src/service/events/flags.ts';
+import { shellWord } from '../../text/shell-word.ts';
+import type { Cluster } from './cluster.ts';
+import type { Difference, Finding } from './compatibility.ts';
+import { showName } from './names.ts';
+import { Refusal, type Source } from './source.ts';
 
 export async function checkEviction(source: Source, cluster: Cluster): Promise<Finding[]> {
   // Without a limit, no policy ever applies.

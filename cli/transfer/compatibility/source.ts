@@ -2,9 +2,9 @@
  * Reads facts about the source. INFO and HELLO come first, because managed services deny the administrative commands, and each
  * denial counts in the source's ACL log. Requests are not pipelined, because replies count against `maxmemory`.
  */
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import type { Command } from '../redis/pipeline.js';
-import { fieldIn, refusalIn, textIn } from './replies.js';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import type { Command } from '../redis/pipeline.ts';
+import { fieldIn, refusalIn, textIn } from './replies.ts';
 
 /** Sends commands to the source. A reply may be an error. */
 export type Ask = (commands: readonly Command[]) => Promise<Reply[]>;

@@ -1,10 +1,10 @@
 /** Checks how clients find their keys on the source: by database number, in cluster mode, or through Sentinel. */
-import { DATABASE_COUNT } from '../../../src/base/databases.js';
-import type { Cluster } from './cluster.js';
-import type { Finding } from './compatibility.js';
-import { showList } from './names.js';
-import { fieldIn, textIn } from './replies.js';
-import { Refusal, type Source } from './source.js';
+import { DATABASE_COUNT } from '../../../src/base/databases.ts';
+import type { Cluster } from './cluster.ts';
+import type { Finding } from './compatibility.ts';
+import { showList } from './names.ts';
+import { fieldIn, textIn } from './replies.ts';
+import { Refusal, type Source } from './source.ts';
 
 /** Every sentinel subscribes to this channel on each server that it monitors. */
 const SENTINEL_CHANNEL = '__sentinel__:hello';

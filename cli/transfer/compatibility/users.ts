@@ -1,14 +1,14 @@
 /** Compares the source's users with the cluster's. Passwords and their hashes are dropped as soon as a line is parsed. */
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { plural } from '../../../src/base/quantity.js';
-import { applyRules, NO_ACCESS, type RuleContext, RuleError } from '../../../src/service/access/rules.js';
-import { type User, userNameProblem } from '../../../src/service/access/user.js';
-import type { Cluster } from './cluster.js';
-import { COMMAND_NAMES } from './command-names.js';
-import type { Difference, Finding } from './compatibility.js';
-import { showList, showName } from './names.js';
-import { textsIn } from './replies.js';
-import { Refusal, type Source } from './source.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { plural } from '../../../src/base/quantity.ts';
+import { applyRules, NO_ACCESS, type RuleContext, RuleError } from '../../../src/service/access/rules.ts';
+import { type User, userNameProblem } from '../../../src/service/access/user.ts';
+import type { Cluster } from './cluster.ts';
+import { COMMAND_NAMES } from './command-names.ts';
+import type { Difference, Finding } from './compatibility.ts';
+import { showList, showName } from './names.ts';
+import { textsIn } from './replies.ts';
+import { Refusal, type Source } from './source.ts';
 
 interface SourceUser {
   readonly name: string;

@@ -8,7 +8,7 @@
  * csv-parse 7 does not fit: `relax_quotes` makes a row `b,c"` of the end of `a,"say "hi" to⏎b,c"`, `skip_records_with_error`
  * drops every row after `c,"Yes" she said`, and `trim`, which `"b " | " 2"` needs, reads `_id, /x` as `id,x` in latin1.
  */
-import { BoundedBuffer } from '../line-reader.js';
+import { BoundedBuffer } from '../line-reader.ts';
 
 export interface Row {
   /** The cells in latin1, one character per byte. A cell with a problem keeps its quotes. */

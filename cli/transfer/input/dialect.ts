@@ -1,6 +1,6 @@
 /** Detects the delimiter and the padding of a table from its first lines. */
-import type { Dialect } from './csv-parser.js';
-import { HEADER_ROWS_MAX, isHeaderRow } from './header.js';
+import type { Dialect } from './csv-parser.ts';
+import { HEADER_ROWS_MAX, isHeaderRow } from './header.ts';
 
 export const DELIMITERS = ['\t', ';', ',', '|'];
 

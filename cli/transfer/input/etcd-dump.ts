@@ -6,12 +6,12 @@
  * etcd omits every field that is empty, zero or false, and its HTTP API writes numbers as strings. A response is one line
  * of any length, so only one key is held in memory, and whether the dump is complete is known only at its end.
  */
-import { formatCount, plural } from '../../../src/base/quantity.js';
-import { shortKey } from '../../text/byte-encoding.js';
-import { quoted } from '../record-fields.js';
-import { etcdItem } from './etcd-key.js';
-import type { Item } from './item.js';
-import { type Part, readParts } from './json-parts.js';
+import { formatCount, plural } from '../../../src/base/quantity.ts';
+import { shortKey } from '../../text/byte-encoding.ts';
+import { quoted } from '../record-fields.ts';
+import { etcdItem } from './etcd-key.ts';
+import type { Item } from './item.ts';
+import { type Part, readParts } from './json-parts.ts';
 
 const DUMP_ADVICE = 'import the unchanged output of "etcdctl get --prefix PREFIX -w json"';
 

@@ -1,10 +1,10 @@
 /** Converts one element of `kvs` in a dump of etcd to an item. */
-import { fromBase64, shortKey } from '../../text/byte-encoding.js';
-import { MalformedLine } from '../malformed-line.js';
-import { quoted } from '../record-fields.js';
-import { parseObject, type RecordLine, recordOf } from '../record-line.js';
-import type { Item, Lease } from './item.js';
-import { onOneLine } from './json-parts.js';
+import { fromBase64, shortKey } from '../../text/byte-encoding.ts';
+import { MalformedLine } from '../malformed-line.ts';
+import { quoted } from '../record-fields.ts';
+import { parseObject, type RecordLine, recordOf } from '../record-line.ts';
+import type { Item, Lease } from './item.ts';
+import { onOneLine } from './json-parts.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

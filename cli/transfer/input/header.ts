@@ -1,5 +1,5 @@
 /** Recognizes the header row of a table. */
-import { fieldOf } from '../record-fields.js';
+import { fieldOf } from '../record-fields.ts';
 
 /** How many rows to search for the header. Spreadsheets often have captions above it. */
 export const HEADER_ROWS_MAX = 20;

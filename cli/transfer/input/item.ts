@@ -1,6 +1,6 @@
 /** One record of an import file, in any format. */
-import type { MalformedLine } from '../malformed-line.js';
-import type { RecordLine } from '../record-line.js';
+import type { MalformedLine } from '../malformed-line.ts';
+import type { RecordLine } from '../record-line.ts';
 
 export interface Item {
   /** The 1-based line or record number. */

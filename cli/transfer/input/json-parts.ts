@@ -2,7 +2,7 @@
  * Splits a JSON stream into parts, holding only one in memory: the elements of an array, the members of an object, or
  * concatenated objects. The caller validates each part.
  */
-import { BoundedBuffer, type Line } from '../line-reader.js';
+import { BoundedBuffer, type Line } from '../line-reader.ts';
 
 /** `objects` are concatenated objects that are split into their members, and array members into their elements. */
 export type Container = 'array' | 'object' | 'records' | 'objects';

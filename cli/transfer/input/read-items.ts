@@ -1,19 +1,19 @@
 /** Reads the records of an import file. The format is detected from the first bytes unless the user specifies it. */
-import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
-import { shellWord } from '../../text/shell-word.js';
-import { UsageError } from '../../usage-error.js';
-import { readLines } from '../line-reader.js';
-import { MalformedLine } from '../malformed-line.js';
-import { ignoredNamesReporter } from '../record-fields.js';
-import { parseRecord, type RecordLine } from '../record-line.js';
-import { showsDialect } from './dialect.js';
-import { readEtcdDump } from './etcd-dump.js';
-import type { Item } from './item.js';
-import { type Member, onOneLine, readParts, splitMember } from './json-parts.js';
-import { PeekableStream } from './peekable-stream.js';
-import { isEtcdDump, PEEK_BYTES_MAX, recognize, type Shape, type UnsupportedFormat } from './shape.js';
-import { type GivenColumns, readTable } from './table.js';
-import { asUtf8, decompressed } from './text.js';
+import { VALUE_BYTES_MAX } from '../../../src/base/limits.ts';
+import { shellWord } from '../../text/shell-word.ts';
+import { UsageError } from '../../usage-error.ts';
+import { readLines } from '../line-reader.ts';
+import { MalformedLine } from '../malformed-line.ts';
+import { ignoredNamesReporter } from '../record-fields.ts';
+import { parseRecord, type RecordLine } from '../record-line.ts';
+import { showsDialect } from './dialect.ts';
+import { readEtcdDump } from './etcd-dump.ts';
+import type { Item } from './item.ts';
+import { type Member, onOneLine, readParts, splitMember } from './json-parts.ts';
+import { PeekableStream } from './peekable-stream.ts';
+import { isEtcdDump, PEEK_BYTES_MAX, recognize, type Shape, type UnsupportedFormat } from './shape.ts';
+import { type GivenColumns, readTable } from './table.ts';
+import { asUtf8, decompressed } from './text.ts';
 
 export const FORMATS = ['jsonl', 'json', 'csv', 'tsv'] as const;
 export type Format = (typeof FORMATS)[number];

@@ -2,10 +2,10 @@
  * Detects a file's format from its first bytes. Ambiguous input gets the reading that cannot store unintended data: an
  * object with a "key" field is a record, never a map of keys to values.
  */
-import { MAGIC as BACKUP_MAGIC } from '../../backup/layout.js';
-import { RECORD_FIELDS } from '../record-fields.js';
-import { showsDialect } from './dialect.js';
-import { isHeaderRow } from './header.js';
+import { MAGIC as BACKUP_MAGIC } from '../../backup/layout.ts';
+import { RECORD_FIELDS } from '../record-fields.ts';
+import { showsDialect } from './dialect.ts';
+import { isHeaderRow } from './header.ts';
 
 /**
  * - `lines`: one JSON record per line.

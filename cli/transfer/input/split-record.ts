@@ -1,14 +1,14 @@
 /** Joins the consecutive records in which an export has written one large collection. */
-import { equalBytes } from '../../../src/base/bytes.js';
-import { formatCount, plural } from '../../../src/base/quantity.js';
-import type { Collection } from '../../../src/collections/collection.js';
-import { shortKey } from '../../text/byte-encoding.js';
-import { CollectionSorter } from '../large/collection-sorter.js';
-import { Spool } from '../large/spool.js';
-import { closeValue, rowCount, type SpooledCollection } from '../large/spooled-collection.js';
-import { MalformedLine } from '../malformed-line.js';
-import type { RecordLine } from '../record-line.js';
-import type { Item } from './item.js';
+import { equalBytes } from '../../../src/base/bytes.ts';
+import { formatCount, plural } from '../../../src/base/quantity.ts';
+import type { Collection } from '../../../src/collections/collection.ts';
+import { shortKey } from '../../text/byte-encoding.ts';
+import { CollectionSorter } from '../large/collection-sorter.ts';
+import { Spool } from '../large/spool.ts';
+import { closeValue, rowCount, type SpooledCollection } from '../large/spooled-collection.ts';
+import { MalformedLine } from '../malformed-line.ts';
+import type { RecordLine } from '../record-line.ts';
+import type { Item } from './item.ts';
 
 export type PartRecord = RecordLine & Required<Pick<RecordLine, 'part'>> & { readonly value: Collection };
 

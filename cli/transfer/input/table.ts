@@ -2,17 +2,17 @@
  * Reads records from CSV or TSV. The header row identifies the key, value and expiry columns, and rows above it are
  * skipped. Without a header, the caller supplies the columns.
  */
-import { textOf } from '../../text/byte-encoding.js';
-import { shellWord } from '../../text/shell-word.js';
-import { EXPORT_HEADER, formatRow, unescapeFormula } from '../csv-row.js';
-import { type OtherField, objectionToRecord } from '../foreign-record.js';
-import { MalformedLine } from '../malformed-line.js';
-import { fieldOf, ignoredNamesReporter, objectionTo, RECORD_FIELDS } from '../record-fields.js';
-import { ENCODING_ADVICE, recordOf } from '../record-line.js';
-import { type Dialect, type Row, readRows } from './csv-parser.js';
-import { DELIMITERS, dialectOf } from './dialect.js';
-import { HEADER_ROWS_MAX, isHeaderRow } from './header.js';
-import type { Item } from './item.js';
+import { textOf } from '../../text/byte-encoding.ts';
+import { shellWord } from '../../text/shell-word.ts';
+import { EXPORT_HEADER, formatRow, unescapeFormula } from '../csv-row.ts';
+import { type OtherField, objectionToRecord } from '../foreign-record.ts';
+import { MalformedLine } from '../malformed-line.ts';
+import { fieldOf, ignoredNamesReporter, objectionTo, RECORD_FIELDS } from '../record-fields.ts';
+import { ENCODING_ADVICE, recordOf } from '../record-line.ts';
+import { type Dialect, type Row, readRows } from './csv-parser.ts';
+import { DELIMITERS, dialectOf } from './dialect.ts';
+import { HEADER_ROWS_MAX, isHeaderRow } from './header.ts';
+import type { Item } from './item.ts';
 
 /** The value of `--columns`. */
 export interface GivenColumns {

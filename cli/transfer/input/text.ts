@@ -5,8 +5,8 @@
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
-import { UsageError } from '../../usage-error.js';
-import { PeekableStream } from './peekable-stream.js';
+import { UsageError } from '../../usage-error.ts';
+import { PeekableStream } from './peekable-stream.ts';
 
 const UTF8_MARK = Buffer.from('\ufeff');
 const MARKS: readonly [encoding: string, mark: Buffer][] = [

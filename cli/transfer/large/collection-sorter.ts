@@ -1,14 +1,14 @@
 /** Joins the pieces of a collection in bounded memory. Except in a list, they may come in any order, and overlap. */
 
-import { type Collection, type CollectionType, WIDTHS } from '../../../src/collections/collection.js';
-import { deadlineKey, splitTimedValue, timedValue } from '../../../src/collections/hash/layout.js';
-import { NUMBER_BYTES } from '../../../src/collections/number-key.js';
-import { encodePart } from '../../../src/collections/parts.js';
-import { ROW_SECTIONS, StreamCounts } from '../../../src/collections/stream/fragment.js';
-import { SECTION } from '../../../src/collections/stream/layout.js';
-import { SectionSorter } from './section-sorter.js';
-import { isTimed, SpooledCollection, stringsOf } from './spooled-collection.js';
-import { plainPairs } from './timed-hash.js';
+import { type Collection, type CollectionType, WIDTHS } from '../../../src/collections/collection.ts';
+import { deadlineKey, splitTimedValue, timedValue } from '../../../src/collections/hash/layout.ts';
+import { NUMBER_BYTES } from '../../../src/collections/number-key.ts';
+import { encodePart } from '../../../src/collections/parts.ts';
+import { ROW_SECTIONS, StreamCounts } from '../../../src/collections/stream/fragment.ts';
+import { SECTION } from '../../../src/collections/stream/layout.ts';
+import { SectionSorter } from './section-sorter.ts';
+import { isTimed, SpooledCollection, stringsOf } from './spooled-collection.ts';
+import { plainPairs } from './timed-hash.ts';
 
 const MEMORY_BYTES = 16 * 1024 * 1024;
 

@@ -1,8 +1,8 @@
 /** An external merge sort of the entries of one section. Of entries with the same first string, the last one wins. */
-import { type CollectionType, WIDTHS } from '../../../src/collections/collection.js';
-import { decodePart, encodePart } from '../../../src/collections/parts.js';
-import { Spool } from './spool.js';
-import { PART_BYTES } from './spooled-collection.js';
+import { type CollectionType, WIDTHS } from '../../../src/collections/collection.ts';
+import { decodePart, encodePart } from '../../../src/collections/parts.ts';
+import { Spool } from './spool.ts';
+import { PART_BYTES } from './spooled-collection.ts';
 
 type Entry = readonly string[];
 

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileError } from '../../system-error.js';
+import { fileError } from '../../system-error.ts';
 
 const MEMORY_BYTES_MAX = 1024 * 1024;
 

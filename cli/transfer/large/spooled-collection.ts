@@ -5,18 +5,18 @@ import {
   type Value,
   type ValueType,
   WIDTHS,
-} from '../../../src/collections/collection.js';
-import { sectionOfRun } from '../../../src/collections/flat.js';
+} from '../../../src/collections/collection.ts';
+import { sectionOfRun } from '../../../src/collections/flat.ts';
 import {
   decodePart,
   PART_HEADER_BYTES,
   partCounts,
   partWidths,
   readPart,
-} from '../../../src/collections/parts.js';
-import { collectionOfEntries, shownSections } from '../../../src/collections/slice.js';
-import { SECTION } from '../../../src/collections/stream/layout.js';
-import { Spool } from './spool.js';
+} from '../../../src/collections/parts.ts';
+import { collectionOfEntries, shownSections } from '../../../src/collections/slice.ts';
+import { SECTION } from '../../../src/collections/stream/layout.ts';
+import { Spool } from './spool.ts';
 
 export type AnyCollection = Collection | SpooledCollection;
 export type AnyValue = Value | SpooledCollection;

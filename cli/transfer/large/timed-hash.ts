@@ -1,9 +1,9 @@
 /** Reads the field TTLs of a hash of any size. A deadline is Unix time in milliseconds, or 0 for none. */
 
-import { splitTimedValue } from '../../../src/collections/hash/layout.js';
-import { decodeNumber, NUMBER_BYTES } from '../../../src/collections/number-key.js';
-import { encodePart } from '../../../src/collections/parts.js';
-import { type AnyValue, isTimed, SpooledCollection, stringsOf } from './spooled-collection.js';
+import { splitTimedValue } from '../../../src/collections/hash/layout.ts';
+import { decodeNumber, NUMBER_BYTES } from '../../../src/collections/number-key.ts';
+import { encodePart } from '../../../src/collections/parts.ts';
+import { type AnyValue, isTimed, SpooledCollection, stringsOf } from './spooled-collection.ts';
 
 const BY_DEADLINE = 1;
 

@@ -1,28 +1,28 @@
 /** The cluster's side of a migration: which keys and expiries it accepts, and how Redis's databases map to its own. */
 
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { DATABASE_COUNT, databaseOf, storedKey, storedLengthProblem } from '../../../src/base/databases.js';
-import { KvError } from '../../../src/base/errors.js';
-import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.js';
-import { Semaphore } from '../../../src/base/semaphore.js';
-import { isSystemKey } from '../../../src/base/system-keys.js';
-import type { StoreLimits } from '../../../src/client/requests/store-limits.js';
-import { Collection } from '../../../src/collections/collection.js';
-import type { CliClient, RequestOptions } from '../../client.js';
-import { errorLine, viewError } from '../../output/error-view.js';
-import type { OnBytes } from '../../output/large-values.js';
-import { readOptions, type Session } from '../../session.js';
-import { clientKey, type Retries, scanCluster, withAttempts } from '../cluster-keys.js';
-import { readWhole } from '../cluster-values.js';
-import { ClusterWriter } from '../cluster-writer.js';
-import { closeValue } from '../large/spooled-collection.js';
-import { withoutFieldTtls } from '../large/timed-hash.js';
-import { RemoteClock } from '../remote-clock.js';
-import { isTransient } from '../retry.js';
-import { CAPPED_FROM_MS } from './difference.js';
-import { KeyProblem } from './findings.js';
-import { ClusterFeed } from './follow/cluster-feed.js';
-import { KeyRefused } from './key-refused.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { DATABASE_COUNT, databaseOf, storedKey, storedLengthProblem } from '../../../src/base/databases.ts';
+import { KvError } from '../../../src/base/errors.ts';
+import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.ts';
+import { Semaphore } from '../../../src/base/semaphore.ts';
+import { isSystemKey } from '../../../src/base/system-keys.ts';
+import type { StoreLimits } from '../../../src/client/requests/store-limits.ts';
+import { Collection } from '../../../src/collections/collection.ts';
+import type { CliClient, RequestOptions } from '../../client.ts';
+import { errorLine, viewError } from '../../output/error-view.ts';
+import type { OnBytes } from '../../output/large-values.ts';
+import { readOptions, type Session } from '../../session.ts';
+import { clientKey, type Retries, scanCluster, withAttempts } from '../cluster-keys.ts';
+import { readWhole } from '../cluster-values.ts';
+import { ClusterWriter } from '../cluster-writer.ts';
+import { closeValue } from '../large/spooled-collection.ts';
+import { withoutFieldTtls } from '../large/timed-hash.ts';
+import { RemoteClock } from '../remote-clock.ts';
+import { isTransient } from '../retry.ts';
+import { CAPPED_FROM_MS } from './difference.ts';
+import { KeyProblem } from './findings.ts';
+import { ClusterFeed } from './follow/cluster-feed.ts';
+import { KeyRefused } from './key-refused.ts';
 import {
   type ChangeFeed,
   covers,
@@ -31,7 +31,7 @@ import {
   type Scope,
   type StoreKey,
   type Target,
-} from './store.js';
+} from './store.ts';
 
 export interface ClusterOptions {
   /** Received just now. */

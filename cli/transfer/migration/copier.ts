@@ -1,15 +1,15 @@
 /** Copies, checks or compares one key, in either direction. Every method throws KeyProblem if it fails for that key. */
 
-import { formatDuration } from '../../../src/base/duration.js';
-import type { LargeValues, OnBytes } from '../../output/large-values.js';
-import { nextTurn, type Session } from '../../session.js';
-import { type AnyValue, closeValue } from '../large/spooled-collection.js';
-import { hasFieldTtls } from '../large/timed-hash.js';
-import { CLOCK_ERROR_MS } from '../remote-clock.js';
-import { CAPPED_FROM_MS, differenceOf } from './difference.js';
-import { KeyProblem, type Reason } from './findings.js';
-import type { Guard, KeyState, Sides, StoreKey } from './store.js';
-import { type Summary, summaryOf, UNREADABLE } from './summary.js';
+import { formatDuration } from '../../../src/base/duration.ts';
+import type { LargeValues, OnBytes } from '../../output/large-values.ts';
+import { nextTurn, type Session } from '../../session.ts';
+import { type AnyValue, closeValue } from '../large/spooled-collection.ts';
+import { hasFieldTtls } from '../large/timed-hash.ts';
+import { CLOCK_ERROR_MS } from '../remote-clock.ts';
+import { CAPPED_FROM_MS, differenceOf } from './difference.ts';
+import { KeyProblem, type Reason } from './findings.ts';
+import type { Guard, KeyState, Sides, StoreKey } from './store.ts';
+import { type Summary, summaryOf, UNREADABLE } from './summary.ts';
 
 export type Mode = 'copy' | 'dry-run' | 'verify';
 

@@ -1,11 +1,11 @@
 /** Compares the state of a key in the source with its state in the target. */
 
-import { formatDuration } from '../../../src/base/duration.js';
-import { EXPIRY_MS_MAX } from '../../../src/base/limits.js';
-import { plural } from '../../../src/base/quantity.js';
-import { KeyProblem } from './findings.js';
-import type { Summary } from './summary.js';
-import { goneAtMs, isSameContents } from './timed-fields.js';
+import { formatDuration } from '../../../src/base/duration.ts';
+import { EXPIRY_MS_MAX } from '../../../src/base/limits.ts';
+import { plural } from '../../../src/base/quantity.ts';
+import { KeyProblem } from './findings.ts';
+import type { Summary } from './summary.ts';
+import { goneAtMs, isSameContents } from './timed-fields.ts';
 
 /** The cluster stores a later expiry as the latest that a record can hold. The day in between allows for any difference of the clocks. */
 export const CAPPED_FROM_MS = EXPIRY_MS_MAX - 24 * 3_600_000;

@@ -1,12 +1,12 @@
 /** The keys that could not be copied or that differ. All are counted, and as many as memory allows are listed. */
 
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
-import type { ValueType } from '../../../src/collections/collection.js';
-import type { Session } from '../../session.js';
-import { jsonBytes, showBytes, showJson } from '../../text/byte-encoding.js';
-import type { AtomicFile } from '../files.js';
-import type { StoreKey } from './store.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { KEY_BYTES_MAX } from '../../../src/base/limits.ts';
+import type { ValueType } from '../../../src/collections/collection.ts';
+import type { Session } from '../../session.ts';
+import { jsonBytes, showBytes, showJson } from '../../text/byte-encoding.ts';
+import type { AtomicFile } from '../files.ts';
+import type { StoreKey } from './store.ts';
 
 /** Stable names, for `--json`. Those of {@link DIFFERENCES} come only from a run that compares. */
 export type Reason =

@@ -1,5 +1,5 @@
 /** Tells a permanent refusal of a key from a failure that may pass. */
-import { isFailure, KeyProblem } from './findings.js';
+import { isFailure, KeyProblem } from './findings.ts';
 
 /** A side has refused a request on this key, and will until an operator acts. A cut-over therefore does not wait for the key. */
 export class KeyRefused extends KeyProblem {}

@@ -1,10 +1,10 @@
 /** Runs tasks on many keys at once, and in order on each. A problem with one key stops no other, but any other failure does. */
-import { formatCount } from '../../../src/base/quantity.js';
-import { UsageError } from '../../usage-error.js';
-import { InFlight } from '../in-flight.js';
-import { CONSECUTIVE_FAILURES_MAX } from '../retry.js';
-import { KeyProblem } from './findings.js';
-import { idOf, type StoreKey } from './store.js';
+import { formatCount } from '../../../src/base/quantity.ts';
+import { UsageError } from '../../usage-error.ts';
+import { InFlight } from '../in-flight.ts';
+import { CONSECUTIVE_FAILURES_MAX } from '../retry.ts';
+import { KeyProblem } from './findings.ts';
+import { idOf, type StoreKey } from './store.ts';
 
 /** May throw, to stop the run. */
 export type OnProblem = (key: StoreKey, problem: KeyProblem) => void | Promise<void>;

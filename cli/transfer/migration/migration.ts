@@ -2,17 +2,17 @@
  * One pass over the keys of a source, which copies, checks or compares each. A key with a problem is recorded and does not
  * stop the pass. A failure of either side does, because its remaining keys are unknown.
  */
-import { formatBytes } from '../../../src/base/quantity.js';
-import type { ValueType } from '../../../src/collections/collection.js';
-import type { Progress } from '../../output/progress.js';
-import type { Session } from '../../session.js';
-import { UsageError } from '../../usage-error.js';
-import { typeOfAny } from '../large/spooled-collection.js';
-import { Copier, type Mode } from './copier.js';
-import { type Findings, KeyBusy, type KeyProblem, keyText, STRICT_STOP } from './findings.js';
-import { KeyTasks } from './key-tasks.js';
-import { stopReason, type Tally } from './report.js';
-import type { Sides, Store, StoreKey } from './store.js';
+import { formatBytes } from '../../../src/base/quantity.ts';
+import type { ValueType } from '../../../src/collections/collection.ts';
+import type { Progress } from '../../output/progress.ts';
+import type { Session } from '../../session.ts';
+import { UsageError } from '../../usage-error.ts';
+import { typeOfAny } from '../large/spooled-collection.ts';
+import { Copier, type Mode } from './copier.ts';
+import { type Findings, KeyBusy, type KeyProblem, keyText, STRICT_STOP } from './findings.ts';
+import { KeyTasks } from './key-tasks.ts';
+import { stopReason, type Tally } from './report.ts';
+import type { Sides, Store, StoreKey } from './store.ts';
 
 export interface MigrationOptions {
   readonly mode: Mode;

@@ -1,24 +1,24 @@
 /** Connects to Redis and to the cluster, and makes one the source and the other the target. */
-import { toBytes } from '../../../src/base/bytes.js';
-import { KvError } from '../../../src/base/errors.js';
-import { COLLECTION_BYTES_MAX_DEFAULT } from '../../../src/base/limits.js';
-import { effectiveReplicas, majority, quorumOf } from '../../../src/membership/config/cluster-config.js';
-import { readPassword, resolveTls, type TlsFlags } from '../../access.js';
-import type { Session } from '../../session.js';
-import { UsageError } from '../../usage-error.js';
-import type { Retries } from '../cluster-keys.js';
-import { userWithRules } from '../cluster-view.js';
-import type { Role } from '../redis/pipeline.js';
-import { RedisStore } from '../redis/redis-store.js';
-import { RedisTarget } from '../redis/redis-target.js';
-import { RedisServer, type ServerOptions } from '../redis/server.js';
-import { type Login, PERMISSIONS } from '../redis/survey.js';
-import type { RedisUrl } from '../redis/url.js';
-import { Leftovers } from '../redis/write-fence.js';
-import { ClusterStore, DEFAULT_LIMITS } from './cluster-store.js';
-import type { Mode } from './copier.js';
-import type { Scope, Sides } from './store.js';
-import { TrialCluster } from './trial-cluster.js';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { KvError } from '../../../src/base/errors.ts';
+import { COLLECTION_BYTES_MAX_DEFAULT } from '../../../src/base/limits.ts';
+import { effectiveReplicas, majority, quorumOf } from '../../../src/membership/config/cluster-config.ts';
+import { readPassword, resolveTls, type TlsFlags } from '../../access.ts';
+import type { Session } from '../../session.ts';
+import { UsageError } from '../../usage-error.ts';
+import type { Retries } from '../cluster-keys.ts';
+import { userWithRules } from '../cluster-view.ts';
+import type { Role } from '../redis/pipeline.ts';
+import { RedisStore } from '../redis/redis-store.ts';
+import { RedisTarget } from '../redis/redis-target.ts';
+import { RedisServer, type ServerOptions } from '../redis/server.ts';
+import { type Login, PERMISSIONS } from '../redis/survey.ts';
+import type { RedisUrl } from '../redis/url.ts';
+import { Leftovers } from '../redis/write-fence.ts';
+import { ClusterStore, DEFAULT_LIMITS } from './cluster-store.ts';
+import type { Mode } from './copier.ts';
+import type { Scope, Sides } from './store.ts';
+import { TrialCluster } from './trial-cluster.ts';
 
 export interface SidesOptions {
   /** Of Redis. */

@@ -1,16 +1,16 @@
 /** Prints the outcome of a migration, as text or JSON. */
-import { compareBytes } from '../../../src/base/bytes.js';
-import { formatDuration } from '../../../src/base/duration.js';
-import { formatCount, plural } from '../../../src/base/quantity.js';
-import { VALUE_TYPES, type ValueType } from '../../../src/collections/collection.js';
-import { errorLine, viewError } from '../../output/error-view.js';
-import { writeJson, writeLine } from '../../output/output.js';
-import type { Session } from '../../session.js';
-import { FILTERED } from '../cluster-view.js';
-import type { Compatibility } from '../compatibility/compatibility.js';
-import type { Role } from '../redis/pipeline.js';
-import type { Mode } from './copier.js';
-import { type Findings, findingJson, keyText } from './findings.js';
+import { compareBytes } from '../../../src/base/bytes.ts';
+import { formatDuration } from '../../../src/base/duration.ts';
+import { formatCount, plural } from '../../../src/base/quantity.ts';
+import { VALUE_TYPES, type ValueType } from '../../../src/collections/collection.ts';
+import { errorLine, viewError } from '../../output/error-view.ts';
+import { writeJson, writeLine } from '../../output/output.ts';
+import type { Session } from '../../session.ts';
+import { FILTERED } from '../cluster-view.ts';
+import type { Compatibility } from '../compatibility/compatibility.ts';
+import type { Role } from '../redis/pipeline.ts';
+import type { Mode } from './copier.ts';
+import { type Findings, findingJson, keyText } from './findings.ts';
 
 export interface Tally {
   /** The keys that were handled. */

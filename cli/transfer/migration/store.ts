@@ -1,7 +1,7 @@
 /** The two sides of a migration, as the copier sees them. Redis and the cluster can each be either. */
-import type { OnBytes } from '../../output/large-values.js';
-import { UsageError } from '../../usage-error.js';
-import type { AnyValue } from '../large/spooled-collection.js';
+import type { OnBytes } from '../../output/large-values.ts';
+import { UsageError } from '../../usage-error.ts';
+import type { AnyValue } from '../large/spooled-collection.ts';
 
 export interface StoreKey {
   /** Its number in Redis, which `--db` may map to another in the cluster. */

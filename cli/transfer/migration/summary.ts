@@ -1,14 +1,14 @@
 /** Condenses the state of a key into a few numbers, which are equal for equal values however those are split into parts. */
 
 import { createHash, type Hash, hash as hashOnce } from 'node:crypto';
-import { assert } from '../../../src/base/errors.js';
-import type { ValueType } from '../../../src/collections/collection.js';
-import { splitTimedValue } from '../../../src/collections/hash/layout.js';
-import { decodeGroup, decodePending, decodeState, SECTION } from '../../../src/collections/stream/layout.js';
-import { type AnyCollection, isTimed, stringsOf, typeOfAny } from '../large/spooled-collection.js';
-import { plainPairs } from '../large/timed-hash.js';
-import type { KeyState, Precision } from './store.js';
-import type { Contents } from './timed-fields.js';
+import { assert } from '../../../src/base/errors.ts';
+import type { ValueType } from '../../../src/collections/collection.ts';
+import { splitTimedValue } from '../../../src/collections/hash/layout.ts';
+import { decodeGroup, decodePending, decodeState, SECTION } from '../../../src/collections/stream/layout.ts';
+import { type AnyCollection, isTimed, stringsOf, typeOfAny } from '../large/spooled-collection.ts';
+import { plainPairs } from '../large/timed-hash.ts';
+import type { KeyState, Precision } from './store.ts';
+import type { Contents } from './timed-fields.ts';
 
 export interface Summary extends Contents {
   /** Undefined for a value that Quoral could not hold. */

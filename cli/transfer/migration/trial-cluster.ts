@@ -1,14 +1,14 @@
 /** The cluster as the target of a dry run, which also tries the user's permission to write each key. */
-import { toBytes } from '../../../src/base/bytes.js';
-import { openSessionRedis } from '../../redis/open.js';
-import type { Session } from '../../session.js';
-import { Dispatcher, SelectRefused } from '../redis/dispatcher.js';
-import { isDenial } from '../redis/key-replies.js';
-import { errorOf, Pipeline } from '../redis/pipeline.js';
-import { logIn } from '../redis/survey.js';
-import { type ClusterOptions, ClusterStore } from './cluster-store.js';
-import { KeyProblem } from './findings.js';
-import type { KeyState, StoreKey } from './store.js';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { openSessionRedis } from '../../redis/open.ts';
+import type { Session } from '../../session.ts';
+import { Dispatcher, SelectRefused } from '../redis/dispatcher.ts';
+import { isDenial } from '../redis/key-replies.ts';
+import { errorOf, Pipeline } from '../redis/pipeline.ts';
+import { logIn } from '../redis/survey.ts';
+import { type ClusterOptions, ClusterStore } from './cluster-store.ts';
+import { KeyProblem } from './findings.ts';
+import type { KeyState, StoreKey } from './store.ts';
 
 export class TrialCluster extends ClusterStore {
   readonly #node: Dispatcher;

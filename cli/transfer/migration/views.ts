@@ -1,11 +1,11 @@
 /** Finds out whether access rules hide keys of a side that a migration lists. */
 import { randomUUID } from 'node:crypto';
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import type { Session } from '../../session.js';
-import { type HiddenKeys, hiddenKeys } from '../cluster-view.js';
-import { errorOf } from '../redis/pipeline.js';
-import type { RedisServer } from '../redis/server.js';
-import type { OpenSides, SidesOptions } from './open-sides.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import type { Session } from '../../session.ts';
+import { type HiddenKeys, hiddenKeys } from '../cluster-view.ts';
+import { errorOf } from '../redis/pipeline.ts';
+import type { RedisServer } from '../redis/server.ts';
+import type { OpenSides, SidesOptions } from './open-sides.ts';
 
 type ViewOptions = Pick<SidesOptions, 'role' | 'mode' | 'scope' | 'follows' | 'isShard'> & {
   readonly attempts: number;

@@ -1,8 +1,8 @@
 /** The state of a Redis server that can change during a run: its free memory, its evictions and its link to a primary. */
-import { formatBytes, plural } from '../../../src/base/quantity.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { UsageError } from '../../usage-error.js';
-import { type Role, stringIn } from './pipeline.js';
+import { formatBytes, plural } from '../../../src/base/quantity.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { UsageError } from '../../usage-error.ts';
+import { type Role, stringIn } from './pipeline.ts';
 
 /** For the connection, and the latency histogram of 24 KiB that Redis allocates at the first use of each command. */
 const RESERVED_BYTES = 512 * 1024;

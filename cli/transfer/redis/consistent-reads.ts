@@ -3,13 +3,13 @@
  * the reply to MULTI: it changes nothing, and its result is taken only from EXEC.
  */
 
-import { Semaphore } from '../../../src/base/semaphore.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import type { StoreKey } from '../migration/store.js';
-import { accepted, KeyChanged } from './key-replies.js';
-import { type Command, errorOf, integerIn, itemsIn } from './pipeline.js';
-import { ReadLost, type RedisServer } from './server.js';
+import { Semaphore } from '../../../src/base/semaphore.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import type { StoreKey } from '../migration/store.ts';
+import { accepted, KeyChanged } from './key-replies.ts';
+import { type Command, errorOf, integerIn, itemsIn } from './pipeline.ts';
+import { ReadLost, type RedisServer } from './server.ts';
 
 type Contents = readonly [contents: Reply, ttlMs: number];
 

@@ -3,9 +3,9 @@
  * it has refused, so nothing is sent until their replies arrive. Requests that wait meanwhile share one SELECT per database, and so
  * keep their order only within a database.
  */
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { UsageError } from '../../usage-error.js';
-import type { Command, Pipeline, Role } from './pipeline.js';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { UsageError } from '../../usage-error.ts';
+import type { Command, Pipeline, Role } from './pipeline.ts';
 
 export interface Request {
   /** Undefined if the commands do not depend on one. */

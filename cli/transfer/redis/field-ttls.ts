@@ -3,18 +3,18 @@
  * so they are read right after the values.
  */
 
-import { FIELD_DEADLINE_MS_MAX } from '../../../src/base/limits.js';
-import type { Collection } from '../../../src/collections/collection.js';
-import { HashEditor } from '../../../src/collections/editors.js';
-import { TIMED_NAME_BYTES_MAX } from '../../../src/collections/hash/layout.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { KeyProblem } from '../migration/findings.js';
-import type { StoreKey } from '../migration/store.js';
-import { accepted, TTL_ABSENT } from './key-replies.js';
-import { pieceBytes } from './piece-reader.js';
-import { integerIn, itemsIn, stringIn } from './pipeline.js';
-import { type RedisServer, WORD_BYTES } from './server.js';
-import { collectionOf } from './types.js';
+import { FIELD_DEADLINE_MS_MAX } from '../../../src/base/limits.ts';
+import type { Collection } from '../../../src/collections/collection.ts';
+import { HashEditor } from '../../../src/collections/editors.ts';
+import { TIMED_NAME_BYTES_MAX } from '../../../src/collections/hash/layout.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { KeyProblem } from '../migration/findings.ts';
+import type { StoreKey } from '../migration/store.ts';
+import { accepted, TTL_ABSENT } from './key-replies.ts';
+import { pieceBytes } from './piece-reader.ts';
+import { integerIn, itemsIn, stringIn } from './pipeline.ts';
+import { type RedisServer, WORD_BYTES } from './server.ts';
+import { collectionOf } from './types.ts';
 
 /**
  * Leaves out the fields that have gone meanwhile. Undefined if none is left.

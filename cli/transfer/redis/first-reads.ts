@@ -2,12 +2,12 @@
  * The first look at each key, which the keys that arrive in one turn share. It finds their types, and reads the short strings
  * in one transaction. Most keys need no more, and so cost the server and kvcli far less than with requests of their own.
  */
-import type { Clock } from '../../../src/ports/clock.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import type { StoreKey } from '../migration/store.js';
-import type { ConsistentReads } from './consistent-reads.js';
-import { integerIn, stringIn } from './pipeline.js';
-import { type RedisServer, WORD_BYTES } from './server.js';
+import type { Clock } from '../../../src/ports/clock.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import type { StoreKey } from '../migration/store.ts';
+import type { ConsistentReads } from './consistent-reads.ts';
+import { integerIn, stringIn } from './pipeline.ts';
+import { type RedisServer, WORD_BYTES } from './server.ts';
 
 /** A short string with its PTTL, or else the reply to TYPE. */
 export type FirstRead = { readonly value: Uint8Array; readonly ttlMs: number } | { readonly type: Reply };

@@ -4,27 +4,27 @@
  * is read in pieces, which are sorted in temporary files.
  */
 
-import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
-import { formatBytes, formatCount, plural } from '../../../src/base/quantity.js';
-import { Semaphore } from '../../../src/base/semaphore.js';
-import { type CollectionType, VALUE_TYPES, type ValueType } from '../../../src/collections/collection.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import type { OnBytes } from '../../output/large-values.js';
-import { nextTurn, type Session } from '../../session.js';
-import { CollectionSorter } from '../large/collection-sorter.js';
-import { type AnyValue, closeValue, isTimed } from '../large/spooled-collection.js';
-import { KeyBusy, KeyProblem } from '../migration/findings.js';
-import type { KeyState, StoreKey } from '../migration/store.js';
-import { ConsistentReads, type Obstacle } from './consistent-reads.js';
-import { hashWithTtls } from './field-ttls.js';
-import { FirstReads } from './first-reads.js';
-import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.js';
-import { PIECE_BYTES, type Piece, PieceReader, type Shape } from './piece-reader.js';
-import { collectionPieces, stringPieces } from './pieces.js';
-import { bytesIn, type Command, integerIn, itemsIn, stringIn } from './pipeline.js';
-import type { RedisServer } from './server.js';
-import { groupPieces, groupProgress } from './stream-pieces.js';
-import { COMMANDS, collectionOf } from './types.js';
+import { VALUE_BYTES_MAX } from '../../../src/base/limits.ts';
+import { formatBytes, formatCount, plural } from '../../../src/base/quantity.ts';
+import { Semaphore } from '../../../src/base/semaphore.ts';
+import { type CollectionType, VALUE_TYPES, type ValueType } from '../../../src/collections/collection.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import type { OnBytes } from '../../output/large-values.ts';
+import { nextTurn, type Session } from '../../session.ts';
+import { CollectionSorter } from '../large/collection-sorter.ts';
+import { type AnyValue, closeValue, isTimed } from '../large/spooled-collection.ts';
+import { KeyBusy, KeyProblem } from '../migration/findings.ts';
+import type { KeyState, StoreKey } from '../migration/store.ts';
+import { ConsistentReads, type Obstacle } from './consistent-reads.ts';
+import { hashWithTtls } from './field-ttls.ts';
+import { FirstReads } from './first-reads.ts';
+import { accepted, KeyChanged, TTL_ABSENT } from './key-replies.ts';
+import { PIECE_BYTES, type Piece, PieceReader, type Shape } from './piece-reader.ts';
+import { collectionPieces, stringPieces } from './pieces.ts';
+import { bytesIn, type Command, integerIn, itemsIn, stringIn } from './pipeline.ts';
+import type { RedisServer } from './server.ts';
+import { groupPieces, groupProgress } from './stream-pieces.ts';
+import { COMMANDS, collectionOf } from './types.ts';
 
 export interface ReaderOptions {
   readonly collectionBytesMax: number;

@@ -1,7 +1,7 @@
 /** Converts Redis's error replies about one key into exceptions that do not stop the run. */
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { redisProblem } from '../migration/key-refused.js';
-import { errorOf } from './pipeline.js';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { redisProblem } from '../migration/key-refused.ts';
+import { errorOf } from './pipeline.ts';
 
 /** What PTTL and HPEXPIRETIME return for an absent key or field. */
 export const TTL_ABSENT = -2;

@@ -1,11 +1,11 @@
 /** Requests the pieces of one collection, and chooses their sizes. */
 
-import type { Collection, CollectionType } from '../../../src/collections/collection.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import type { StoreKey } from '../migration/store.js';
-import { accepted } from './key-replies.js';
-import { type Command, itemsIn } from './pipeline.js';
-import { type RedisServer, WORD_BYTES } from './server.js';
+import type { Collection, CollectionType } from '../../../src/collections/collection.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import type { StoreKey } from '../migration/store.ts';
+import { accepted } from './key-replies.ts';
+import { type Command, itemsIn } from './pipeline.ts';
+import { type RedisServer, WORD_BYTES } from './server.ts';
 
 export interface Shape {
   readonly type: CollectionType;

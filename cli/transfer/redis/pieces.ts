@@ -1,14 +1,14 @@
 /** Reads a value with many small replies. The pieces are consistent only if the key does not change meanwhile. */
 
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import type { StoreKey } from '../migration/store.js';
-import { hashWithTtls } from './field-ttls.js';
-import { accepted } from './key-replies.js';
-import { type Piece, PieceReader, pieceBytes, type Shape } from './piece-reader.js';
-import { bytesIn, itemsIn, stringIn } from './pipeline.js';
-import type { RedisServer } from './server.js';
-import { streamPieces } from './stream-pieces.js';
-import { collectionOf, SCAN_COMMANDS, storedBytesMin } from './types.js';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import type { StoreKey } from '../migration/store.ts';
+import { hashWithTtls } from './field-ttls.ts';
+import { accepted } from './key-replies.ts';
+import { type Piece, PieceReader, pieceBytes, type Shape } from './piece-reader.ts';
+import { bytesIn, itemsIn, stringIn } from './pipeline.ts';
+import type { RedisServer } from './server.ts';
+import { streamPieces } from './stream-pieces.ts';
+import { collectionOf, SCAN_COMMANDS, storedBytesMin } from './types.ts';
 
 export async function* stringPieces(source: RedisServer, key: StoreKey): AsyncGenerator<Uint8Array> {
   const bytes = pieceBytes(source);

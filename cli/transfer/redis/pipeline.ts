@@ -2,13 +2,13 @@
  * A pipelined connection to Redis. Commands sent in one turn of the event loop go out in one write. The connection
  * is never reopened: a SCAN cursor means nothing to a server that has restarted or failed over, and keys would be missed.
  */
-import { latin1 } from '../../../src/base/bytes.js';
-import { formatDuration } from '../../../src/base/duration.js';
-import { messageOf } from '../../../src/base/errors.js';
-import type { Clock, Timer } from '../../../src/ports/clock.js';
-import type { Connection, ConnectionHandler, Network } from '../../../src/ports/network.js';
-import { REPLY_LIMITS, type Reply, ReplyReader } from '../../../src/wire/resp/reply-reader.js';
-import { UsageError } from '../../usage-error.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { formatDuration } from '../../../src/base/duration.ts';
+import { messageOf } from '../../../src/base/errors.ts';
+import type { Clock, Timer } from '../../../src/ports/clock.ts';
+import type { Connection, ConnectionHandler, Network } from '../../../src/ports/network.ts';
+import { REPLY_LIMITS, type Reply, ReplyReader } from '../../../src/wire/resp/reply-reader.ts';
+import { UsageError } from '../../usage-error.ts';
 
 /** A command's name and arguments, with one character per byte (Latin-1). */
 export type Command = readonly string[];

@@ -1,11 +1,11 @@
 /** The changes of a Redis server, from `CLIENT TRACKING … BCAST` and, for what that omits, from INFO (`src/docs/migration.md`). */
-import { UsageError } from '../../usage-error.js';
-import { ChangedNames } from '../migration/follow/changed-names.js';
-import { type ChangeFeed, type Changes, FeedRefused, type StoreKey } from '../migration/store.js';
-import { infoIn, numberIn } from './condition.js';
-import { errorOf, type Pipeline } from './pipeline.js';
-import type { RedisServer } from './server.js';
-import { databasesIn } from './survey.js';
+import { UsageError } from '../../usage-error.ts';
+import { ChangedNames } from '../migration/follow/changed-names.ts';
+import { type ChangeFeed, type Changes, FeedRefused, type StoreKey } from '../migration/store.ts';
+import { infoIn, numberIn } from './condition.ts';
+import { errorOf, type Pipeline } from './pipeline.ts';
+import type { RedisServer } from './server.ts';
+import { databasesIn } from './survey.ts';
 
 export interface FeedOptions extends Required<Pick<ChangeFeed, 'readGroups'>> {
   /** Undefined for all. */

@@ -1,8 +1,8 @@
 /** Redis's side of a migration. As a source it is only read: no command that writes exists outside {@link RedisTarget}. */
-import type { OnBytes } from '../../output/large-values.js';
-import type { Session } from '../../session.js';
-import { KeyProblem } from '../migration/findings.js';
-import { KeyRefused } from '../migration/key-refused.js';
+import type { OnBytes } from '../../output/large-values.ts';
+import type { Session } from '../../session.ts';
+import { KeyProblem } from '../migration/findings.ts';
+import { KeyRefused } from '../migration/key-refused.ts';
 import {
   type ChangeFeed,
   covers,
@@ -10,12 +10,12 @@ import {
   type Scope,
   type Store,
   type StoreKey,
-} from '../migration/store.js';
-import { KeyReader, type ReaderOptions } from './key-reader.js';
-import { accepted } from './key-replies.js';
-import { integerIn } from './pipeline.js';
-import { RedisFeed } from './redis-feed.js';
-import type { RedisServer } from './server.js';
+} from '../migration/store.ts';
+import { KeyReader, type ReaderOptions } from './key-reader.ts';
+import { accepted } from './key-replies.ts';
+import { integerIn } from './pipeline.ts';
+import { RedisFeed } from './redis-feed.ts';
+import type { RedisServer } from './server.ts';
 
 export interface RedisStoreOptions extends ReaderOptions {
   readonly scope: Scope;

@@ -4,21 +4,21 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import type { Clock } from '../../../src/ports/clock.js';
-import type { OnBytes } from '../../output/large-values.js';
-import type { Session } from '../../session.js';
-import { type AnyValue, typeOfAny } from '../large/spooled-collection.js';
-import { hasFieldTtls, lastDeadlineOf } from '../large/timed-hash.js';
-import { KeyProblem } from '../migration/findings.js';
-import type { Guard, KeyState, StoreKey, Target } from '../migration/store.js';
-import { CLOCK_ERROR_MS } from '../remote-clock.js';
-import { type Command, integerIn } from './pipeline.js';
-import { RedisStore, type RedisStoreOptions } from './redis-store.js';
-import { bytesOfCommands, type RedisServer } from './server.js';
-import { commandsToBuild } from './value-commands.js';
-import { requireNoError, WriteBatches } from './write-batches.js';
-import { type Leftovers, TEMPORARY_PREFIX, WriteFence } from './write-fence.js';
-import { WriteTrial } from './write-trial.js';
+import type { Clock } from '../../../src/ports/clock.ts';
+import type { OnBytes } from '../../output/large-values.ts';
+import type { Session } from '../../session.ts';
+import { type AnyValue, typeOfAny } from '../large/spooled-collection.ts';
+import { hasFieldTtls, lastDeadlineOf } from '../large/timed-hash.ts';
+import { KeyProblem } from '../migration/findings.ts';
+import type { Guard, KeyState, StoreKey, Target } from '../migration/store.ts';
+import { CLOCK_ERROR_MS } from '../remote-clock.ts';
+import { type Command, integerIn } from './pipeline.ts';
+import { RedisStore, type RedisStoreOptions } from './redis-store.ts';
+import { bytesOfCommands, type RedisServer } from './server.ts';
+import { commandsToBuild } from './value-commands.ts';
+import { requireNoError, WriteBatches } from './write-batches.ts';
+import { type Leftovers, TEMPORARY_PREFIX, WriteFence } from './write-fence.ts';
+import { WriteTrial } from './write-trial.ts';
 
 export interface RedisTargetOptions extends RedisStoreOptions {
   /** A second connection, because the transaction of a read would end the WATCH of a write. */

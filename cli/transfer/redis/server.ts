@@ -3,14 +3,14 @@
  * its output buffers shows only when it closes the connection, so reads then continue on a new one, with a smaller window.
  */
 
-import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
-import { Semaphore } from '../../../src/base/semaphore.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { UsageError } from '../../usage-error.js';
-import type { StoreKey } from '../migration/store.js';
-import { RemoteClock } from '../remote-clock.js';
-import { checkRole, infoIn, numberIn, ServerCondition, WINDOW_BYTES_MIN } from './condition.js';
-import { Dispatcher, type Request, SelectRefused } from './dispatcher.js';
+import { KEY_BYTES_MAX } from '../../../src/base/limits.ts';
+import { Semaphore } from '../../../src/base/semaphore.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { UsageError } from '../../usage-error.ts';
+import type { StoreKey } from '../migration/store.ts';
+import { RemoteClock } from '../remote-clock.ts';
+import { checkRole, infoIn, numberIn, ServerCondition, WINDOW_BYTES_MIN } from './condition.ts';
+import { Dispatcher, type Request, SelectRefused } from './dispatcher.ts';
 import {
   type Command,
   ConnectionClosed,
@@ -19,8 +19,8 @@ import {
   type PipelineOptions,
   type Role,
   stringIn,
-} from './pipeline.js';
-import { type Login, logIn, runIdIn, type Survey, type SurveyOptions, survey } from './survey.js';
+} from './pipeline.ts';
+import { type Login, logIn, runIdIn, type Survey, type SurveyOptions, survey } from './survey.ts';
 
 export interface ServerOptions extends PipelineOptions, SurveyOptions {
   readonly login: Login | undefined;

@@ -4,7 +4,7 @@
  *
  * No command sets the times when a consumer was seen and active, and the server lowers a delivery time to its own clock.
  */
-import { formatId, type StreamId } from '../../../src/collections/stream/id.js';
+import { formatId, type StreamId } from '../../../src/collections/stream/id.ts';
 import {
   decodeAll,
   decodeConsumer,
@@ -15,9 +15,9 @@ import {
   type Pending,
   SECTION,
   type StreamState,
-} from '../../../src/collections/stream/layout.js';
-import { type AnyCollection, stringsOf } from '../large/spooled-collection.js';
-import type { Command } from './pipeline.js';
+} from '../../../src/collections/stream/layout.ts';
+import { type AnyCollection, stringsOf } from '../large/spooled-collection.ts';
+import type { Command } from './pipeline.ts';
 
 export interface StreamFeatures {
   /** Whether the server takes ENTRIESADDED, MAXDELETEDID and ENTRIESREAD, as it does since Redis 7.0. */

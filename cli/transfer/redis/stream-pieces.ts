@@ -1,8 +1,8 @@
 /** Reads a stream with many small replies. */
-import { formatId, nextId } from '../../../src/collections/stream/id.js';
-import type { Pending } from '../../../src/collections/stream/layout.js';
-import type { Piece, PieceReader } from './piece-reader.js';
-import type { Command } from './pipeline.js';
+import { formatId, nextId } from '../../../src/collections/stream/id.ts';
+import type { Pending } from '../../../src/collections/stream/layout.ts';
+import type { Piece, PieceReader } from './piece-reader.ts';
+import type { Command } from './pipeline.ts';
 import {
   builderOf,
   describeStream,
@@ -12,7 +12,7 @@ import {
   rowsIn,
   type StreamDescription,
   type StreamRows,
-} from './stream-replies.js';
+} from './stream-replies.ts';
 
 /** The items of a row in a whole reply, which lists each pending entry twice. */
 const ENTRY_ITEMS = 3;

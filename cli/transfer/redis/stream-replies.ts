@@ -4,10 +4,10 @@
  * XNACK of Redis 8.8 *releases* a pending entry, which then has no consumer. In Quoral each one has a consumer, so an additional
  * one, the *holder*, owns the released entries of a group. Their delivery time is 0, so any claim takes them at once.
  */
-import { KvError } from '../../../src/base/errors.js';
-import { type Balances, StreamCheck } from '../../../src/collections/stream/check.js';
-import { FragmentBuilder } from '../../../src/collections/stream/fragment.js';
-import { ID_MIN, parseId, type StreamId } from '../../../src/collections/stream/id.js';
+import { KvError } from '../../../src/base/errors.ts';
+import { type Balances, StreamCheck } from '../../../src/collections/stream/check.ts';
+import { FragmentBuilder } from '../../../src/collections/stream/fragment.ts';
+import { ID_MIN, parseId, type StreamId } from '../../../src/collections/stream/id.ts';
 import {
   type Consumer,
   encodeConsumer,
@@ -20,11 +20,11 @@ import {
   SECTION,
   type StreamEntry,
   type StreamState,
-} from '../../../src/collections/stream/layout.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { UsageError } from '../../usage-error.js';
-import { KeyProblem, type Reason } from '../migration/findings.js';
-import { type Command, integerIn, itemsIn, stringIn } from './pipeline.js';
+} from '../../../src/collections/stream/layout.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { UsageError } from '../../usage-error.ts';
+import { KeyProblem, type Reason } from '../migration/findings.ts';
+import { type Command, integerIn, itemsIn, stringIn } from './pipeline.ts';
 
 export interface StreamRows {
   readonly state: StreamState;

@@ -2,11 +2,11 @@
  * Logs in to a Redis server and finds out what it holds and what it permits. Hosted services and ACLs disable INFO and other
  * commands, so a fact has a second way to learn it where Redis offers one, and CONFIG is never needed.
  */
-import { latin1 } from '../../../src/base/bytes.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { UsageError } from '../../usage-error.js';
-import { checkRole, numberIn, replicaError, staleError } from './condition.js';
-import { errorOf, integerIn, type Pipeline, type Role, stringIn } from './pipeline.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { UsageError } from '../../usage-error.ts';
+import { checkRole, numberIn, replicaError, staleError } from './condition.ts';
+import { errorOf, integerIn, type Pipeline, type Role, stringIn } from './pipeline.ts';
 
 export interface Login {
   /** Undefined for the default user. */

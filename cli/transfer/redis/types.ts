@@ -1,11 +1,11 @@
 /** How each type of value is measured and read in Redis, and converted to the form that Quoral stores. */
-import type { Collection, CollectionType, ValueType } from '../../../src/collections/collection.js';
-import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from '../../../src/collections/editors.js';
-import { SCORE_BYTES } from '../../../src/collections/score-key.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { UsageError } from '../../usage-error.js';
-import { bytesIn, type Command, stringIn } from './pipeline.js';
-import { builderOf, describeStream, rowsIn } from './stream-replies.js';
+import type { Collection, CollectionType, ValueType } from '../../../src/collections/collection.ts';
+import { HashEditor, ListEditor, SetEditor, SortedSetEditor } from '../../../src/collections/editors.ts';
+import { SCORE_BYTES } from '../../../src/collections/score-key.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { UsageError } from '../../usage-error.ts';
+import { bytesIn, type Command, stringIn } from './pipeline.ts';
+import { builderOf, describeStream, rowsIn } from './stream-replies.ts';
 
 export interface TypeCommands {
   /** Returns the bytes of a string, or the elements of a collection. */

@@ -2,9 +2,9 @@
  * Parses the URL of a Redis server: `redis[s]://[USER][:PASSWORD@]HOST[:PORT][/DATABASE]`. No error quotes any part of it,
  * because in a malformed URL the password can be anywhere.
  */
-import { percentDecoded } from '../../../src/client/options/url.js';
-import { UsageError } from '../../usage-error.js';
-import type { Role } from './pipeline.js';
+import { percentDecoded } from '../../../src/client/options/url.ts';
+import { UsageError } from '../../usage-error.ts';
+import type { Role } from './pipeline.ts';
 
 export interface RedisUrl {
   /** As `host:port`. */

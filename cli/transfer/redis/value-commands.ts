@@ -1,14 +1,14 @@
 /** The plain commands that build a value in Redis. Unlike a payload for RESTORE, they suit every version of the server. */
 
-import { latin1 } from '../../../src/base/bytes.js';
-import { Collection } from '../../../src/collections/collection.js';
-import { HashEditor } from '../../../src/collections/editors.js';
-import { SCORE_BYTES, scoreIn } from '../../../src/collections/score-key.js';
-import { shownSections } from '../../../src/collections/slice.js';
-import { type AnyCollection, type AnyValue, isTimed, stringsOf } from '../large/spooled-collection.js';
-import { deadlinesOf, plainPairs } from '../large/timed-hash.js';
-import type { Command } from './pipeline.js';
-import { type StreamFeatures, streamCommands } from './stream-commands.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { Collection } from '../../../src/collections/collection.ts';
+import { HashEditor } from '../../../src/collections/editors.ts';
+import { SCORE_BYTES, scoreIn } from '../../../src/collections/score-key.ts';
+import { shownSections } from '../../../src/collections/slice.ts';
+import { type AnyCollection, type AnyValue, isTimed, stringsOf } from '../large/spooled-collection.ts';
+import { deadlinesOf, plainPairs } from '../large/timed-hash.ts';
+import type { Command } from './pipeline.ts';
+import { type StreamFeatures, streamCommands } from './stream-commands.ts';
 
 /** A command blocks the server, which also holds all its arguments in memory. */
 const COMMAND_BYTES_MAX = 128 * 1024;

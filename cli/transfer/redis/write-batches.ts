@@ -2,15 +2,15 @@
  * Commits writes to Redis in transactions. A guarded write needs WATCH, of which a connection has one at a time, so the writes
  * that arrive during a transaction share the next one.
  */
-import { Semaphore } from '../../../src/base/semaphore.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import type { Reply } from '../../../src/wire/resp/reply-reader.js';
-import { KeyProblem } from '../migration/findings.js';
-import { redisProblem } from '../migration/key-refused.js';
-import type { Guard, StoreKey } from '../migration/store.js';
-import { type Command, errorOf, itemsIn } from './pipeline.js';
-import type { RedisServer } from './server.js';
-import type { WriteFence } from './write-fence.js';
+import { Semaphore } from '../../../src/base/semaphore.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import type { Reply } from '../../../src/wire/resp/reply-reader.ts';
+import { KeyProblem } from '../migration/findings.ts';
+import { redisProblem } from '../migration/key-refused.ts';
+import type { Guard, StoreKey } from '../migration/store.ts';
+import { type Command, errorOf, itemsIn } from './pipeline.ts';
+import type { RedisServer } from './server.ts';
+import type { WriteFence } from './write-fence.ts';
 
 export interface Write {
   readonly key: StoreKey;

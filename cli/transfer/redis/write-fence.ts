@@ -2,12 +2,12 @@
  * Revokes the transactions of lost connections, which Redis may still read at any time. Each transaction watches the fence key of its
  * database, and a later connection, of this run or another, touches that key. The key never exists outside a transaction.
  */
-import { UsageError } from '../../usage-error.js';
-import { RunStopped } from '../migration/follow/run-stopped.js';
-import type { StoreKey } from '../migration/store.js';
-import { isDenial } from './key-replies.js';
-import { errorOf } from './pipeline.js';
-import type { RedisServer } from './server.js';
+import { UsageError } from '../../usage-error.ts';
+import { RunStopped } from '../migration/follow/run-stopped.ts';
+import type { StoreKey } from '../migration/store.ts';
+import { isDenial } from './key-replies.ts';
+import { errorOf } from './pipeline.ts';
+import type { RedisServer } from './server.ts';
 
 export const TEMPORARY_PREFIX = 'quoral-export:';
 const FENCE_KEY = `${TEMPORARY_PREFIX}fence`;

@@ -1,11 +1,11 @@
 /** Finds out for a dry run whether the target permits the writes of a key, without running any. */
 
-import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
-import type { StoreKey } from '../migration/store.js';
-import { isDenial } from './key-replies.js';
-import type { Command } from './pipeline.js';
-import type { RedisServer } from './server.js';
-import { requireNoError } from './write-batches.js';
+import { KEY_BYTES_MAX } from '../../../src/base/limits.ts';
+import type { StoreKey } from '../migration/store.ts';
+import { isDenial } from './key-replies.ts';
+import type { Command } from './pipeline.ts';
+import type { RedisServer } from './server.ts';
+import { requireNoError } from './write-batches.ts';
 
 /** Enough for the arity of every command, which is all that Redis checks of a queued command's syntax. */
 const WORDS_MAX = 6;

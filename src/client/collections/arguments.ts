@@ -1,10 +1,10 @@
 /** Turns the arguments of the typed methods into commands. Each function throws a definite KvError for an invalid one. */
-import type { BytesLike } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { integerOr, type SetOptions } from '../options/options.js';
-import type { CommandArgument, GivenCommand } from '../requests/command-request.js';
-import { listOf } from '../requests/iterables.js';
-import { isBytesLike, keyBytes } from '../requests/operations.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { integerOr, type SetOptions } from '../options/options.ts';
+import type { CommandArgument, GivenCommand } from '../requests/command-request.ts';
+import { listOf } from '../requests/iterables.ts';
+import { isBytesLike, keyBytes } from '../requests/operations.ts';
 
 /** One element or several. A Uint8Array is one. */
 export type Elements = CommandArgument | Iterable<CommandArgument>;

@@ -1,10 +1,10 @@
 /** The methods of all types of collection, and the scans of their elements. */
 
-import type { BytesLike } from '../../base/bytes.js';
-import { type FiniteIterator, withToArray } from '../finite-iterator.js';
-import type { ReadOptions } from '../options/options.js';
-import type { CommandArgument } from '../requests/command-request.js';
-import { on } from './arguments.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { type FiniteIterator, withToArray } from '../finite-iterator.ts';
+import type { ReadOptions } from '../options/options.ts';
+import type { CommandArgument } from '../requests/command-request.ts';
+import { on } from './arguments.ts';
 import {
   asScore,
   type ElementScanOptions,
@@ -12,9 +12,9 @@ import {
   type PageConverter,
   scanElements,
   singly,
-} from './element-scan.js';
-import { asBytes, asText } from './results.js';
-import { StreamMethods } from './stream-methods.js';
+} from './element-scan.ts';
+import { asBytes, asText } from './results.ts';
+import { StreamMethods } from './stream-methods.ts';
 
 /**
  * An absent key counts as an empty collection, and a collection that becomes empty is deleted, except a stream. A key of

@@ -5,20 +5,20 @@
  * The type parameters `Read` and `Write` are the options that all reads and all writes take.
  */
 
-import type { ReadOptions } from '../options/options.js';
+import type { ReadOptions } from '../options/options.ts';
 import {
   bufferReply,
   type CommandBufferReply,
   type CommandReply,
   textReply,
-} from '../requests/command-reply.js';
+} from '../requests/command-reply.ts';
 import {
   type Command,
   type CommandArgument,
   checkCommand,
   type GivenCommand,
-} from '../requests/command-request.js';
-import type { Converter } from './results.js';
+} from '../requests/command-request.ts';
+import type { Converter } from './results.ts';
 
 /** The arguments of a command after its name, and then optionally its options. */
 export type CommandArguments<Options = ReadOptions> =

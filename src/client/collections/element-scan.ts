@@ -1,11 +1,11 @@
 /** Iterates over a hash, set or sorted set with the textual cursor of HSCAN, SSCAN and ZSCAN, which any node can continue. */
-import type { BytesLike } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import type { Reply } from '../../wire/resp/reply-reader.js';
-import { checkNames } from '../options/option-names.js';
-import { integerOr, type ReadOptions } from '../options/options.js';
-import type { CommandArgument } from '../requests/command-request.js';
-import { asBytes, asText, type Converter } from './results.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import type { Reply } from '../../wire/resp/reply-reader.ts';
+import { checkNames } from '../options/option-names.ts';
+import { integerOr, type ReadOptions } from '../options/options.ts';
+import type { CommandArgument } from '../requests/command-request.ts';
+import { asBytes, asText, type Converter } from './results.ts';
 
 export interface ElementScanOptions extends ReadOptions {
   /** Only fields or members that match this pattern, in the syntax of Redis's MATCH. */

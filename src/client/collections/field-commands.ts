@@ -1,10 +1,10 @@
 /** Builds the hash commands that list their fields after `FIELDS`. Each function throws a definite KvError for an invalid argument. */
-import type { BytesLike } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { type ExpireOptions, expiryOf, flagOf } from '../options/options.js';
-import { CONFLICTING_EXPIRY, EXPIRY_CONDITIONS } from '../requests/atomic-requests.js';
-import type { CommandArgument, GivenCommand } from '../requests/command-request.js';
-import { choiceOf, onEach } from './arguments.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { type ExpireOptions, expiryOf, flagOf } from '../options/options.ts';
+import { CONFLICTING_EXPIRY, EXPIRY_CONDITIONS } from '../requests/atomic-requests.ts';
+import type { CommandArgument, GivenCommand } from '../requests/command-request.ts';
+import { choiceOf, onEach } from './arguments.ts';
 
 /** When fields expire. The expiry of the key stays as it is. */
 export interface FieldExpiryOptions {

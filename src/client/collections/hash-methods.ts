@@ -1,14 +1,14 @@
 /** The methods on hashes. */
 
-import type { BytesLike, GivenList } from '../../base/bytes.js';
-import type { AtMostOneExpiry, OneExpiry } from '../options/expiry-types.js';
-import { incrementText, sumLike } from '../requests/atomic-requests.js';
-import { textReply } from '../requests/command-reply.js';
-import type { CommandArgument } from '../requests/command-request.js';
-import { listOf, type Pairs, pairsOf } from '../requests/iterables.js';
-import { isBytesLike } from '../requests/operations.js';
-import { EXPIRY, type ExpiryOptions, numberOf, on, onEach, oneOrMany } from './arguments.js';
-import { CommandMethods } from './command-methods.js';
+import type { BytesLike, GivenList } from '../../base/bytes.ts';
+import type { AtMostOneExpiry, OneExpiry } from '../options/expiry-types.ts';
+import { incrementText, sumLike } from '../requests/atomic-requests.ts';
+import { textReply } from '../requests/command-reply.ts';
+import type { CommandArgument } from '../requests/command-request.ts';
+import { listOf, type Pairs, pairsOf } from '../requests/iterables.ts';
+import { isBytesLike } from '../requests/operations.ts';
+import { EXPIRY, type ExpiryOptions, numberOf, on, onEach, oneOrMany } from './arguments.ts';
+import { CommandMethods } from './command-methods.ts';
 import {
   expireCommand,
   expiryFlags,
@@ -17,7 +17,7 @@ import {
   type HashSetExpiringOptions,
   onFields,
   setExpiringCommand,
-} from './field-commands.js';
+} from './field-commands.ts';
 import {
   arrayOf,
   asBoolean,
@@ -29,7 +29,7 @@ import {
   type Converter,
   firstOf,
   orNull,
-} from './results.js';
+} from './results.ts';
 
 /** Fields and their values: an object, a Map, or an array of pairs. */
 export type HashFields = Pairs<BytesLike, CommandArgument>;

@@ -1,8 +1,8 @@
 /** The methods on lists. Indexes count from 0 at the left end, or from −1 at the right end. */
 
-import type { BytesLike, GivenList } from '../../base/bytes.js';
-import type { CommandArgument, GivenCommand } from '../requests/command-request.js';
-import { keyBytes } from '../requests/operations.js';
+import type { BytesLike, GivenList } from '../../base/bytes.ts';
+import type { CommandArgument, GivenCommand } from '../requests/command-request.ts';
+import { keyBytes } from '../requests/operations.ts';
 import {
   choiceOf,
   countOf,
@@ -12,10 +12,10 @@ import {
   on,
   onEach,
   oneOrMany,
-} from './arguments.js';
-import { arrayOf, asBoolean, asBytes, asNothing, asNumber, asText, orNull } from './results.js';
-import { SortedSetMethods } from './sorted-set-methods.js';
-import { keyAndFirst, multiPop, orBlocking, popped, timeoutOf, WAIT, type WaitOptions } from './waiting.js';
+} from './arguments.ts';
+import { arrayOf, asBoolean, asBytes, asNothing, asNumber, asText, orNull } from './results.ts';
+import { SortedSetMethods } from './sorted-set-methods.ts';
+import { keyAndFirst, multiPop, orBlocking, popped, timeoutOf, WAIT, type WaitOptions } from './waiting.ts';
 
 export type ListEnd = 'left' | 'right';
 

@@ -1,6 +1,6 @@
 /** Converts replies to the results of the typed methods. A nil reply counts as 0, or as an empty array. */
-import type { Reply } from '../../wire/resp/reply-reader.js';
-import { bufferReply, textReply } from '../requests/command-reply.js';
+import type { Reply } from '../../wire/resp/reply-reader.ts';
+import { bufferReply, textReply } from '../requests/command-reply.ts';
 
 export type Converter<T> = (reply: Reply) => T;
 

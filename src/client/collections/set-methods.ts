@@ -1,9 +1,9 @@
 /** The methods on sets. */
 
-import type { BytesLike, GivenList } from '../../base/bytes.js';
-import type { CommandArgument } from '../requests/command-request.js';
-import { listOf } from '../requests/iterables.js';
-import { keyBytes } from '../requests/operations.js';
+import type { BytesLike, GivenList } from '../../base/bytes.ts';
+import type { CommandArgument } from '../requests/command-request.ts';
+import { listOf } from '../requests/iterables.ts';
+import { keyBytes } from '../requests/operations.ts';
 import {
   countOf,
   type Elements,
@@ -13,9 +13,9 @@ import {
   onEach,
   oneOrMany,
   onKeys,
-} from './arguments.js';
-import { HashMethods } from './hash-methods.js';
-import { arrayOf, asBoolean, asBytes, asNumber, asText, orNull } from './results.js';
+} from './arguments.ts';
+import { HashMethods } from './hash-methods.ts';
+import { arrayOf, asBoolean, asBytes, asNumber, asText, orNull } from './results.ts';
 
 export abstract class SetMethods<Read extends object, Write extends object> extends HashMethods<Read, Write> {
   /** Adds one member to a set, or several in one step. Resolves with the number that are new. */

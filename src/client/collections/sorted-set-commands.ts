@@ -1,11 +1,11 @@
 /** The options of the methods on sorted sets, and the commands that depend on them. */
-import type { BytesLike } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { flagOf } from '../options/options.js';
-import { type CommandArgument, type GivenCommand, numberText } from '../requests/command-request.js';
-import { type Pairs, pairsOf } from '../requests/iterables.js';
-import { choiceOf, countOf, EXPIRY, type ExpiryOptions, numberOf, on, onEach } from './arguments.js';
-import { multiPop, timeoutOf, WAIT, type WaitOptions } from './waiting.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { flagOf } from '../options/options.ts';
+import { type CommandArgument, type GivenCommand, numberText } from '../requests/command-request.ts';
+import { type Pairs, pairsOf } from '../requests/iterables.ts';
+import { choiceOf, countOf, EXPIRY, type ExpiryOptions, numberOf, on, onEach } from './arguments.ts';
+import { multiPop, timeoutOf, WAIT, type WaitOptions } from './waiting.ts';
 
 /** Members and their scores: an object, a Map, or an array of pairs. */
 export type MemberScores = Pairs<CommandArgument, number>;

@@ -1,7 +1,7 @@
 /** The methods on sorted sets. Members are ordered by score, and then by their bytes. Scores may be infinite. */
-import type { BytesLike } from '../../base/bytes.js';
-import type { CommandArgument } from '../requests/command-request.js';
-import { listOf } from '../requests/iterables.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import type { CommandArgument } from '../requests/command-request.ts';
+import { listOf } from '../requests/iterables.ts';
 import {
   type Elements,
   EXPIRY,
@@ -11,9 +11,9 @@ import {
   on,
   onEach,
   oneOrMany,
-} from './arguments.js';
-import { arrayOf, asNumber, asScoredBytes, asScoredText, firstOf, orNull } from './results.js';
-import { SetMethods } from './set-methods.js';
+} from './arguments.ts';
+import { arrayOf, asNumber, asScoredBytes, asScoredText, firstOf, orNull } from './results.ts';
+import { SetMethods } from './set-methods.ts';
 import {
   ADD,
   addCommand,
@@ -31,8 +31,8 @@ import {
   type SortedSetAddOptions,
   type SortedSetPopOptions,
   scoreRangeCommand,
-} from './sorted-set-commands.js';
-import { popped } from './waiting.js';
+} from './sorted-set-commands.ts';
+import { popped } from './waiting.ts';
 
 export type ScoredMember<Member = string> = [member: Member, score: number];
 

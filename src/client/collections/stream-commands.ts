@@ -1,14 +1,14 @@
 /** The options of the methods on streams, and the commands that depend on them. */
-import type { BytesLike } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { flagOf, integerOr } from '../options/options.js';
-import type { CommandArgument, GivenCommand } from '../requests/command-request.js';
-import { pairsOf } from '../requests/iterables.js';
-import { keyBytes } from '../requests/operations.js';
-import { countOf, EXPIRY, type ExpiryOptions, on, onEach, oneOrMany } from './arguments.js';
-import type { HashFields } from './hash-methods.js';
-import { isReverse } from './sorted-set-commands.js';
-import { timeoutOf, WAIT, type WaitOptions } from './waiting.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { flagOf, integerOr } from '../options/options.ts';
+import type { CommandArgument, GivenCommand } from '../requests/command-request.ts';
+import { pairsOf } from '../requests/iterables.ts';
+import { keyBytes } from '../requests/operations.ts';
+import { countOf, EXPIRY, type ExpiryOptions, on, onEach, oneOrMany } from './arguments.ts';
+import type { HashFields } from './hash-methods.ts';
+import { isReverse } from './sorted-set-commands.ts';
+import { timeoutOf, WAIT, type WaitOptions } from './waiting.ts';
 
 /** At most one of `maxLength` and `minId`. */
 export interface StreamTrimOptions {

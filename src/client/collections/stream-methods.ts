@@ -1,9 +1,9 @@
 /** The methods on streams. An id is text, such as `1700000000000-0`. Unlike other collections, a stream may be empty. */
-import type { BytesLike } from '../../base/bytes.js';
-import { on, onEach, oneOrMany } from './arguments.js';
-import type { HashFields } from './hash-methods.js';
-import { ListMethods } from './list-methods.js';
-import { asBoolean, asNothing, asNumber, asText } from './results.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { on, onEach, oneOrMany } from './arguments.ts';
+import type { HashFields } from './hash-methods.ts';
+import { ListMethods } from './list-methods.ts';
+import { asBoolean, asNothing, asNumber, asText } from './results.ts';
 import {
   APPEND,
   ackCommand,
@@ -31,7 +31,7 @@ import {
   type StreamTrimOptions,
   TRIM,
   trimCommand,
-} from './stream-commands.js';
+} from './stream-commands.ts';
 import {
   asBufferEntries,
   asEntries,
@@ -42,7 +42,7 @@ import {
   type PendingEntry,
   type StreamBufferEntry,
   type StreamEntry,
-} from './stream-results.js';
+} from './stream-results.ts';
 
 export abstract class StreamMethods<Read extends object, Write extends object> extends ListMethods<
   Read,

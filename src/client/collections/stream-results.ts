@@ -1,5 +1,5 @@
 /** The results of the methods on streams. */
-import { arrayOf, asBytes, asNumber, asText, type Converter, itemAt } from './results.js';
+import { arrayOf, asBytes, asNumber, asText, type Converter, itemAt } from './results.ts';
 
 export interface StreamEntry<Fields = Record<string, string>> {
   readonly id: string;

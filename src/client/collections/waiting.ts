@@ -1,12 +1,12 @@
 /** The option that turns a pop or a read into its blocking command. */
-import type { BytesLike } from '../../base/bytes.js';
-import { timeoutText } from '../../collections/wait-argument.js';
-import { waitOr } from '../options/options.js';
-import type { GivenCommand } from '../requests/command-request.js';
-import { listOf } from '../requests/iterables.js';
-import { keyBytes } from '../requests/operations.js';
-import { countOf } from './arguments.js';
-import { type Converter, itemAt } from './results.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { timeoutText } from '../../collections/wait-argument.ts';
+import { waitOr } from '../options/options.ts';
+import type { GivenCommand } from '../requests/command-request.ts';
+import { listOf } from '../requests/iterables.ts';
+import { keyBytes } from '../requests/operations.ts';
+import { countOf } from './arguments.ts';
+import { type Converter, itemAt } from './results.ts';
 
 export interface WaitOptions {
   /**

@@ -1,15 +1,15 @@
 /** An election: one key that holds the leader's value. The time of its version is the leader's fencing token. */
-import '../async-dispose.js';
-import { type BytesLike, copyBytes } from '../../base/bytes.js';
-import { definite, wrongType } from '../../base/errors.js';
-import type { Version } from '../../version/version.js';
-import { type LeaseOptions, type LeaseSettings, leaseSettingsOf } from '../options/lease-options.js';
-import { checkNames } from '../options/option-names.js';
-import { type OperationOptions, type ReadOptions, signalOf } from '../options/options.js';
-import { keyBytes } from '../requests/operations.js';
-import type { LeasePorts } from './ports.js';
-import { acquireKey, type RenewingLock } from './renewing-lock.js';
-import { orExpire } from './tenure.js';
+import '../async-dispose.ts';
+import { type BytesLike, copyBytes } from '../../base/bytes.ts';
+import { definite, wrongType } from '../../base/errors.ts';
+import type { Version } from '../../version/version.ts';
+import { type LeaseOptions, type LeaseSettings, leaseSettingsOf } from '../options/lease-options.ts';
+import { checkNames } from '../options/option-names.ts';
+import { type OperationOptions, type ReadOptions, signalOf } from '../options/options.ts';
+import { keyBytes } from '../requests/operations.ts';
+import type { LeasePorts } from './ports.ts';
+import { acquireKey, type RenewingLock } from './renewing-lock.ts';
+import { orExpire } from './tenure.ts';
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 

@@ -1,14 +1,14 @@
 /** A lease: keys that live as long as their process keeps renewing them. It has no state in the cluster besides its keys. */
-import '../async-dispose.js';
-import { type BytesLike, copyBytes, latin1 } from '../../base/bytes.js';
-import { asKvError, definite, indefinite } from '../../base/errors.js';
-import type { Version } from '../../version/version.js';
-import { type LeaseOptions, leaseSettingsOf } from '../options/lease-options.js';
-import { checkNames } from '../options/option-names.js';
-import type { OperationOptions } from '../options/options.js';
-import { keyBytes } from '../requests/operations.js';
-import type { LeasePorts } from './ports.js';
-import { type OwnedKey, orExpire, Tenure } from './tenure.js';
+import '../async-dispose.ts';
+import { type BytesLike, copyBytes, latin1 } from '../../base/bytes.ts';
+import { asKvError, definite, indefinite } from '../../base/errors.ts';
+import type { Version } from '../../version/version.ts';
+import { type LeaseOptions, leaseSettingsOf } from '../options/lease-options.ts';
+import { checkNames } from '../options/option-names.ts';
+import type { OperationOptions } from '../options/options.ts';
+import { keyBytes } from '../requests/operations.ts';
+import type { LeasePorts } from './ports.ts';
+import { type OwnedKey, orExpire, Tenure } from './tenure.ts';
 
 /** Each key costs three atomic operations per TTL. */
 const KEYS_MAX = 1000;

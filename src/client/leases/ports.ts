@@ -1,12 +1,12 @@
 /** What leases, elections and self-renewing locks use of their client. */
-import type { BytesLike } from '../../base/bytes.js';
-import type { Version } from '../../version/version.js';
-import type { Dispatcher } from '../dispatcher.js';
-import type { OperationOptions, ReadOptions, ReplaceOptions } from '../options/options.js';
-import type { LockWaitPorts } from '../recipes/lock-wait.js';
-import type { Condition } from '../requests/atomic-requests.js';
-import type { Entry } from '../requests/replies.js';
-import type { Renewals } from './renewals.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import type { Version } from '../../version/version.ts';
+import type { Dispatcher } from '../dispatcher.ts';
+import type { OperationOptions, ReadOptions, ReplaceOptions } from '../options/options.ts';
+import type { LockWaitPorts } from '../recipes/lock-wait.ts';
+import type { Condition } from '../requests/atomic-requests.ts';
+import type { Entry } from '../requests/replies.ts';
+import type { Renewals } from './renewals.ts';
 
 export interface LeasePorts extends LockWaitPorts {
   readonly client: LockWaitPorts['client'] & {

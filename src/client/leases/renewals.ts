@@ -5,17 +5,17 @@
  * Renewals are idempotent, so they are hedged instead: an attempt that is overdue stays in flight, and a further one goes to
  * another node. The first reply counts, so a cluster that is merely slow loses no time.
  */
-import { asKvError, type KvError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import type { Version } from '../../version/version.js';
-import type { Dispatcher } from '../dispatcher.js';
-import type { LeaseSettings } from '../options/lease-options.js';
-import { type Renewal, renewRequest } from '../requests/atomic-requests.js';
-import type { Pauses } from '../timing/pauses.js';
-import type { ClientNode } from '../transport/client-node.js';
-import type { Request } from '../transport/request.js';
-import { retryDelayMs } from '../transport/retry.js';
+import { asKvError, type KvError } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import type { Version } from '../../version/version.ts';
+import type { Dispatcher } from '../dispatcher.ts';
+import type { LeaseSettings } from '../options/lease-options.ts';
+import { type Renewal, renewRequest } from '../requests/atomic-requests.ts';
+import type { Pauses } from '../timing/pauses.ts';
+import type { ClientNode } from '../transport/client-node.ts';
+import type { Request } from '../transport/request.ts';
+import { retryDelayMs } from '../transport/retry.ts';
 
 /** How many nodes get a turn before the deadline, if none replies. */
 const TURNS = 4;

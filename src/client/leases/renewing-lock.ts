@@ -1,15 +1,15 @@
 /** A lock that renews itself: a tenure of one key, which it creates. The leader of an election holds one too. */
-import '../async-dispose.js';
-import { type BytesLike, copyBytes } from '../../base/bytes.js';
-import { asKvError, definite, type KvError } from '../../base/errors.js';
-import { type LeaseSettings, leaseSettingsOf, type RenewingLockOptions } from '../options/lease-options.js';
-import { signalOf, waitOr } from '../options/options.js';
-import { newHolderId } from '../recipes/lock.js';
-import { untilAcquired, type WaitLimits } from '../recipes/lock-wait.js';
-import { keyBytes } from '../requests/operations.js';
-import { showKey } from '../transport/errors.js';
-import type { LeasePorts } from './ports.js';
-import { type OwnedKey, orExpire, Tenure } from './tenure.js';
+import '../async-dispose.ts';
+import { type BytesLike, copyBytes } from '../../base/bytes.ts';
+import { asKvError, definite, type KvError } from '../../base/errors.ts';
+import { type LeaseSettings, leaseSettingsOf, type RenewingLockOptions } from '../options/lease-options.ts';
+import { signalOf, waitOr } from '../options/options.ts';
+import { newHolderId } from '../recipes/lock.ts';
+import { untilAcquired, type WaitLimits } from '../recipes/lock-wait.ts';
+import { keyBytes } from '../requests/operations.ts';
+import { showKey } from '../transport/errors.ts';
+import type { LeasePorts } from './ports.ts';
+import { type OwnedKey, orExpire, Tenure } from './tenure.ts';
 
 /** Returned by `lock` with `renew: true`, and by an election's `campaign`. */
 export class RenewingLock {

@@ -5,15 +5,15 @@
  * A node starts a TTL no earlier than the request was sent. So a key is safe for a TTL from the *sending* of its last
  * successful write or renewal, and the tenure ends a margin before that, whatever is still in flight.
  */
-import type { BytesLike } from '../../base/bytes.js';
-import { definite, KvError } from '../../base/errors.js';
-import type { Version } from '../../version/version.js';
-import type { LeaseSettings } from '../options/lease-options.js';
-import type { OperationOptions } from '../options/options.js';
-import type { Condition } from '../requests/atomic-requests.js';
-import { Alarm } from '../timing/alarm.js';
-import { showKey } from '../transport/errors.js';
-import type { LeasePorts } from './ports.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite, KvError } from '../../base/errors.ts';
+import type { Version } from '../../version/version.ts';
+import type { LeaseSettings } from '../options/lease-options.ts';
+import type { OperationOptions } from '../options/options.ts';
+import type { Condition } from '../requests/atomic-requests.ts';
+import { Alarm } from '../timing/alarm.ts';
+import { showKey } from '../transport/errors.ts';
+import type { LeasePorts } from './ports.ts';
 
 /** The share of the TTL that is left when the signal aborts. It covers late timers, clock skew and the holder's reaction. */
 export const MARGIN_SHARE = 1 / 5;

@@ -1,7 +1,7 @@
 /** Validates the arguments of pub/sub and scripts. */
-import { type BytesLike, toBytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { isBytesLike } from '../requests/operations.js';
+import { type BytesLike, toBytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { isBytesLike } from '../requests/operations.ts';
 
 /** A node closes the connection at an oversized frame, so the client checks sizes too. @throws KvError */
 export function boundedBytes(given: BytesLike, noun: string, bytesMax: number): Uint8Array {

@@ -1,18 +1,18 @@
 /** Builds the requests of `publish` and `subscribe`. */
-import { type BytesLike, copyBytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { SUBSCRIPTION_TOPICS_MAX } from '../../wire/pubsub-messages.js';
-import { POST_RPC } from '../../wire/requests/messaging.js';
-import type { SubscribeOptions, Topics } from '../options/messaging-options.js';
-import { checkNames } from '../options/option-names.js';
-import { type OperationOptions, signalOf } from '../options/options.js';
-import { isList, optionalListOf } from '../requests/iterables.js';
-import { bodyRequest, isBytesLike } from '../requests/operations.js';
-import { showKey } from '../transport/errors.js';
-import type { Request } from '../transport/request.js';
-import { boundedBytes } from './arguments.js';
-import type { SubscriptionSpec } from './subscription.js';
+import { type BytesLike, copyBytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { SUBSCRIPTION_TOPICS_MAX } from '../../wire/pubsub-messages.ts';
+import { POST_RPC } from '../../wire/requests/messaging.ts';
+import type { SubscribeOptions, Topics } from '../options/messaging-options.ts';
+import { checkNames } from '../options/option-names.ts';
+import { type OperationOptions, signalOf } from '../options/options.ts';
+import { isList, optionalListOf } from '../requests/iterables.ts';
+import { bodyRequest, isBytesLike } from '../requests/operations.ts';
+import { showKey } from '../transport/errors.ts';
+import type { Request } from '../transport/request.ts';
+import { boundedBytes } from './arguments.ts';
+import type { SubscriptionSpec } from './subscription.ts';
 
 const BUFFER_BYTES_DEFAULT = 32 * 1024 * 1024;
 

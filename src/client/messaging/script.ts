@@ -1,23 +1,23 @@
 /** A Lua script. Its first run sends the source, and learns the SHA-1 from the node. Later runs send only that. */
 
-import { type BytesLike, copyBytes } from '../../base/bytes.js';
-import { fitsAllDatabases } from '../../base/databases.js';
-import { definite, KvError, messageOf } from '../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import type { Clock } from '../../ports/clock.js';
-import type { ReplyOf } from '../../wire/requests/client-rpc.js';
-import { EVAL_RPC } from '../../wire/requests/commands.js';
-import { REPLY_LIMITS, type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
-import type { Dispatcher } from '../dispatcher.js';
-import type { EvalOptions, ScriptOptions } from '../options/messaging-options.js';
-import { checkNames } from '../options/option-names.js';
-import { flagOf } from '../options/options.js';
-import { bufferReply, type CommandBufferReply, textReply } from '../requests/command-reply.js';
-import { argumentBytes, requestSizeOf } from '../requests/command-request.js';
-import { isList, optionalListOf } from '../requests/iterables.js';
-import { bodyRequest } from '../requests/operations.js';
-import type { Request } from '../transport/request.js';
-import { boundedBytes } from './arguments.js';
+import { type BytesLike, copyBytes } from '../../base/bytes.ts';
+import { fitsAllDatabases } from '../../base/databases.ts';
+import { definite, KvError, messageOf } from '../../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
+import { EVAL_RPC } from '../../wire/requests/commands.ts';
+import { REPLY_LIMITS, type Reply, ReplyReader } from '../../wire/resp/reply-reader.ts';
+import type { Dispatcher } from '../dispatcher.ts';
+import type { EvalOptions, ScriptOptions } from '../options/messaging-options.ts';
+import { checkNames } from '../options/option-names.ts';
+import { flagOf } from '../options/options.ts';
+import { bufferReply, type CommandBufferReply, textReply } from '../requests/command-reply.ts';
+import { argumentBytes, requestSizeOf } from '../requests/command-request.ts';
+import { isList, optionalListOf } from '../requests/iterables.ts';
+import { bodyRequest } from '../requests/operations.ts';
+import type { Request } from '../transport/request.ts';
+import { boundedBytes } from './arguments.ts';
 
 /** What a script returns, converted as in Redis: a number loses its fraction, `true` is 1, and `false` and `nil` are null. */
 export type ScriptReply = string | number | bigint | null | ScriptReply[] | { [field: string]: ScriptReply };

@@ -4,15 +4,15 @@
  * Publishers never wait, so flow control would only move the backlog to the node. The client always reads its connection,
  * and drops what a slow consumer has no room for. Other subscriptions are not affected.
  */
-import '../async-dispose.js';
-import { definite, type KvError } from '../../base/errors.js';
-import type { Frame } from '../../wire/frame.js';
-import { RESULT, SUBSCRIBE } from '../../wire/message-type.js';
-import { readMessage } from '../../wire/pubsub-messages.js';
-import type { RequestOf } from '../../wire/requests/client-rpc.js';
-import type { SUBSCRIBE_REQUEST } from '../../wire/requests/messaging.js';
-import type { GapReason, SubscribeOptions } from '../options/messaging-options.js';
-import { Stream, type StreamSpec, type StreamTransport } from '../watch/stream.js';
+import '../async-dispose.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { RESULT, SUBSCRIBE } from '../../wire/message-type.ts';
+import { readMessage } from '../../wire/pubsub-messages.ts';
+import type { RequestOf } from '../../wire/requests/client-rpc.ts';
+import type { SUBSCRIBE_REQUEST } from '../../wire/requests/messaging.ts';
+import type { GapReason, SubscribeOptions } from '../options/messaging-options.ts';
+import { Stream, type StreamSpec, type StreamTransport } from '../watch/stream.ts';
 
 /** The estimated memory of a message besides its bytes. */
 const MESSAGE_OVERHEAD_BYTES = 400;

@@ -1,5 +1,5 @@
 /** The options of leases, elections and self-renewing locks. */
-import { integerOr, type OperationOptions, timeoutOr } from './options.js';
+import { integerOr, type OperationOptions, timeoutOr } from './options.ts';
 
 export const LEASE_TTL_MS_DEFAULT = 10_000;
 const TTL_MS_MIN = 100;

@@ -1,6 +1,6 @@
 /** The options of `list` and `count`. */
-import type { BytesLike } from '../../base/bytes.js';
-import type { OperationOptions, ScanOptions } from './options.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import type { OperationOptions, ScanOptions } from './options.ts';
 
 /** A range of keys in byte order. A key must satisfy all bounds. `timeoutMs` applies to each page. */
 export interface CountOptions extends OperationOptions {

@@ -1,6 +1,6 @@
 /** The arguments of subscriptions and scripts. */
-import type { BytesLike, BytesList } from '../../base/bytes.js';
-import type { OperationOptions } from './options.js';
+import type { BytesLike, BytesList } from '../../base/bytes.ts';
+import type { OperationOptions } from './options.ts';
 
 export interface Topics {
   readonly channels?: BytesList | undefined;

@@ -6,10 +6,10 @@
  * - The exception is an option that would control what is stored, or whether: ignoring `{ if: 'NX' }` on `set` would
  *   overwrite an existing value. So is `db`, which only `connect` takes.
  */
-import { definite, type KvError } from '../../base/errors.js';
-import type { LeaseOptions } from './lease-options.js';
-import type { CountOptions, ListOptions } from './list-options.js';
-import type { EvalOptions, SubscribeOptions } from './messaging-options.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { LeaseOptions } from './lease-options.ts';
+import type { CountOptions, ListOptions } from './list-options.ts';
+import type { EvalOptions, SubscribeOptions } from './messaging-options.ts';
 import type {
   ConnectOptions,
   ExpireOptions,
@@ -25,8 +25,8 @@ import type {
   TransactionOptions,
   WatchOptions,
   WriteOptions,
-} from './options.js';
-import { showValue } from './shown.js';
+} from './options.ts';
+import { showValue } from './shown.ts';
 
 /** Makes the compiler check that a table lists exactly the keys of an interface. */
 type Names<T> = Readonly<Record<keyof T, true>>;

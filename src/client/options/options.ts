@@ -3,13 +3,13 @@
  * is sent.
  */
 
-import type { BytesLike } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { addressProblem, REPLICAS_MAX } from '../../membership/config/cluster-config.js';
-import type { Version } from '../../version/version.js';
-import { showValue } from './shown.js';
-import { isUrlLike } from './url.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import { EXPIRY_MS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { addressProblem, REPLICAS_MAX } from '../../membership/config/cluster-config.ts';
+import type { Version } from '../../version/version.ts';
+import { showValue } from './shown.ts';
+import { isUrlLike } from './url.ts';
 
 /** Options of `connect`. */
 export interface ConnectOptions {

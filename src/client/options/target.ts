@@ -1,8 +1,8 @@
 /** Converts the URLs among the arguments of `connect` into plain addresses and options. */
-import { definite } from '../../base/errors.js';
-import { checkNames } from './option-names.js';
-import type { ConnectOptions } from './options.js';
-import { type ClusterUrl, isUrlLike, parseUrl } from './url.js';
+import { definite } from '../../base/errors.ts';
+import { checkNames } from './option-names.ts';
+import type { ConnectOptions } from './options.ts';
+import { type ClusterUrl, isUrlLike, parseUrl } from './url.ts';
 
 export interface Target {
   readonly addresses: string | readonly string[];

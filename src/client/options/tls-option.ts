@@ -1,7 +1,7 @@
 /** Validates the `tls` option. No error quotes a value, because it may be a private key. */
-import { definite } from '../../base/errors.js';
-import { normalizePem } from '../../base/pem.js';
-import type { ConnectOptions, TlsOptions } from './options.js';
+import { definite } from '../../base/errors.ts';
+import { normalizePem } from '../../base/pem.ts';
+import type { ConnectOptions, TlsOptions } from './options.ts';
 
 const PEM_FIELDS = ['ca', 'cert', 'key'] as const;
 const FIELDS: readonly string[] = [...PEM_FIELDS, 'servername'];

@@ -3,8 +3,8 @@
  *
  * No error quotes any part of a URL, because in a malformed one the password can be anywhere.
  */
-import { DATABASE_COUNT, parseDatabase } from '../../base/databases.js';
-import { definite, type KvError } from '../../base/errors.js';
+import { DATABASE_COUNT, parseDatabase } from '../../base/databases.ts';
+import { definite, type KvError } from '../../base/errors.ts';
 
 export const PORT_DEFAULT = 7400;
 

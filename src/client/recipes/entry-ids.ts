@@ -1,8 +1,8 @@
 /** `XADD *` takes its id from the clock. Once a transaction's preview has shown that id, the commit must use the same one. */
-import { latin1 } from '../../base/bytes.js';
-import type { Body } from '../../wire/body.js';
-import { replyIn } from '../requests/command-request.js';
-import type { Step } from '../requests/transaction-requests.js';
+import { latin1 } from '../../base/bytes.ts';
+import type { Body } from '../../wire/body.ts';
+import { replyIn } from '../requests/command-request.ts';
+import type { Step } from '../requests/transaction-requests.ts';
 
 const OPTIONS = /^(nomkstream |(maxlen|minid) ([=~] )?[\d-]+ |limit \d+ )*$/i;
 const OPTION_BYTES_MAX = 64;

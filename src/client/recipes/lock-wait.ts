@@ -3,12 +3,12 @@
  * At all other times it polls: before the first event, after it has lost a race, and where watches are unavailable.
  */
 
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import type { WatchOptions } from '../options/options.js';
-import type { Pauses } from '../timing/pauses.js';
-import { retryDelayMs } from '../transport/retry.js';
-import type { Watch } from '../watch/watch-stream.js';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import type { WatchOptions } from '../options/options.ts';
+import type { Pauses } from '../timing/pauses.ts';
+import { retryDelayMs } from '../transport/retry.ts';
+import type { Watch } from '../watch/watch-stream.ts';
 
 /** A waiter makes an attempt this often even if it has seen no release, in case its watch is between nodes. */
 const QUIET_MS_MAX = 10_000;

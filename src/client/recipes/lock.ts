@@ -5,21 +5,21 @@
  * A holder can keep running after its lock expires, because of a stall or clock skew between nodes. Each lock therefore
  * has a fencing token, which increases with every holder, for the protected resource to check.
  */
-import '../async-dispose.js';
-import { type BytesLike, copyBytes, equalBytes, toBytes } from '../../base/bytes.js';
-import { definite, KvError } from '../../base/errors.js';
-import type { Random } from '../../ports/random.js';
-import type { Version } from '../../version/version.js';
+import '../async-dispose.ts';
+import { type BytesLike, copyBytes, equalBytes, toBytes } from '../../base/bytes.ts';
+import { definite, KvError } from '../../base/errors.ts';
+import type { Random } from '../../ports/random.ts';
+import type { Version } from '../../version/version.ts';
 import {
   expiryOf,
   type LockOptions,
   type OperationOptions,
   type ReplaceOptions,
   waitOr,
-} from '../options/options.js';
-import { keyBytes } from '../requests/operations.js';
-import type { Entry } from '../requests/replies.js';
-import { type LockWaitPorts, untilAcquired } from './lock-wait.js';
+} from '../options/options.ts';
+import { keyBytes } from '../requests/operations.ts';
+import type { Entry } from '../requests/replies.ts';
+import { type LockWaitPorts, untilAcquired } from './lock-wait.ts';
 
 /** The client functions that locks use. */
 export interface LockPorts extends LockWaitPorts {

@@ -1,8 +1,8 @@
 /**
  * One pending `update` call. It completes exactly once, no later than its deadline, even if its callback never returns.
  */
-import type { BytesLike } from '../../base/bytes.js';
-import { definite, KvError } from '../../base/errors.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite, KvError } from '../../base/errors.ts';
 
 /** The result of an `update` callback: the new value, null to delete the key, or undefined to leave it unchanged. */
 export type Updated = BytesLike | null | undefined;

@@ -3,15 +3,15 @@
  * has a node preview it after the earlier writes on which it depends. No collection is transferred.
  */
 
-import { latin1 } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Body } from '../../wire/body.js';
-import { type Preview, replyCrcOf } from '../../wire/requests/transact.js';
-import { keysOfStep, type Step } from '../requests/transaction-requests.js';
-import { showKey } from '../transport/errors.js';
-import { knownCode } from '../transport/retry.js';
-import { generatesId, withIdOf } from './entry-ids.js';
+import { latin1 } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Body } from '../../wire/body.ts';
+import { type Preview, replyCrcOf } from '../../wire/requests/transact.ts';
+import { keysOfStep, type Step } from '../requests/transaction-requests.ts';
+import { showKey } from '../transport/errors.ts';
+import { knownCode } from '../transport/retry.ts';
+import { generatesId, withIdOf } from './entry-ids.ts';
 
 export interface LoggedStep {
   readonly position: number;

@@ -3,17 +3,17 @@
  * mean the same. The subclass turns that request into a step.
  */
 
-import type { BytesLike } from '../../base/bytes.js';
-import type { Version } from '../../version/version.js';
-import type { Body } from '../../wire/body.js';
-import { CollectionMethods } from '../collections/collection-methods.js';
-import type { AtMostOneExpiry, OneExpiry } from '../options/expiry-types.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import type { Version } from '../../version/version.ts';
+import type { Body } from '../../wire/body.ts';
+import { CollectionMethods } from '../collections/collection-methods.ts';
+import type { AtMostOneExpiry, OneExpiry } from '../options/expiry-types.ts';
 import type {
   ExpireOptions,
   ReadOptions,
   SetCollectionOptions,
   TransactionSetOptions,
-} from '../options/options.js';
+} from '../options/options.ts';
 import {
   type AtomicTarget,
   appendRequest,
@@ -27,10 +27,10 @@ import {
   replaceRequest,
   setCollectionRequest,
   sumLike,
-} from '../requests/atomic-requests.js';
-import { collectionOf, type GivenCollection } from '../requests/given-collection.js';
-import { textOf } from '../requests/replies.js';
-import type { Request } from '../transport/request.js';
+} from '../requests/atomic-requests.ts';
+import { collectionOf, type GivenCollection } from '../requests/given-collection.ts';
+import { textOf } from '../requests/replies.ts';
+import type { Request } from '../transport/request.ts';
 
 /** The transaction chooses the timeout, signal and quorum of its commands, and none of them waits or ignores an error. */
 export type StepOptions = { readonly [Name in keyof ReadOptions | 'waitMs' | 'ifAbsent']?: never };

@@ -4,23 +4,23 @@
  * the log.
  */
 
-import { type BytesLike, copyBytes, latin1 } from '../../base/bytes.js';
-import { definite, KvError } from '../../base/errors.js';
-import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
-import { decodeValue, isCollection, type ValueType } from '../../collections/collection.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import type { Version } from '../../version/version.js';
-import type { Body } from '../../wire/body.js';
-import { DESCRIBE_RESULT, GET_RESULT } from '../../wire/requests/transact.js';
-import type { Reply } from '../../wire/resp/reply-reader.js';
-import * as s from '../../wire/schema.js';
-import type { Converter } from '../collections/results.js';
-import type { ExpiryWarning } from '../expiry-warning.js';
-import { checkNames } from '../options/option-names.js';
-import { expiryOf, flagOf, type TransactionSetOptions } from '../options/options.js';
-import { type AtomicTarget, CONFLICTING_EXPIRY } from '../requests/atomic-requests.js';
-import { type Command, EMPTY_REPLY, replyIn } from '../requests/command-request.js';
+import { type BytesLike, copyBytes, latin1 } from '../../base/bytes.ts';
+import { definite, KvError } from '../../base/errors.ts';
+import { CLAIMED_KEYS_MAX } from '../../base/limits.ts';
+import { decodeValue, isCollection, type ValueType } from '../../collections/collection.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import type { Version } from '../../version/version.ts';
+import type { Body } from '../../wire/body.ts';
+import { DESCRIBE_RESULT, GET_RESULT } from '../../wire/requests/transact.ts';
+import type { Reply } from '../../wire/resp/reply-reader.ts';
+import * as s from '../../wire/schema.ts';
+import type { Converter } from '../collections/results.ts';
+import type { ExpiryWarning } from '../expiry-warning.ts';
+import { checkNames } from '../options/option-names.ts';
+import { expiryOf, flagOf, type TransactionSetOptions } from '../options/options.ts';
+import { type AtomicTarget, CONFLICTING_EXPIRY } from '../requests/atomic-requests.ts';
+import { type Command, EMPTY_REPLY, replyIn } from '../requests/command-request.ts';
 import {
   isAsyncIterable,
   type KeyValue,
@@ -28,19 +28,19 @@ import {
   keyValueOf,
   keyValuesOf,
   requireList,
-} from '../requests/iterables.js';
-import { keyBytes, valueBytes } from '../requests/operations.js';
-import { type Commit, commandStep, type Step } from '../requests/transaction-requests.js';
-import { AnyEntry } from '../requests/typed-value.js';
-import { showKey } from '../transport/errors.js';
-import type { Request } from '../transport/request.js';
-import { LazyPromise } from './lazy-promise.js';
-import type { Updated } from './pending-update.js';
-import { type LoggedStep, StepLog } from './step-log.js';
-import type { Transaction, TransactionEntry } from './transaction.js';
-import { TransactionAtomics } from './transaction-atomics.js';
-import type { TransactionReads } from './transaction-reads.js';
-import { type Change, newExpiryOf, onText, requireChange } from './update-arguments.js';
+} from '../requests/iterables.ts';
+import { keyBytes, valueBytes } from '../requests/operations.ts';
+import { type Commit, commandStep, type Step } from '../requests/transaction-requests.ts';
+import { AnyEntry } from '../requests/typed-value.ts';
+import { showKey } from '../transport/errors.ts';
+import type { Request } from '../transport/request.ts';
+import { LazyPromise } from './lazy-promise.ts';
+import type { Updated } from './pending-update.ts';
+import { type LoggedStep, StepLog } from './step-log.ts';
+import type { Transaction, TransactionEntry } from './transaction.ts';
+import { TransactionAtomics } from './transaction-atomics.ts';
+import type { TransactionReads } from './transaction-reads.ts';
+import { type Change, newExpiryOf, onText, requireChange } from './update-arguments.ts';
 
 export interface AttemptPorts {
   readonly clock: Clock;

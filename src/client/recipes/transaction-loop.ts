@@ -8,13 +8,13 @@
  * for a claim (`service/client-claims.ts`).
  */
 
-import { definite, KvError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import type { ExpiryWarning } from '../expiry-warning.js';
-import { checkNames } from '../options/option-names.js';
-import { integerOr, signalOf, type TransactionOptions, timeoutOr } from '../options/options.js';
+import { definite, KvError } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import type { ExpiryWarning } from '../expiry-warning.ts';
+import { checkNames } from '../options/option-names.ts';
+import { integerOr, signalOf, type TransactionOptions, timeoutOr } from '../options/options.ts';
 import {
   type Commit,
   type Committed,
@@ -22,15 +22,15 @@ import {
   type Grant,
   type RequestLimits,
   reserveRequest,
-} from '../requests/transaction-requests.js';
-import { AbortWatch } from '../timing/abort-watch.js';
-import { Pauses } from '../timing/pauses.js';
-import { showKey } from '../transport/errors.js';
-import { conflictDelayMs } from '../transport/retry.js';
-import type { Timeouts } from '../transport/timeouts.js';
-import type { Transaction } from './transaction.js';
-import { TransactionAttempt } from './transaction-attempt.js';
-import { type ReadPorts, TransactionReads } from './transaction-reads.js';
+} from '../requests/transaction-requests.ts';
+import { AbortWatch } from '../timing/abort-watch.ts';
+import { Pauses } from '../timing/pauses.ts';
+import { showKey } from '../transport/errors.ts';
+import { conflictDelayMs } from '../transport/retry.ts';
+import type { Timeouts } from '../transport/timeouts.ts';
+import type { Transaction } from './transaction.ts';
+import { TransactionAttempt } from './transaction-attempt.ts';
+import { type ReadPorts, TransactionReads } from './transaction-reads.ts';
 
 const ATTEMPTS_DEFAULT = 100;
 const ATTEMPTS_MAX = 1_000_000;

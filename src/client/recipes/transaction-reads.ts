@@ -1,19 +1,19 @@
 /** The requests with which one run of a transaction reads, and the versions that its commit must therefore validate. */
 
-import { distinctKeys, latin1 } from '../../base/bytes.js';
-import { KvError } from '../../base/errors.js';
-import type { Version } from '../../version/version.js';
-import type { Preview } from '../../wire/requests/transact.js';
-import { getRequest } from '../requests/operations.js';
-import { readAnyEntry, readHeader } from '../requests/replies.js';
+import { distinctKeys, latin1 } from '../../base/bytes.ts';
+import { KvError } from '../../base/errors.ts';
+import type { Version } from '../../version/version.ts';
+import type { Preview } from '../../wire/requests/transact.ts';
+import { getRequest } from '../requests/operations.ts';
+import { readAnyEntry, readHeader } from '../requests/replies.ts';
 import {
   keysOfStep,
   previewRequest,
   type RequestLimits,
   type Step,
-} from '../requests/transaction-requests.js';
-import type { AnyEntry } from '../requests/typed-value.js';
-import type { Request } from '../transport/request.js';
+} from '../requests/transaction-requests.ts';
+import type { AnyEntry } from '../requests/typed-value.ts';
+import type { Request } from '../transport/request.ts';
 
 export interface ReadPorts {
   readonly send: (request: Request) => Promise<unknown>;

@@ -1,16 +1,16 @@
 /** What the callback of `transaction` can do. */
 
-import type { BytesLike, GivenList } from '../../base/bytes.js';
-import type { ValueType } from '../../collections/collection.js';
-import type { Version } from '../../version/version.js';
-import type { AtMostOneExpiry } from '../options/expiry-types.js';
-import type { TransactionSetOptions } from '../options/options.js';
-import type { KeyValues } from '../requests/iterables.js';
-import type { Entry } from '../requests/replies.js';
-import type { AnyEntry } from '../requests/typed-value.js';
-import type { Updated } from './pending-update.js';
-import type { TransactionAtomics } from './transaction-atomics.js';
-import type { Change } from './update-arguments.js';
+import type { BytesLike, GivenList } from '../../base/bytes.ts';
+import type { ValueType } from '../../collections/collection.ts';
+import type { Version } from '../../version/version.ts';
+import type { AtMostOneExpiry } from '../options/expiry-types.ts';
+import type { TransactionSetOptions } from '../options/options.ts';
+import type { KeyValues } from '../requests/iterables.ts';
+import type { Entry } from '../requests/replies.ts';
+import type { AnyEntry } from '../requests/typed-value.ts';
+import type { Updated } from './pending-update.ts';
+import type { TransactionAtomics } from './transaction-atomics.ts';
+import type { Change } from './update-arguments.ts';
 
 type Public<T> = Pick<T, keyof T>;
 

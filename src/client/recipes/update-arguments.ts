@@ -1,12 +1,12 @@
 /** The arguments of `update`, in the client and in a transaction. */
-import type { BytesLike } from '../../base/bytes.js';
-import { definite, KvError } from '../../base/errors.js';
-import { expiryOf, flagOf, type ReplaceOptions } from '../options/options.js';
-import { kindOf } from '../options/shown.js';
-import { CONFLICTING_EXPIRY } from '../requests/atomic-requests.js';
-import { keyBytes } from '../requests/operations.js';
-import { showKey } from '../transport/errors.js';
-import type { NewExpiry } from './pending-update.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite, KvError } from '../../base/errors.ts';
+import { expiryOf, flagOf, type ReplaceOptions } from '../options/options.ts';
+import { kindOf } from '../options/shown.ts';
+import { CONFLICTING_EXPIRY } from '../requests/atomic-requests.ts';
+import { keyBytes } from '../requests/operations.ts';
+import { showKey } from '../transport/errors.ts';
+import type { NewExpiry } from './pending-update.ts';
 
 export type Change<Value, Result> = (value: Value | null) => Result | Promise<Result>;
 

@@ -4,15 +4,15 @@
  * A client's updates of one key do not compete with each other. Those that queue up during an attempt form one batch:
  * each callback receives the previous callback's result, and a single write stores the final value.
  */
-import { copyBytes, latin1, toBytes } from '../../base/bytes.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import type { Version } from '../../version/version.js';
-import { valueBytes } from '../requests/operations.js';
-import type { Entry } from '../requests/replies.js';
-import { AbortWatch } from '../timing/abort-watch.js';
-import type { Pauses } from '../timing/pauses.js';
-import { type NewExpiry, PendingUpdate, type UpdateCall, type Updated } from './pending-update.js';
+import { copyBytes, latin1, toBytes } from '../../base/bytes.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import type { Version } from '../../version/version.ts';
+import { valueBytes } from '../requests/operations.ts';
+import type { Entry } from '../requests/replies.ts';
+import { AbortWatch } from '../timing/abort-watch.ts';
+import type { Pauses } from '../timing/pauses.ts';
+import { type NewExpiry, PendingUpdate, type UpdateCall, type Updated } from './pending-update.ts';
 
 const PAUSE_MS_FIRST = 2;
 const PAUSE_MS_MAX = 128;

@@ -1,12 +1,12 @@
 /** Validates the arguments of atomic operations, builds their requests, and parses their results. */
 
-import type { BytesLike } from '../../base/bytes.js';
-import { definite, indefinite } from '../../base/errors.js';
-import { VERSION_TIME_MAX, type Version } from '../../version/version.js';
-import type { Body } from '../../wire/body.js';
-import { CHANGE_RPC } from '../../wire/requests/change.js';
-import { parse } from '../../wire/schema.js';
-import { checkNames } from '../options/option-names.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite, indefinite } from '../../base/errors.ts';
+import { VERSION_TIME_MAX, type Version } from '../../version/version.ts';
+import type { Body } from '../../wire/body.ts';
+import { CHANGE_RPC } from '../../wire/requests/change.ts';
+import { parse } from '../../wire/schema.ts';
+import { checkNames } from '../options/option-names.ts';
 import {
   type ExpireOptions,
   expiryOf,
@@ -14,11 +14,11 @@ import {
   type OperationOptions,
   type ReplaceOptions,
   type SetCollectionOptions,
-} from '../options/options.js';
-import { showValue } from '../options/shown.js';
-import { showKey } from '../transport/errors.js';
-import type { Request, ResultParser } from '../transport/request.js';
-import { changeRequest, keyBytes, valueBytes } from './operations.js';
+} from '../options/options.ts';
+import { showValue } from '../options/shown.ts';
+import { showKey } from '../transport/errors.ts';
+import type { Request, ResultParser } from '../transport/request.ts';
+import { changeRequest, keyBytes, valueBytes } from './operations.ts';
 
 /** The precondition of a write or delete: none, key absent, key present, or key at a given version. */
 export type Condition = 'always' | 'absent' | 'present' | Version;

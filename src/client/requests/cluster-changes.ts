@@ -1,13 +1,13 @@
 /** Requests for cluster changes. The node validates them, because it has the current membership. */
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Body } from '../../wire/body.js';
-import { CHANGE_CLUSTER_RPC } from '../../wire/requests/admin.js';
-import { stepOf } from '../../wire/requests/client-rpc.js';
-import { checkNames } from '../options/option-names.js';
-import type { OperationOptions } from '../options/options.js';
-import type { Request } from '../transport/request.js';
-import { listOf } from './iterables.js';
-import { bodyRequest, type Call, encodable } from './operations.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Body } from '../../wire/body.ts';
+import { CHANGE_CLUSTER_RPC } from '../../wire/requests/admin.ts';
+import { stepOf } from '../../wire/requests/client-rpc.ts';
+import { checkNames } from '../options/option-names.ts';
+import type { OperationOptions } from '../options/options.ts';
+import type { Request } from '../transport/request.ts';
+import { listOf } from './iterables.ts';
+import { bodyRequest, type Call, encodable } from './operations.ts';
 
 /**
  * A cluster change. `force` overrides the safety checks: it allows a change that leaves fewer members than replicas, or

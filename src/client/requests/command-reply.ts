@@ -1,5 +1,5 @@
 /** Converts the reply of a command on collections, or of a script, to JavaScript values. */
-import type { Reply } from '../../wire/resp/reply-reader.js';
+import type { Reply } from '../../wire/resp/reply-reader.ts';
 
 /**
  * The result of `command`. An integer is a number, or a bigint if it is not a safe integer. A score is a number, a missing

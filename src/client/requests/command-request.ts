@@ -3,24 +3,24 @@
  * retry. Any other command is a COMMAND, or a BLOCK if it waits. Neither has an id.
  */
 
-import { type BytesLike, latin1, toBytes } from '../../base/bytes.js';
-import { userKey } from '../../base/databases.js';
-import type { Reason } from '../../base/error-reasons.js';
-import { definite, hasReason } from '../../base/errors.js';
-import { ENTRY_BYTES_MAX, KEY_BYTES_MAX } from '../../base/limits.js';
-import { keyIndexesIn } from '../../collections/key-positions.js';
-import type { Body } from '../../wire/body.js';
-import type { ReplyOf } from '../../wire/requests/client-rpc.js';
-import { BLOCK_RPC, COMMAND_RESULT, COMMAND_RPC } from '../../wire/requests/commands.js';
-import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.js';
-import { type Infer, parse } from '../../wire/schema.js';
-import { checkNames } from '../options/option-names.js';
-import { quorumOr, type ReadOptions } from '../options/options.js';
-import type { ClientNode } from '../transport/client-node.js';
-import type { Request } from '../transport/request.js';
-import { expiryFields } from './atomic-requests.js';
-import { READ_COMMANDS, SEVERAL_KEYS } from './command-table.js';
-import { bodyRequest, changeRequest, isBytesLike, keyBytes } from './operations.js';
+import { type BytesLike, latin1, toBytes } from '../../base/bytes.ts';
+import { userKey } from '../../base/databases.ts';
+import type { Reason } from '../../base/error-reasons.ts';
+import { definite, hasReason } from '../../base/errors.ts';
+import { ENTRY_BYTES_MAX, KEY_BYTES_MAX } from '../../base/limits.ts';
+import { keyIndexesIn } from '../../collections/key-positions.ts';
+import type { Body } from '../../wire/body.ts';
+import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
+import { BLOCK_RPC, COMMAND_RESULT, COMMAND_RPC } from '../../wire/requests/commands.ts';
+import { type Reply, ReplyReader } from '../../wire/resp/reply-reader.ts';
+import { type Infer, parse } from '../../wire/schema.ts';
+import { checkNames } from '../options/option-names.ts';
+import { quorumOr, type ReadOptions } from '../options/options.ts';
+import type { ClientNode } from '../transport/client-node.ts';
+import type { Request } from '../transport/request.ts';
+import { expiryFields } from './atomic-requests.ts';
+import { READ_COMMANDS, SEVERAL_KEYS } from './command-table.ts';
+import { bodyRequest, changeRequest, isBytesLike, keyBytes } from './operations.ts';
 
 /** Numbers are sent as decimal text. */
 export type CommandArgument = BytesLike | number | bigint;

@@ -3,9 +3,9 @@
  * stored keys (`base/databases.ts`). A client of database 0 passes keys unchanged, so kvcli can give it stored keys.
  */
 
-import { databaseOf, storedKey, storedLengthProblem } from '../../base/databases.js';
-import type { KvError } from '../../base/errors.js';
-import type { Body } from '../../wire/body.js';
+import { databaseOf, storedKey, storedLengthProblem } from '../../base/databases.ts';
+import type { KvError } from '../../base/errors.ts';
+import type { Body } from '../../wire/body.ts';
 import {
   BLOCK,
   CHANGE,
@@ -19,12 +19,12 @@ import {
   SCAN,
   SET,
   TRANSACT,
-} from '../../wire/message-type.js';
-import type { RequestOf } from '../../wire/requests/client-rpc.js';
-import type { LIST_RPC } from '../../wire/requests/list.js';
-import type { Request } from '../transport/request.js';
-import { commandKeyIndexes } from './command-request.js';
-import type { Step } from './transaction-requests.js';
+} from '../../wire/message-type.ts';
+import type { RequestOf } from '../../wire/requests/client-rpc.ts';
+import type { LIST_RPC } from '../../wire/requests/list.ts';
+import type { Request } from '../transport/request.ts';
+import { commandKeyIndexes } from './command-request.ts';
+import type { Step } from './transaction-requests.ts';
 
 const NO_PREFIX = new Uint8Array(0);
 

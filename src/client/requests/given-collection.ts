@@ -1,8 +1,8 @@
 /** Validates the collection that `setCollection` stores. */
-import { definite } from '../../base/errors.js';
-import { Collection, type CollectionType, VALUE_TYPES } from '../../collections/collection.js';
-import { type CollectionJson, collectionFromJson, requireMilliseconds } from '../../collections/json.js';
-import { isList, isPair } from './iterables.js';
+import { definite } from '../../base/errors.ts';
+import { Collection, type CollectionType, VALUE_TYPES } from '../../collections/collection.ts';
+import { type CollectionJson, collectionFromJson, requireMilliseconds } from '../../collections/json.ts';
+import { isList, isPair } from './iterables.ts';
 
 /** The `contents` or the `collection` of an entry. A Set, a Map or another iterable may replace the array or object in `contents`. */
 export type GivenCollection =

@@ -1,8 +1,8 @@
 /** Validates the arguments that hold several items, so that all methods take the same forms. Each function throws a definite KvError. */
-import type { BytesLike } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { kindOf } from '../options/shown.js';
-import { isBytesLike } from './operations.js';
+import type { BytesLike } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { kindOf } from '../options/shown.ts';
+import { isBytesLike } from './operations.ts';
 
 export type Pairs<Name, Value> = Readonly<Record<string, Value>> | Iterable<readonly [Name, Value]>;
 

@@ -1,13 +1,13 @@
 /** Validates the arguments of plain reads, writes and administrative operations, and builds their requests. */
-import { type BytesLike, toBytes } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { type Body, encodeBody } from '../../wire/body.js';
-import { CHANGE, DELETE, GET, SET } from '../../wire/message-type.js';
-import { REPAIR_RPC } from '../../wire/requests/admin.js';
-import type { ClientRpc } from '../../wire/requests/client-rpc.js';
-import { parse } from '../../wire/schema.js';
-import { checkNames } from '../options/option-names.js';
+import { type BytesLike, toBytes } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { type Body, encodeBody } from '../../wire/body.ts';
+import { CHANGE, DELETE, GET, SET } from '../../wire/message-type.ts';
+import { REPAIR_RPC } from '../../wire/requests/admin.ts';
+import type { ClientRpc } from '../../wire/requests/client-rpc.ts';
+import { parse } from '../../wire/schema.ts';
+import { checkNames } from '../options/option-names.ts';
 import {
   expiryOf,
   type OperationOptions,
@@ -18,11 +18,11 @@ import {
   signalOf,
   timeoutOr,
   type WriteOptions,
-} from '../options/options.js';
-import { kindOf } from '../options/shown.js';
-import { showKey } from '../transport/errors.js';
-import { type ReplyReader, Request } from '../transport/request.js';
-import { readDeleted, readResult, readWritten } from './replies.js';
+} from '../options/options.ts';
+import { kindOf } from '../options/shown.ts';
+import { showKey } from '../transport/errors.ts';
+import { type ReplyReader, Request } from '../transport/request.ts';
+import { readDeleted, readResult, readWritten } from './replies.ts';
 
 /** Repairing a large node takes a long time. A node that dies meanwhile is detected by its silence. */
 const REPAIR_MS_MAX = 3_600_000;

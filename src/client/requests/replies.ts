@@ -3,16 +3,16 @@
  * absent key. Results are copied out of the frame.
  */
 
-import { readU64 } from '../../base/bytes.js';
-import { EXPIRY_MS_MAX } from '../../base/limits.js';
-import { decodeValue, VALUE_TYPES, type ValueType } from '../../collections/collection.js';
-import { isClientValueShape, RECORD_CRC_BYTES, recordExpiryMs, valueStart } from '../../version/record.js';
-import { VERSION_BYTES, VERSION_TIME_MAX, type Version } from '../../version/version.js';
-import { type Body, frameBody } from '../../wire/body.js';
-import { TYPE_SHIFT } from '../../wire/client-messages.js';
-import type { Frame } from '../../wire/frame.js';
-import { ABSENT, DONE, FLAG_EXISTED, FLAG_NO_VALUE, RESULT, VALUE } from '../../wire/message-type.js';
-import { AnyEntry } from './typed-value.js';
+import { readU64 } from '../../base/bytes.ts';
+import { EXPIRY_MS_MAX } from '../../base/limits.ts';
+import { decodeValue, VALUE_TYPES, type ValueType } from '../../collections/collection.ts';
+import { isClientValueShape, RECORD_CRC_BYTES, recordExpiryMs, valueStart } from '../../version/record.ts';
+import { VERSION_BYTES, VERSION_TIME_MAX, type Version } from '../../version/version.ts';
+import { type Body, frameBody } from '../../wire/body.ts';
+import { TYPE_SHIFT } from '../../wire/client-messages.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { ABSENT, DONE, FLAG_EXISTED, FLAG_NO_VALUE, RESULT, VALUE } from '../../wire/message-type.ts';
+import { AnyEntry } from './typed-value.ts';
 
 /** A value with its version and expiry. */
 export interface Entry {

@@ -1,10 +1,10 @@
 /** The request for one step of a restore. `kvcli restore` chooses the steps (`wire/CLIENTS.md`). */
-import type { Body } from '../../wire/body.js';
-import { RESTORE } from '../../wire/message-type.js';
-import { RESTORE_SETTLE_MS } from '../../wire/restore-timing.js';
-import { signalOf } from '../options/options.js';
-import { Request } from '../transport/request.js';
-import { readResult } from './replies.js';
+import type { Body } from '../../wire/body.ts';
+import { RESTORE } from '../../wire/message-type.ts';
+import { RESTORE_SETTLE_MS } from '../../wire/restore-timing.ts';
+import { signalOf } from '../options/options.ts';
+import { Request } from '../transport/request.ts';
+import { readResult } from './replies.ts';
 
 export interface RestoreStepOptions {
   /** The request goes to a replica of this key, which spreads a restore over the nodes. */

@@ -1,16 +1,16 @@
 /** Writes that their caller can revoke after an indeterminate outcome (`docs/migration.md`). */
-import type { Value } from '../../collections/collection.js';
-import { NO_VERSION, type Version } from '../../version/version.js';
-import type { RequestId } from '../../wire/request-id.js';
-import type { ReplaceOptions } from '../options/options.js';
-import type { IdTrace, Request } from '../transport/request.js';
+import type { Value } from '../../collections/collection.ts';
+import { NO_VERSION, type Version } from '../../version/version.ts';
+import type { RequestId } from '../../wire/request-id.ts';
+import type { ReplaceOptions } from '../options/options.ts';
+import type { IdTrace, Request } from '../transport/request.ts';
 import {
   type AtomicTarget,
   readDone,
   removeRequest,
   replaceRequest,
   setCollectionRequest,
-} from './atomic-requests.js';
+} from './atomic-requests.ts';
 
 export interface RevocableOptions extends ReplaceOptions {
   readonly if?: 'absent' | Version;

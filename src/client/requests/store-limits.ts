@@ -1,9 +1,9 @@
 /** Asks a node what the cluster can store, for `kvcli import` and `kvcli restore`. */
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { LIMITS_RPC } from '../../wire/requests/admin.js';
-import type { ReplyOf } from '../../wire/requests/client-rpc.js';
-import type { Request } from '../transport/request.js';
-import { bodyRequest } from './operations.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { LIMITS_RPC } from '../../wire/requests/admin.ts';
+import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
+import type { Request } from '../transport/request.ts';
+import { bodyRequest } from './operations.ts';
 
 export interface StoreLimits {
   /** Set if a hash can keep the order of its fields. */

@@ -1,16 +1,16 @@
 /** Builds the TRANSACT requests behind `transaction`, and parses their replies. */
 
-import { copyBytes, toBytes } from '../../base/bytes.js';
-import { DATABASE_PREFIX_BYTES } from '../../base/databases.js';
-import { definite } from '../../base/errors.js';
-import { FRAME_BYTES_MAX } from '../../base/limits.js';
-import type { Body } from '../../wire/body.js';
-import { VALUES_MAX } from '../../wire/body-shape.js';
-import type { ReplyOf } from '../../wire/requests/client-rpc.js';
-import { COMMIT_RPC, PREVIEW_RPC, type Preview, RESERVE_RPC } from '../../wire/requests/transact.js';
-import type { Request } from '../transport/request.js';
-import { type Command, commandKeyIndexes, onlyKeyOf, sizeOfArguments } from './command-request.js';
-import { type Call, callRequest } from './operations.js';
+import { copyBytes, toBytes } from '../../base/bytes.ts';
+import { DATABASE_PREFIX_BYTES } from '../../base/databases.ts';
+import { definite } from '../../base/errors.ts';
+import { FRAME_BYTES_MAX } from '../../base/limits.ts';
+import type { Body } from '../../wire/body.ts';
+import { VALUES_MAX } from '../../wire/body-shape.ts';
+import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
+import { COMMIT_RPC, PREVIEW_RPC, type Preview, RESERVE_RPC } from '../../wire/requests/transact.ts';
+import type { Request } from '../transport/request.ts';
+import { type Command, commandKeyIndexes, onlyKeyOf, sizeOfArguments } from './command-request.ts';
+import { type Call, callRequest } from './operations.ts';
 
 /** A condition or an operation, as it is sent. A command that can have several keys has them in `args`, and no `key`. */
 export type Step = Body & {

@@ -1,7 +1,7 @@
 /** What a key of any type holds, as `getAny` and `scan` return it. */
-import { type Collection, isCollection, type Value, type ValueType } from '../../collections/collection.js';
-import { type CollectionJson, collectionToJson } from '../../collections/json.js';
-import type { Version } from '../../version/version.js';
+import { type Collection, isCollection, type Value, type ValueType } from '../../collections/collection.ts';
+import { type CollectionJson, collectionToJson } from '../../collections/json.ts';
+import type { Version } from '../../version/version.ts';
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 

@@ -1,10 +1,10 @@
 /** The results of administrative requests: the ring, node status, key owners and repair. */
 
-import { type ClusterConfig, parseConfig } from '../../membership/config/cluster-config.js';
-import { MEMBERS_MAX } from '../../ring/ring.js';
-import type { Body } from '../../wire/body.js';
-import type { RING_RPC } from '../../wire/requests/admin.js';
-import type { ReplyOf } from '../../wire/requests/client-rpc.js';
+import { type ClusterConfig, parseConfig } from '../../membership/config/cluster-config.ts';
+import { MEMBERS_MAX } from '../../ring/ring.ts';
+import type { Body } from '../../wire/body.ts';
+import type { RING_RPC } from '../../wire/requests/admin.ts';
+import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
 
 /** The cluster configuration as reported by one node. */
 export interface RingView extends ClusterConfig {

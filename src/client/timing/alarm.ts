@@ -1,5 +1,5 @@
 /** One timer for many deadlines. It is armed only for the earliest, so an idle client has no timer. */
-import type { Clock, Timer } from '../../ports/clock.js';
+import type { Clock, Timer } from '../../ports/clock.ts';
 
 export class Alarm {
   readonly #clock: Clock;

@@ -1,6 +1,6 @@
 /** Delays that an abort signal can cut short. */
-import type { Clock } from '../../ports/clock.js';
-import { AbortWatch } from './abort-watch.js';
+import type { Clock } from '../../ports/clock.ts';
+import { AbortWatch } from './abort-watch.ts';
 
 export class Pauses {
   readonly #clock: Clock;

@@ -2,15 +2,15 @@
  * The client's view of one node: its address, connections and reconnect backoff. Connections are opened on demand,
  * never by a timer, so an idle client does no work.
  */
-import { definite, type KvError } from '../../base/errors.js';
-import type { Address } from '../../ports/network.js';
-import type { Random } from '../../ports/random.js';
-import type { Frame } from '../../wire/frame.js';
-import { noClusterError } from './connection-errors.js';
-import { isLoginRefusal } from './login.js';
-import { type ConnectionIo, type ConnectionOwner, NodeConnection, type Welcome } from './node-connection.js';
-import { RELOGIN_DELAY_MS_MAX, reconnectDelayMs } from './retry.js';
-import type { NodeHealth, RouteNode } from './routing.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { Address } from '../../ports/network.ts';
+import type { Random } from '../../ports/random.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { noClusterError } from './connection-errors.ts';
+import { isLoginRefusal } from './login.ts';
+import { type ConnectionIo, type ConnectionOwner, NodeConnection, type Welcome } from './node-connection.ts';
+import { RELOGIN_DELAY_MS_MAX, reconnectDelayMs } from './retry.ts';
+import type { NodeHealth, RouteNode } from './routing.ts';
 
 /** A connection that lasts this long resets the reconnect backoff. */
 const STABLE_MS = 5000;

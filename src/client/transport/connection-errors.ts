@@ -1,9 +1,9 @@
 /** The errors of a connection, which name no request. */
-import { definite, KvError, messageOf } from '../../base/errors.js';
-import type { Body } from '../../wire/body.js';
-import { ERROR_BODY } from '../../wire/error-message.js';
-import { parse } from '../../wire/schema.js';
-import { knownCode } from './retry.js';
+import { definite, KvError, messageOf } from '../../base/errors.ts';
+import type { Body } from '../../wire/body.ts';
+import { ERROR_BODY } from '../../wire/error-message.ts';
+import { parse } from '../../wire/schema.ts';
+import { knownCode } from './retry.ts';
 
 /** Parses a node's ERROR frame; undefined if the body is malformed. */
 export function parseError(body: Body | undefined): KvError | undefined {

@@ -1,10 +1,10 @@
 /** Builds the client library's errors. Each message names the operation, the key and, if there is one, the node. */
-import { showStoredKey } from '../../base/databases.js';
-import { definite, indefinite, KvError } from '../../base/errors.js';
-import type { Body } from '../../wire/body.js';
-import { BLOCK, CHANGE, COMMAND, EVAL, POST, RING, TRANSACT, typeName } from '../../wire/message-type.js';
-import { parseError } from './connection-errors.js';
-import type { Request } from './request.js';
+import { showStoredKey } from '../../base/databases.ts';
+import { definite, indefinite, KvError } from '../../base/errors.ts';
+import type { Body } from '../../wire/body.ts';
+import { BLOCK, CHANGE, COMMAND, EVAL, POST, RING, TRANSACT, typeName } from '../../wire/message-type.ts';
+import { parseError } from './connection-errors.ts';
+import type { Request } from './request.ts';
 
 const KEY_CHARACTERS_SHOWN = 40;
 const KEY_BYTES_SHOWN = KEY_CHARACTERS_SHOWN * 4;

@@ -1,7 +1,7 @@
 /** How long a request stays at a suspect node. */
-import { CHANGE } from '../../wire/message-type.js';
-import type { Request } from './request.js';
-import { SILENCE_MS } from './timeouts.js';
+import { CHANGE } from '../../wire/message-type.ts';
+import type { Request } from './request.ts';
+import { SILENCE_MS } from './timeouts.ts';
 
 /** Estimated time per atomic operation on a freshly started node on a busy machine. */
 const ATOMIC_OPERATION_MS = 2;

@@ -1,7 +1,7 @@
 /** The credentials that each new connection presents. They are held in a closure, so printing a client cannot show them. */
-import { type BytesLike, toBytes } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import type { ConnectOptions } from '../options/options.js';
+import { type BytesLike, toBytes } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { ConnectOptions } from '../options/options.ts';
 
 /** The credential fields of HELLO. */
 export interface LoginFields {

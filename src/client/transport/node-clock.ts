@@ -2,9 +2,9 @@
  * An estimate of a node's hybrid clock, used to stamp atomic operations. A wrong estimate can cause a refusal, but is
  * never unsafe.
  */
-import type { ClockReading } from '../../version/hybrid-clock.js';
-import { COUNTER_LIMIT, STAMP_AHEAD_MAX } from '../../version/version.js';
-import { stampAbove } from '../../wire/request-issuer.js';
+import type { ClockReading } from '../../version/hybrid-clock.ts';
+import { COUNTER_LIMIT, STAMP_AHEAD_MAX } from '../../version/version.ts';
+import { stampAbove } from '../../wire/request-issuer.ts';
 
 /** How long a bounded write may take to get its version, in packed time (1 s). */
 const BOUND_LEAD = 1000 * COUNTER_LIMIT;

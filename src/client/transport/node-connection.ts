@@ -8,15 +8,15 @@
  * alone takes about 15 minutes to detect a dead machine.
  */
 
-import { definite, type KvError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { SOFTWARE } from '../../base/software.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { Address, Connection, ConnectionHandler, Network } from '../../ports/network.js';
-import { type Body, frameBody, writeBody } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { FrameDecoder, type FrameHandler } from '../../wire/frame-decoder.js';
-import { type CLIENT_HELLO, CLIENT_WELCOME } from '../../wire/handshake-messages.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { SOFTWARE } from '../../base/software.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import type { Address, Connection, ConnectionHandler, Network } from '../../ports/network.ts';
+import { type Body, frameBody, writeBody } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { FrameDecoder, type FrameHandler } from '../../wire/frame-decoder.ts';
+import { type CLIENT_HELLO, CLIENT_WELCOME } from '../../wire/handshake-messages.ts';
 import {
   ERROR,
   HELLO,
@@ -26,14 +26,14 @@ import {
   typeName,
   WAITING,
   WELCOME,
-} from '../../wire/message-type.js';
-import { type Flusher, Outbox } from '../../wire/outbox.js';
-import { CLIENT_FEATURES, CLIENT_HELLO_FLAGS } from '../../wire/previous-release.js';
-import { parseClock } from '../../wire/request-id.js';
-import { type Infer, parse } from '../../wire/schema.js';
-import { networkReason, parseError } from './connection-errors.js';
-import { isLoginRefusal, type Login } from './login.js';
-import { NodeClock } from './node-clock.js';
+} from '../../wire/message-type.ts';
+import { type Flusher, Outbox } from '../../wire/outbox.ts';
+import { CLIENT_FEATURES, CLIENT_HELLO_FLAGS } from '../../wire/previous-release.ts';
+import { parseClock } from '../../wire/request-id.ts';
+import { type Infer, parse } from '../../wire/schema.ts';
+import { networkReason, parseError } from './connection-errors.ts';
+import { isLoginRefusal, type Login } from './login.ts';
+import { NodeClock } from './node-clock.ts';
 
 /** How long a suspect connection may stay silent before it is closed. No request can wait longer than this. */
 export const SILENCE_MS_MAX = REQUEST_TIMEOUT_MS_MAX;

@@ -6,20 +6,20 @@
  * address that works. A node that leaves the ring is disconnected. Seeds remain as a fallback for when no member is
  * reachable.
  */
-import { definite, type KvError } from '../../base/errors.js';
-import type { ClusterConfig, Member } from '../../membership/config/cluster-config.js';
-import { type Address, isWildcard, withReachedHost } from '../../ports/network.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { buildRing, type Ring } from '../../ring/ring.js';
-import { slotOf } from '../../ring/slot.js';
-import { CHANGE, POST } from '../../wire/message-type.js';
-import { type ClientConnection, ClientNode, type NodeListener, type NodeSettings } from './client-node.js';
-import type { Welcome } from './node-connection.js';
-import { Proximity } from './proximity.js';
-import { Refusals } from './refusals.js';
-import { NO_SLOT, type Request } from './request.js';
-import { RELOGIN_DELAY_MS_MAX } from './retry.js';
-import { chooseNode, ownerToOpen } from './routing.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { ClusterConfig, Member } from '../../membership/config/cluster-config.ts';
+import { type Address, isWildcard, withReachedHost } from '../../ports/network.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { buildRing, type Ring } from '../../ring/ring.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { CHANGE, POST } from '../../wire/message-type.ts';
+import { type ClientConnection, ClientNode, type NodeListener, type NodeSettings } from './client-node.ts';
+import type { Welcome } from './node-connection.ts';
+import { Proximity } from './proximity.ts';
+import { Refusals } from './refusals.ts';
+import { NO_SLOT, type Request } from './request.ts';
+import { RELOGIN_DELAY_MS_MAX } from './retry.ts';
+import { chooseNode, ownerToOpen } from './routing.ts';
 
 /**
  * Concurrent connection attempts while none is up: enough to get past dead nodes, few enough not to flood a restarting

@@ -4,8 +4,8 @@
  * Round trips count only if the cluster reports that its members are far apart. A client's pings queue behind its own requests, so on a
  * LAN they would measure load, and clients would disagree on the coordinator of a key.
  */
-import { groupByDistance } from '../../base/distance.js';
-import type { ClientNode } from './client-node.js';
+import { groupByDistance } from '../../base/distance.ts';
+import type { ClientNode } from './client-node.ts';
 
 export class Proximity {
   /** False while all members count as equally near. */

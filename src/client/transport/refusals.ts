@@ -2,9 +2,9 @@
  * Decides when a call without a deadline gives up on its cluster. An outage is never a reason. Repeated refusals are, such
  * as by another cluster at the nodes' addresses, if no node has served the client in between.
  */
-import type { KvError } from '../../base/errors.js';
-import type { Address } from '../../ports/network.js';
-import { isRefusal } from './retry.js';
+import type { KvError } from '../../base/errors.ts';
+import type { Address } from '../../ports/network.ts';
+import { isRefusal } from './retry.ts';
 
 /** Attempts beyond one per node, for errors that pass. */
 export const EXTRA_ATTEMPTS = 2;

@@ -4,16 +4,16 @@
  * An id is kept exactly as long as some attempt has an indeterminate outcome. Once every attempt has definitely failed or
  * been refused, the next attempt starts a new request.
  */
-import { definite } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import type { Body } from '../../wire/body.js';
-import { COMMAND, SET, TRANSACT } from '../../wire/message-type.js';
-import { parseClock, replyTime, requestIdField } from '../../wire/request-id.js';
-import { REFUSALS_MAX, RequestIssuer } from '../../wire/request-issuer.js';
-import { NodeClock } from './node-clock.js';
-import type { NodeConnection } from './node-connection.js';
-import type { Request } from './request.js';
+import { definite } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import type { Body } from '../../wire/body.ts';
+import { COMMAND, SET, TRANSACT } from '../../wire/message-type.ts';
+import { parseClock, replyTime, requestIdField } from '../../wire/request-id.ts';
+import { REFUSALS_MAX, RequestIssuer } from '../../wire/request-issuer.ts';
+import { NodeClock } from './node-clock.ts';
+import type { NodeConnection } from './node-connection.ts';
+import type { Request } from './request.ts';
 
 /**
  * A node of 0.8.0 sends no clock in WELCOME until it is a member. A stamp that is too low is safe: at worst the node refuses it, and

@@ -2,8 +2,8 @@
  * In-flight requests, indexed by wire id. An id combines an entry's index and its generation, so a lookup is one array
  * access, and a reply to an abandoned attempt matches nothing.
  */
-import { assert } from '../../base/errors.js';
-import type { Request } from './request.js';
+import { assert } from '../../base/errors.ts';
+import type { Request } from './request.ts';
 
 const INDEX_BITS = 16;
 const INDEX_MASK = 0xffff;

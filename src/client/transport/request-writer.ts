@@ -1,9 +1,9 @@
 /** Writes a request's frame into a connection's outbox. */
-import { type Body, writeBody } from '../../wire/body.js';
-import { writeDelete, writeGet, writeSet } from '../../wire/client-messages.js';
-import { BLOCK, CHANGE, COMMAND, DELETE, EVAL, GET, SET, TRANSACT } from '../../wire/message-type.js';
-import type { Outbox } from '../../wire/outbox.js';
-import type { Request } from './request.js';
+import { type Body, writeBody } from '../../wire/body.ts';
+import { writeDelete, writeGet, writeSet } from '../../wire/client-messages.ts';
+import { BLOCK, CHANGE, COMMAND, DELETE, EVAL, GET, SET, TRANSACT } from '../../wire/message-type.ts';
+import type { Outbox } from '../../wire/outbox.ts';
+import type { Request } from './request.ts';
 
 /**
  * The share of its time that a transaction's node gets. A commit is never resent, so the node's own timeout error, which may

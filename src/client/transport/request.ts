@@ -7,9 +7,9 @@
  *                    parked, paused          sent:    awaiting a node's reply
  */
 
-import type { KvError } from '../../base/errors.js';
-import type { Body } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
+import type { KvError } from '../../base/errors.ts';
+import type { Body } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
 import {
   BLOCK,
   CHANGE,
@@ -22,10 +22,10 @@ import {
   RESTORE,
   SET,
   TRANSACT,
-} from '../../wire/message-type.js';
-import type { RequestId } from '../../wire/request-id.js';
-import type { OpenRequest } from '../../wire/request-issuer.js';
-import type { ClientConnection, ClientNode } from './client-node.js';
+} from '../../wire/message-type.ts';
+import type { RequestId } from '../../wire/request-id.ts';
+import type { OpenRequest } from '../../wire/request-issuer.ts';
+import type { ClientConnection, ClientNode } from './client-node.ts';
 
 export type RequestState = 'new' | 'waiting' | 'parked' | 'paused' | 'sent' | 'done';
 

@@ -4,9 +4,9 @@
  * A read is always safe to retry, and so is an atomic operation while nodes can deduplicate it. A plain write is
  * retried only after a definite error. After an indeterminate one, a retry could overwrite another client's later write.
  */
-import type { ErrorCode, KvError } from '../../base/errors.js';
-import { TlsMismatchError } from '../../ports/network.js';
-import type { Random } from '../../ports/random.js';
+import type { ErrorCode, KvError } from '../../base/errors.ts';
+import { TlsMismatchError } from '../../ports/network.ts';
+import type { Random } from '../../ports/random.ts';
 
 /**
  * - `never`: a retry would fail again, or the caller has cancelled the operation.

@@ -1,10 +1,10 @@
 /** The settings of a client: the options of `connect`, validated and with defaults applied. */
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { checkNames } from '../options/option-names.js';
-import { type ConnectOptions, integerOr, timeoutOr, zoneOf } from '../options/options.js';
-import { type Login, loginOf } from './login.js';
-import { REQUESTS_MAX } from './request-table.js';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { REQUEST_TIMEOUT_MS_DEFAULT, VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { checkNames } from '../options/option-names.ts';
+import { type ConnectOptions, integerOr, timeoutOr, zoneOf } from '../options/options.ts';
+import { type Login, loginOf } from './login.ts';
+import { REQUESTS_MAX } from './request-table.ts';
 
 /** {@link ConnectOptions} with every default filled in. */
 export interface Settings {

@@ -2,10 +2,10 @@
  * Steers new requests around the node at which one has last timed out. A node with slow links to its peers still replies to pings, so
  * it does not stay suspect. Only one node is avoided, because no choice helps if most are slow.
  */
-import { POST } from '../../wire/message-type.js';
-import type { ClientNode } from './client-node.js';
-import type { Request } from './request.js';
-import type { Timeouts } from './timeouts.js';
+import { POST } from '../../wire/message-type.ts';
+import type { ClientNode } from './client-node.ts';
+import type { Request } from './request.ts';
+import type { Timeouts } from './timeouts.ts';
 
 /** How long the node is avoided, in default timeouts. It outlasts the backoff of a caller that retries. */
 const AVOIDED_TIMEOUTS = 3;

@@ -1,6 +1,6 @@
 /** A client's timeouts. They grow with the round trip between the cluster's members, which the nodes report with the ring. */
-import { defaultTimeoutMs } from '../../base/limits.js';
-import type { Settings } from './settings.js';
+import { defaultTimeoutMs } from '../../base/limits.ts';
+import type { Settings } from './settings.ts';
 
 export const SILENCE_MS = 500;
 /** An atomic operation through a node in another region takes three. */

@@ -1,7 +1,7 @@
 /**
  * The FIFO queue of requests held back by the in-flight limits. Requests that complete while queued are skipped lazily.
  */
-import type { Request } from './request.js';
+import type { Request } from './request.ts';
 
 const COMPACT_AT = 1024;
 

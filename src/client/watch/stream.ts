@@ -1,9 +1,9 @@
 /** What watches and subscriptions share: a request with any number of replies, which the consumer reads as an async iterator. */
-import '../async-dispose.js';
-import type { KvError } from '../../base/errors.js';
-import type { Body } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { Refusals } from '../transport/refusals.js';
+import '../async-dispose.ts';
+import type { KvError } from '../../base/errors.ts';
+import type { Body } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { Refusals } from '../transport/refusals.ts';
 
 const DONE = { done: true, value: undefined } as const;
 

@@ -1,9 +1,9 @@
 /** The events that a watch yields. */
-import { userKey } from '../../base/databases.js';
-import { type Collection, isCollection, type ValueType } from '../../collections/collection.js';
-import { type CollectionJson, collectionToJson } from '../../collections/json.js';
-import type { Version } from '../../version/version.js';
-import type { WatchedState } from '../../wire/watch-event.js';
+import { userKey } from '../../base/databases.ts';
+import { type Collection, isCollection, type ValueType } from '../../collections/collection.ts';
+import { type CollectionJson, collectionToJson } from '../../collections/json.ts';
+import type { Version } from '../../version/version.ts';
+import type { WatchedState } from '../../wire/watch-event.ts';
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 

@@ -4,9 +4,9 @@
  *
  * It holds a version for each present key, and for the most recently deleted ones.
  */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
-import type { WatchedState } from '../../wire/watch-event.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { compareVersions, NO_VERSION, type Version } from '../../version/version.ts';
+import type { WatchedState } from '../../wire/watch-event.ts';
 
 const DELETED_KEYS_MAX = 4096;
 

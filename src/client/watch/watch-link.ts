@@ -4,16 +4,16 @@
  *
  * A watch may be silent for days, so the link pings its node to notice a dead machine.
  */
-import { definite, KvError } from '../../base/errors.js';
-import type { Address } from '../../ports/network.js';
-import { frameBody, writeBody } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { ERROR, PING, typeName, UNWATCH } from '../../wire/message-type.js';
-import type { ClientNode, NodeListener } from '../transport/client-node.js';
-import { noClusterError, parseError } from '../transport/connection-errors.js';
-import type { NodeConnection, Welcome } from '../transport/node-connection.js';
-import type { NodePool } from '../transport/node-pool.js';
-import type { Stream } from './stream.js';
+import { definite, KvError } from '../../base/errors.ts';
+import type { Address } from '../../ports/network.ts';
+import { frameBody, writeBody } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { ERROR, PING, typeName, UNWATCH } from '../../wire/message-type.ts';
+import type { ClientNode, NodeListener } from '../transport/client-node.ts';
+import { noClusterError, parseError } from '../transport/connection-errors.ts';
+import type { NodeConnection, Welcome } from '../transport/node-connection.ts';
+import type { NodePool } from '../transport/node-pool.ts';
+import type { Stream } from './stream.ts';
 
 /** A node that is silent for this many ticks is given up. Unlike elapsed time, ticks stop while the client stalls. */
 const SILENT_TICKS_MAX = 3;

@@ -4,17 +4,17 @@
  * The queue holds only the latest state of each key. Its size is bounded by flow control: the node sends no more than the
  * credit that this class grants, and a consumer that stops reading earns no credit. Other watches are not affected.
  */
-import '../async-dispose.js';
-import { latin1 } from '../../base/bytes.js';
-import { frameBody } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { EVENT, WATCH } from '../../wire/message-type.js';
-import type { RequestOf } from '../../wire/requests/client-rpc.js';
-import type { WATCH_REQUEST } from '../../wire/requests/messaging.js';
-import { parseState, type WatchedState } from '../../wire/watch-event.js';
-import { Stream, type StreamSpec, type StreamTransport } from './stream.js';
-import { WatchEvent } from './watch-event.js';
-import { WatchHistory } from './watch-history.js';
+import '../async-dispose.ts';
+import { latin1 } from '../../base/bytes.ts';
+import { frameBody } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { EVENT, WATCH } from '../../wire/message-type.ts';
+import type { RequestOf } from '../../wire/requests/client-rpc.ts';
+import type { WATCH_REQUEST } from '../../wire/requests/messaging.ts';
+import { parseState, type WatchedState } from '../../wire/watch-event.ts';
+import { Stream, type StreamSpec, type StreamTransport } from './stream.ts';
+import { WatchEvent } from './watch-event.ts';
+import { WatchHistory } from './watch-history.ts';
 
 /** The bytes of events that may be unread or in transit, apart from one more event of any size. */
 const WINDOW_BYTES = 256 * 1024;

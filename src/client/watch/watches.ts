@@ -6,20 +6,20 @@
  * through any outage, and gives up only after repeated refusals (`transport/refusals.ts`).
  * Without watches there is no timer and no link. A second instance does the same for subscriptions.
  */
-import { definite, type KvError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Address } from '../../ports/network.js';
-import type { Random } from '../../ports/random.js';
-import type { RingObserver } from '../dispatcher.js';
-import { AbortWatch } from '../timing/abort-watch.js';
-import { Alarm } from '../timing/alarm.js';
-import type { ClientNode } from '../transport/client-node.js';
-import { refusalError } from '../transport/errors.js';
-import type { NodePool } from '../transport/node-pool.js';
-import { EXTRA_ATTEMPTS } from '../transport/refusals.js';
-import { isPermanent, reconnectDelayMs } from '../transport/retry.js';
-import type { Stream, StreamTransport } from './stream.js';
-import { type LinkListener, WatchLink } from './watch-link.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Address } from '../../ports/network.ts';
+import type { Random } from '../../ports/random.ts';
+import type { RingObserver } from '../dispatcher.ts';
+import { AbortWatch } from '../timing/abort-watch.ts';
+import { Alarm } from '../timing/alarm.ts';
+import type { ClientNode } from '../transport/client-node.ts';
+import { refusalError } from '../transport/errors.ts';
+import type { NodePool } from '../transport/node-pool.ts';
+import { EXTRA_ATTEMPTS } from '../transport/refusals.ts';
+import { isPermanent, reconnectDelayMs } from '../transport/retry.ts';
+import type { Stream, StreamTransport } from './stream.ts';
+import { type LinkListener, WatchLink } from './watch-link.ts';
 
 const TICK_MS = 1000;
 /** How long watches stay away from a near node that failed them. It doubles with each return, because a move repeats the listings. */

@@ -2,12 +2,12 @@
  * The deadlines of a timed hash: two sections that index each other, and the state. It has no clock. A field is hidden exactly if
  * its deadline is not above the horizon, which only {@link Deadlines.expire} raises (`src/docs/field-ttls.md`).
  */
-import { assert } from '../../base/errors.js';
-import { piecesOf } from '../bulk.js';
-import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.js';
-import type { SectionEditor } from '../section-editor.js';
-import { prefetchTogether } from '../tree/page-source.js';
-import { deadlineKey, encodeFieldState, type FieldState, HASH_SECTION, requireTimedName } from './layout.js';
+import { assert } from '../../base/errors.ts';
+import { piecesOf } from '../bulk.ts';
+import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.ts';
+import type { SectionEditor } from '../section-editor.ts';
+import { prefetchTogether } from '../tree/page-source.ts';
+import { deadlineKey, encodeFieldState, type FieldState, HASH_SECTION, requireTimedName } from './layout.ts';
 
 /** Bounds one purge. Unless `fields` is 0, the purge frees at least one field, however large. */
 export interface PurgeAllowance {

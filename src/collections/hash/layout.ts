@@ -1,8 +1,8 @@
 /** The sections of a *timed hash*, which has fields with TTLs, and the encoding of their entries (`../FORMAT.md`). */
-import { definite } from '../../base/errors.js';
-import { FIELD_DEADLINE_MS_MAX } from '../../base/limits.js';
-import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.js';
-import { malformed } from '../strings.js';
+import { definite } from '../../base/errors.ts';
+import { FIELD_DEADLINE_MS_MAX } from '../../base/limits.ts';
+import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.ts';
+import { malformed } from '../strings.ts';
 
 export const HASH_SECTION = { values: 0, byField: 1, byDeadline: 2, state: 3 } as const;
 

@@ -1,6 +1,6 @@
 /** Validates a stream that comes from outside the cluster, in one pass. */
-import { malformed } from '../strings.js';
-import { ID_MIN } from './id.js';
+import { malformed } from '../strings.ts';
+import { ID_MIN } from './id.ts';
 import {
   decodeAll,
   decodeConsumer,
@@ -12,7 +12,7 @@ import {
   prefixOf,
   SECTION,
   type StreamState,
-} from './layout.js';
+} from './layout.ts';
 
 /** A sum for each string. */
 export interface Balances {

@@ -1,8 +1,8 @@
 /** A stream as a mutable object. Unlike other collections, it can exist without entries. */
-import type { Collection } from '../collection.js';
-import { AFTER_ALL, NamedEditor } from '../editor.js';
-import { GroupEditor } from './group-editor.js';
-import { ID_MIN, type StreamId } from './id.js';
+import type { Collection } from '../collection.ts';
+import { AFTER_ALL, NamedEditor } from '../editor.ts';
+import { GroupEditor } from './group-editor.ts';
+import { ID_MIN, type StreamId } from './id.ts';
 import {
   decodeAll,
   decodeEntry,
@@ -17,7 +17,7 @@ import {
   SECTION,
   type StreamEntry,
   type StreamState,
-} from './layout.js';
+} from './layout.ts';
 
 const NEW_STATE: StreamState = { lastId: ID_MIN, maxDeletedId: ID_MIN, entriesAdded: 0 };
 const DELIVERY_RESERVE = 1 / 16;

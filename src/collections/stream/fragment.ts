@@ -2,9 +2,9 @@
  * A *fragment* holds some *rows* of a stream: its state, groups, consumers, pending entries or entries. It need not be a valid
  * stream, and its counts and its index by consumer mean nothing. They are derived once all rows are together.
  */
-import { Collection, WIDTHS } from '../collection.js';
-import { EMPTY_SECTION, Entries } from '../entries.js';
-import { type Entry, requireEntrySize } from '../section-editor.js';
+import { Collection, WIDTHS } from '../collection.ts';
+import { EMPTY_SECTION, Entries } from '../entries.ts';
+import { type Entry, requireEntrySize } from '../section-editor.ts';
 import {
   decodeAll,
   decodeConsumer,
@@ -15,7 +15,7 @@ import {
   ownedKey,
   prefixOf,
   SECTION,
-} from './layout.js';
+} from './layout.ts';
 
 /** The sections with rows, in the order that users see. */
 export const ROW_SECTIONS: readonly number[] = [

@@ -1,11 +1,11 @@
 /** Reads the JSON form of a stream or a fragment (`to-json.ts`). All functions throw a KvError that names the cause. */
-import { spend } from '../../base/work-meter.js';
-import type { Collection } from '../collection.js';
-import { invalid, parseString } from '../json-strings.js';
-import type { Entry } from '../section-editor.js';
-import { FragmentBuilder } from './fragment.js';
-import { ID_BYTES, ID_MIN, parseId, type StreamId } from './id.js';
-import { encodeConsumer, encodeEntry, encodeGroup, encodePending, encodeState, SECTION } from './layout.js';
+import { spend } from '../../base/work-meter.ts';
+import type { Collection } from '../collection.ts';
+import { invalid, parseString } from '../json-strings.ts';
+import type { Entry } from '../section-editor.ts';
+import { FragmentBuilder } from './fragment.ts';
+import { ID_BYTES, ID_MIN, parseId, type StreamId } from './id.ts';
+import { encodeConsumer, encodeEntry, encodeGroup, encodePending, encodeState, SECTION } from './layout.ts';
 
 const ROW_STEPS = 150;
 const FIELD_STEPS = 10;

@@ -1,8 +1,8 @@
 /** One consumer group of a stream. It keeps the counts and the index by consumer in step with the pending entries. */
-import { AFTER_ALL } from '../editor.js';
-import type { SectionEditor } from '../section-editor.js';
-import { malformed } from '../strings.js';
-import { ID_BYTES, type StreamId } from './id.js';
+import { AFTER_ALL } from '../editor.ts';
+import type { SectionEditor } from '../section-editor.ts';
+import { malformed } from '../strings.ts';
+import { ID_BYTES, type StreamId } from './id.ts';
 import {
   type Consumer,
   decodeAll,
@@ -17,7 +17,7 @@ import {
   type Pending,
   prefixOf,
   SECTION,
-} from './layout.js';
+} from './layout.ts';
 
 /** The first `count` pending entries with ids in [from, to). Each field is unrestricted by default. */
 export interface PendingQuery {

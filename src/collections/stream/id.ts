@@ -1,5 +1,5 @@
 /** The id of a stream entry: a time in ms and a sequence number, each a u64. */
-import { latin1, readU64, writeU64 } from '../../base/bytes.js';
+import { latin1, readU64, writeU64 } from '../../base/bytes.ts';
 
 /** The 16 big-endian bytes in Latin-1, so ids compare as strings. */
 export type StreamId = string;

@@ -1,13 +1,13 @@
 /** The sections of a stream, and the encoding of an entry in each (`../FORMAT.md`). Decoders throw a KvError for malformed bytes. */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { spend } from '../../base/work-meter.js';
-import { CONSUMER_BYTES, CONSUMERS_SECTION } from '../active-times.js';
-import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.js';
-import type { Entry } from '../section-editor.js';
-import { bytesOf, lengthAt, malformed, varintBytes, writeStrings } from '../strings.js';
-import { ID_BYTES, type StreamId } from './id.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { spend } from '../../base/work-meter.ts';
+import { CONSUMER_BYTES, CONSUMERS_SECTION } from '../active-times.ts';
+import { decodeNumber, encodeNumber, NUMBER_BYTES } from '../number-key.ts';
+import type { Entry } from '../section-editor.ts';
+import { bytesOf, lengthAt, malformed, varintBytes, writeStrings } from '../strings.ts';
+import { ID_BYTES, type StreamId } from './id.ts';
 
 export const SECTION = {
   entries: 0,

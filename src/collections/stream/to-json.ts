@@ -1,8 +1,8 @@
 /** Writes the JSON form of a stream or a fragment. Its lists are not nested, so that it can be split between any two rows. */
-import { spend } from '../../base/work-meter.js';
-import { type Conversion, isUtf8 } from '../json-strings.js';
-import { ROW_SECTIONS } from './fragment.js';
-import { formatId } from './id.js';
+import { spend } from '../../base/work-meter.ts';
+import { type Conversion, isUtf8 } from '../json-strings.ts';
+import { ROW_SECTIONS } from './fragment.ts';
+import { formatId } from './id.ts';
 import {
   decodeAll,
   decodeConsumer,
@@ -11,7 +11,7 @@ import {
   decodePending,
   decodeState,
   SECTION,
-} from './layout.js';
+} from './layout.ts';
 
 /** Times are in ms since 1970. Empty lists other than `entries` are omitted. Ids are never in base64. */
 export interface StreamContents {

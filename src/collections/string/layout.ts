@@ -1,5 +1,5 @@
 /** The sections of a paged string (`FORMAT.md`). */
-import { latin1, latin1Bytes, setU32At, u32At } from '../../base/bytes.js';
+import { latin1, latin1Bytes, setU32At, u32At } from '../../base/bytes.ts';
 
 export const STRING_SECTION = { chunks: 0, state: 1 } as const;
 

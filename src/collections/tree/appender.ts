@@ -1,12 +1,12 @@
 /** Builds the tree of one section from its entries in order. It fills each page, and keeps only the last of each level. */
-import { copyBytes } from '../../base/bytes.js';
-import type { SectionShape } from '../section-editor.js';
-import { entryEnd, stringAt } from '../strings.js';
-import { type Child, childOf, Inner } from './inner.js';
-import { Leaf } from './leaf.js';
-import { HEIGHT_BYTES, NO_DATA, type Node } from './node.js';
-import type { NamedPage, PageName, PageSource } from './page-source.js';
-import { isOversized, SEPARATOR_BYTES_MAX, separatorBetween, topLengthMax } from './shape.js';
+import { copyBytes } from '../../base/bytes.ts';
+import type { SectionShape } from '../section-editor.ts';
+import { entryEnd, stringAt } from '../strings.ts';
+import { type Child, childOf, Inner } from './inner.ts';
+import { Leaf } from './leaf.ts';
+import { HEIGHT_BYTES, NO_DATA, type Node } from './node.ts';
+import type { NamedPage, PageName, PageSource } from './page-source.ts';
+import { isOversized, SEPARATOR_BYTES_MAX, separatorBetween, topLengthMax } from './shape.ts';
 
 export class Appender {
   readonly #shape: SectionShape;

@@ -3,7 +3,7 @@
  *
  *     separator · name · u32 entries · u32 bytes of entries        and above height 1: u32 length · u32 bytes below
  */
-import { latin1, setU32At, u32At } from '../../base/bytes.js';
+import { latin1, setU32At, u32At } from '../../base/bytes.ts';
 import {
   lengthAt,
   malformed,
@@ -13,9 +13,9 @@ import {
   varintBytes,
   writeStrings,
   writeText,
-} from '../strings.js';
-import { HEIGHT_BYTES, NO_DATA, Node, type Slot } from './node.js';
-import { PAGE_NAME_BYTES, type PageName, type PageRef } from './page-source.js';
+} from '../strings.ts';
+import { HEIGHT_BYTES, NO_DATA, Node, type Slot } from './node.ts';
+import { PAGE_NAME_BYTES, type PageName, type PageRef } from './page-source.ts';
 
 type Totals = Readonly<Pick<Node, 'length' | 'count' | 'bytes' | 'bytesBelow'>>;
 

@@ -1,7 +1,7 @@
 /** A node whose items are entries. */
-import { latin1Bytes } from '../../base/bytes.js';
-import { COPIED_BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, spendAfterwards } from '../../base/work-meter.js';
-import type { Entry, Width } from '../section-editor.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { COPIED_BYTES_PER_STEP, SCANNED_BYTES_PER_STEP, spendAfterwards } from '../../base/work-meter.ts';
+import type { Entry, Width } from '../section-editor.ts';
 import {
   bytesOf,
   commonSuffixAt,
@@ -12,9 +12,9 @@ import {
   stringEnd,
   type Target,
   writeStrings,
-} from '../strings.js';
-import { HEIGHT_BYTES, NO_DATA, Node, type Slot } from './node.js';
-import type { PageName } from './page-source.js';
+} from '../strings.ts';
+import { HEIGHT_BYTES, NO_DATA, Node, type Slot } from './node.ts';
+import type { PageName } from './page-source.ts';
 
 export class Leaf extends Node<Entry> {
   readonly #width: Width;

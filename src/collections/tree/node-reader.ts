@@ -1,14 +1,14 @@
 /** Opens the pages that one command reads in one section. It counts their memory, and collects those that are missing or planned. */
-import { assert, definite } from '../../base/errors.js';
-import { holdScratch, isScratchCounted, releaseScratch, STRING_BYTES } from '../../base/scratch-memory.js';
-import { spend, spendOnCopy, spendOnScan } from '../../base/work-meter.js';
-import type { Width } from '../section-editor.js';
-import { malformed } from '../strings.js';
-import { Inner } from './inner.js';
-import { Leaf } from './leaf.js';
-import type { Node } from './node.js';
-import { type PageName, type PageRef, type PageSource, PagesMissing, type ReadAhead } from './page-source.js';
-import { ReadPlan } from './read-plan.js';
+import { assert, definite } from '../../base/errors.ts';
+import { holdScratch, isScratchCounted, releaseScratch, STRING_BYTES } from '../../base/scratch-memory.ts';
+import { spend, spendOnCopy, spendOnScan } from '../../base/work-meter.ts';
+import type { Width } from '../section-editor.ts';
+import { malformed } from '../strings.ts';
+import { Inner } from './inner.ts';
+import { Leaf } from './leaf.ts';
+import type { Node } from './node.ts';
+import { type PageName, type PageRef, type PageSource, PagesMissing, type ReadAhead } from './page-source.ts';
+import { ReadPlan } from './read-plan.ts';
 
 /** The most bytes of leaves that a command may keep if its memory is not counted. */
 const READ_BYTES_MAX = 32 * 1024 * 1024;

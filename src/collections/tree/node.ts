@@ -4,8 +4,8 @@
  * A node keeps the page's bytes and the offsets of its items. It searches them in place, and holds only new items as objects,
  * so encoding an edited node copies a few runs of bytes.
  */
-import { copyRange } from '../../base/bytes.js';
-import { compareAt, plain, type Target } from '../strings.js';
+import { copyRange } from '../../base/bytes.ts';
+import { compareAt, plain, type Target } from '../strings.ts';
 
 export const HEIGHT_BYTES = 1;
 export const NO_DATA: Uint8Array = new Uint8Array(0);

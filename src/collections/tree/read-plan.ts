@@ -4,8 +4,8 @@
  *
  * A plan is only a hint: a command may read other pages, or skip some, and its result is the same.
  */
-import { holdScratch, releaseScratch } from '../../base/scratch-memory.js';
-import type { PageRef, UpcomingPages } from './page-source.js';
+import { holdScratch, releaseScratch } from '../../base/scratch-memory.ts';
+import type { PageRef, UpcomingPages } from './page-source.ts';
 
 /** A reference, its name, and its place in an array that grows. */
 const REF_BYTES = 100;

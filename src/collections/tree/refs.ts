@@ -1,9 +1,9 @@
 /** What storage and replication need to know about trees: the names of pages, and which pages refer to which. */
-import { latin1, setU32At, viewOf } from '../../base/bytes.js';
-import { crc32 } from '../../base/crc32.js';
-import { Inner } from './inner.js';
-import { PAGE_NAME_BYTES, type PageName, type PageRef } from './page-source.js';
-import { topPages } from './root.js';
+import { latin1, setU32At, viewOf } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
+import { Inner } from './inner.ts';
+import { PAGE_NAME_BYTES, type PageName, type PageRef } from './page-source.ts';
+import { topPages } from './root.ts';
 
 const CRC_AT = 8;
 const LOOK_AHEAD = 4;

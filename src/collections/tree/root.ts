@@ -4,12 +4,12 @@
  *     root    u8 type · u32 0xffffffff · u32 flat length · (u32 length · top page) × sections · u32 length of the root
  *     packed  u8 type · u32 0xfffffffe · u32 flat length · (name · u32 length · page) … · root
  */
-import { copyBytes, latin1, setU32At, u32At } from '../../base/bytes.js';
-import { flatLengthMax } from '../flat.js';
-import { malformed, plain, writeText } from '../strings.js';
-import { HEIGHT_BYTES, type Node } from './node.js';
-import type { PagesByName } from './node-reader.js';
-import { PAGE_NAME_BYTES, type PageName } from './page-source.js';
+import { copyBytes, latin1, setU32At, u32At } from '../../base/bytes.ts';
+import { flatLengthMax } from '../flat.ts';
+import { malformed, plain, writeText } from '../strings.ts';
+import { HEIGHT_BYTES, type Node } from './node.ts';
+import type { PagesByName } from './node-reader.ts';
+import { PAGE_NAME_BYTES, type PageName } from './page-source.ts';
 
 const ROOT_MARKER = 0xffffffff;
 const PACKED_MARKER = 0xfffffffe;

@@ -1,11 +1,11 @@
 /** Finds entries in a tree, by key or by rank. A search that returns undefined has left a missing page with its reader. */
-import { SCANNED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import { Inner } from './inner.js';
-import type { Leaf } from './leaf.js';
-import type { Node } from './node.js';
-import { type NodeReader, requireReadable } from './node-reader.js';
-import type { ReadAhead } from './page-source.js';
-import { SEPARATOR_BYTES_MAX } from './shape.js';
+import { SCANNED_BYTES_PER_STEP, spend } from '../../base/work-meter.ts';
+import { Inner } from './inner.ts';
+import type { Leaf } from './leaf.ts';
+import type { Node } from './node.ts';
+import { type NodeReader, requireReadable } from './node-reader.ts';
+import type { ReadAhead } from './page-source.ts';
+import { SEPARATOR_BYTES_MAX } from './shape.ts';
 
 /** A position in a node, linked to the node's own position. In a leaf, the index may equal the size. */
 export interface Path<N extends Node = Node> {

@@ -4,9 +4,9 @@
  * A *separator* is above all keys to its left, and not above any to its right. One of {@link SEPARATOR_BYTES_MAX} may have been
  * cut off, so that long keys cannot enlarge inner pages. Keys that begin with such a separator can be on either side of it.
  */
-import { type Child, childOf, Inner } from './inner.js';
-import { Leaf } from './leaf.js';
-import type { Node } from './node.js';
+import { type Child, childOf, Inner } from './inner.ts';
+import { Leaf } from './leaf.ts';
+import type { Node } from './node.ts';
 
 export const SEPARATOR_BYTES_MAX = 512;
 

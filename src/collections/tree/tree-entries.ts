@@ -4,13 +4,13 @@
  * An edit needs only the pages on its path. It merges a small node with a sibling only if that is in memory, so that a command
  * can name all its pages in advance. Readers rely on no minimum fill.
  */
-import { holdScratch } from '../../base/scratch-memory.js';
-import { spend, spendOnCopy } from '../../base/work-meter.js';
-import { type Entry, requireEntrySize, type SectionEditor, type SectionShape } from '../section-editor.js';
-import { Inner } from './inner.js';
-import { Leaf } from './leaf.js';
-import type { Node } from './node.js';
-import type { NodeReader } from './node-reader.js';
+import { holdScratch } from '../../base/scratch-memory.ts';
+import { spend, spendOnCopy } from '../../base/work-meter.ts';
+import { type Entry, requireEntrySize, type SectionEditor, type SectionShape } from '../section-editor.ts';
+import { Inner } from './inner.ts';
+import { Leaf } from './leaf.ts';
+import type { Node } from './node.ts';
+import type { NodeReader } from './node-reader.ts';
 import {
   bytesBefore,
   countAtEnd,
@@ -25,8 +25,8 @@ import {
   planRanks,
   rankOf,
   requireLeaves,
-} from './search.js';
-import { type Edge, merge, type SplitRule, shouldMerge, split, topLengthMax } from './shape.js';
+} from './search.ts';
+import { type Edge, merge, type SplitRule, shouldMerge, split, topLengthMax } from './shape.ts';
 
 const STEPS_PER_STRING = 6;
 const LEVEL_STEPS = 10;

@@ -2,18 +2,18 @@
  * The contents of a paged collection, as an immutable value: a top node for each section. A tree is *edited*, with drafts below
  * its tops, or *stored*, with an encoded root. Its *fresh* pages have names, but its source may not have them yet.
  */
-import { assert } from '../../base/errors.js';
-import { spend, spendOnScan } from '../../base/work-meter.js';
-import type { SectionShape } from '../section-editor.js';
-import { malformed, plain } from '../strings.js';
-import { Appender } from './appender.js';
-import { childOf, Inner } from './inner.js';
-import { Leaf } from './leaf.js';
-import type { Node } from './node.js';
-import { decodeNode, NodeReader, type PagesByName } from './node-reader.js';
-import type { NamedPage, PageName, PageSource } from './page-source.js';
-import { encodeRoot, isPacked, PACKED_PAGE_BYTES, pack, rootLength, topPages, unpack } from './root.js';
-import { TreeEntries } from './tree-entries.js';
+import { assert } from '../../base/errors.ts';
+import { spend, spendOnScan } from '../../base/work-meter.ts';
+import type { SectionShape } from '../section-editor.ts';
+import { malformed, plain } from '../strings.ts';
+import { Appender } from './appender.ts';
+import { childOf, Inner } from './inner.ts';
+import { Leaf } from './leaf.ts';
+import type { Node } from './node.ts';
+import { decodeNode, NodeReader, type PagesByName } from './node-reader.ts';
+import type { NamedPage, PageName, PageSource } from './page-source.ts';
+import { encodeRoot, isPacked, PACKED_PAGE_BYTES, pack, rootLength, topPages, unpack } from './root.ts';
+import { TreeEntries } from './tree-entries.ts';
 
 interface Context {
   /** That of the collection's type. */

@@ -1,8 +1,8 @@
 /** Makes an HTTP request wait for its turn while the node has no room. Its body stays unread meanwhile. */
-import { overloadedError } from '../../base/errors.js';
-import { FROM_HTTP, type RequestKind } from '../../base/origin.js';
-import type { HttpRequest } from '../../ports/http.js';
-import type { GatewayHost } from '../host.js';
+import { overloadedError } from '../../base/errors.ts';
+import { FROM_HTTP, type RequestKind } from '../../base/origin.ts';
+import type { HttpRequest } from '../../ports/http.ts';
+import type { GatewayHost } from '../host.ts';
 
 interface Turn {
   readonly kind: RequestKind;

@@ -6,9 +6,9 @@
  *     {"op":"delete","keyBase64":"/wA="}
  */
 
-import { KvError } from '../../base/errors.js';
-import { spend, spendOnScan } from '../../base/work-meter.js';
-import type { Value } from '../../collections/collection.js';
+import { KvError } from '../../base/errors.ts';
+import { spend, spendOnScan } from '../../base/work-meter.ts';
+import type { Value } from '../../collections/collection.ts';
 import {
   EXPIRY_FIELDS,
   expiryIn,
@@ -17,8 +17,8 @@ import {
   opIn,
   TYPED_VALUE_FIELDS,
   typedValueIn,
-} from './json-fields.js';
-import { parseObject } from './json-object.js';
+} from './json-fields.ts';
+import { parseObject } from './json-object.ts';
 
 export interface BatchItem {
   readonly op: 'get' | 'set' | 'delete';

@@ -1,11 +1,11 @@
 /** The cluster as one node sees it: the configuration, and each member's liveness and share of the slots. */
-import type { HttpRequest } from '../../ports/http.js';
-import type { Address } from '../../ports/network.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import type { Monitor } from '../../service/cluster/monitor.js';
-import type { Body } from '../../wire/body.js';
-import { asReached } from '../own-address.js';
-import { hostNameOf } from './cross-site.js';
+import type { HttpRequest } from '../../ports/http.ts';
+import type { Address } from '../../ports/network.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import type { Monitor } from '../../service/cluster/monitor.ts';
+import type { Body } from '../../wire/body.ts';
+import { asReached } from '../own-address.ts';
+import { hostNameOf } from './cross-site.ts';
 
 /**
  * @param reached see {@link reachedAddress}. A view that several clients share has none.

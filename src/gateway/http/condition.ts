@@ -1,12 +1,12 @@
 /** Parses and evaluates the preconditions of a request on one key (RFC 9110, section 13). */
 
-import { definite } from '../../base/errors.js';
-import type { HttpResponse } from '../../ports/http.js';
-import { timeToWallMs, type Version } from '../../version/version.js';
-import type { HttpContext } from './context.js';
-import { type EtagList, etagOf, matchesStrongly, matchesWeakly, parseEtagList } from './etag.js';
-import { HttpError } from './problem.js';
-import { NO_BODY } from './responses.js';
+import { definite } from '../../base/errors.ts';
+import type { HttpResponse } from '../../ports/http.ts';
+import { timeToWallMs, type Version } from '../../version/version.ts';
+import type { HttpContext } from './context.ts';
+import { type EtagList, etagOf, matchesStrongly, matchesWeakly, parseEtagList } from './etag.ts';
+import { HttpError } from './problem.ts';
+import { NO_BODY } from './responses.ts';
 
 /** If-Match and If-None-Match. At least one is present. */
 export interface Precondition {

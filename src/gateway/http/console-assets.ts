@@ -1,7 +1,7 @@
 /** The console's files in memory. A node reads them at the first request, so an unused console costs nothing. */
 import { gunzipSync } from 'node:zlib';
-import { crc32 } from '../../base/crc32.js';
-import type { ConsoleFiles } from '../../ports/console-files.js';
+import { crc32 } from '../../base/crc32.ts';
+import type { ConsoleFiles } from '../../ports/console-files.ts';
 
 export const PAGE = 'index.html';
 

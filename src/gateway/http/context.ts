@@ -1,28 +1,28 @@
 /** The context passed to a route handler: the request, its parsed parameters and key, and the node that serves it. */
 
-import { latin1 } from '../../base/bytes.js';
-import { parseDatabase, storedKey } from '../../base/databases.js';
-import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { requireKey } from '../../base/limits.js';
-import { FROM_HTTP, type RequestKind } from '../../base/origin.js';
-import type { HttpRequest } from '../../ports/http.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { Caller } from '../../service/access/principal.js';
-import type { Administration } from '../../service/cluster/admin.js';
-import type { Monitor } from '../../service/cluster/monitor.js';
-import type { FaultBoundary } from '../../service/fault-boundary.js';
-import type { ClientLabel } from '../../service/load/load-table.js';
-import type { RequestTrace } from '../../service/load/request-trace.js';
-import { labelOf } from '../../service/load/sender.js';
-import type { Service } from '../../service/service.js';
-import type { ServiceSession } from '../../service/session.js';
-import type { GatewayHost } from '../host.js';
-import type { RedisHost } from '../redis/host.js';
-import { waitForTurn } from './admission.js';
-import type { ConsoleAssets } from './console-assets.js';
-import { unescapeBytes } from './escapes.js';
-import { DB, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.js';
-import { RequestMemory } from './request-memory.js';
+import { latin1 } from '../../base/bytes.ts';
+import { parseDatabase, storedKey } from '../../base/databases.ts';
+import { definite, type KvError, stoppingError } from '../../base/errors.ts';
+import { requireKey } from '../../base/limits.ts';
+import { FROM_HTTP, type RequestKind } from '../../base/origin.ts';
+import type { HttpRequest } from '../../ports/http.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import type { Caller } from '../../service/access/principal.ts';
+import type { Administration } from '../../service/cluster/admin.ts';
+import type { Monitor } from '../../service/cluster/monitor.ts';
+import type { FaultBoundary } from '../../service/fault-boundary.ts';
+import type { ClientLabel } from '../../service/load/load-table.ts';
+import type { RequestTrace } from '../../service/load/request-trace.ts';
+import { labelOf } from '../../service/load/sender.ts';
+import type { Service } from '../../service/service.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import type { GatewayHost } from '../host.ts';
+import type { RedisHost } from '../redis/host.ts';
+import { waitForTurn } from './admission.ts';
+import type { ConsoleAssets } from './console-assets.ts';
+import { unescapeBytes } from './escapes.ts';
+import { DB, KEY_BASE64, type Parameter, TIMEOUT } from './parameter.ts';
+import { RequestMemory } from './request-memory.ts';
 
 /** Maximum bytes of an invalid value quoted in an error. */
 const SHOWN_MAX = 64;

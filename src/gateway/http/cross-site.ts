@@ -8,9 +8,9 @@
  *
  * Responses have no CORS headers, so a cross-site page cannot read them.
  */
-import type { HttpRequest } from '../../ports/http.js';
-import { HttpError } from './problem.js';
-import type { Route } from './route.js';
+import type { HttpRequest } from '../../ports/http.ts';
+import { HttpError } from './problem.ts';
+import type { Route } from './route.ts';
 
 const ADDRESS = /^(?:\d{1,3}(?:\.\d{1,3}){3}|\[[\da-f:.]+\]|(?:.*\.)?localhost)$/;
 

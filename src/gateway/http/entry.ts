@@ -1,14 +1,14 @@
 /** Reads a key's entry and converts it to JSON. */
 
-import { jsonBytes } from '../../base/text-bytes.js';
-import { decodeValue, type Value } from '../../collections/collection.js';
-import type { AnyType, Entry, SliceArgs } from '../../ops/keys.js';
-import type { CallContext } from '../../service/call-context.js';
-import type { ServiceSession } from '../../service/session.js';
-import type { Version } from '../../version/version.js';
-import { versionText } from '../../version/version-text.js';
-import { valueFields } from './json-pieces.js';
-import { HttpError } from './problem.js';
+import { jsonBytes } from '../../base/text-bytes.ts';
+import { decodeValue, type Value } from '../../collections/collection.ts';
+import type { AnyType, Entry, SliceArgs } from '../../ops/keys.ts';
+import type { CallContext } from '../../service/call-context.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import type { Version } from '../../version/version.ts';
+import { versionText } from '../../version/version-text.ts';
+import { valueFields } from './json-pieces.ts';
+import { HttpError } from './problem.ts';
 
 /** The operation that reads a value of any type. */
 export const GET_ANY = { op: 'get', anyType: true, fieldTtls: true } as const;

@@ -1,5 +1,5 @@
 /** Percent-decoding for URLs. Keys are bytes, so the result is never interpreted as text. */
-import { definite } from '../../base/errors.js';
+import { definite } from '../../base/errors.ts';
 
 const PERCENT = 0x25;
 const PLUS = 0x2b;

@@ -1,6 +1,6 @@
 /** ETags. The ETag of a value is the version of its record, so it is the same on every node. */
-import type { Version } from '../../version/version.js';
-import { parseVersionText, versionText } from '../../version/version-text.js';
+import type { Version } from '../../version/version.ts';
+import { parseVersionText, versionText } from '../../version/version-text.ts';
 
 /** The content of If-Match or If-None-Match. ETags keep their quotes, and their `W/` prefix if they are weak. */
 export type EtagList = '*' | readonly string[];

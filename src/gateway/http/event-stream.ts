@@ -1,11 +1,11 @@
 /** Server-sent events: their encoding and headers, and the streams that poll the cluster's state. */
-import { definite } from '../../base/errors.js';
-import type { HttpRequest, HttpResponse } from '../../ports/http.js';
-import { pause } from '../../ports/pause.js';
-import { STATUS } from '../../service/access/permission.js';
-import type { HttpContext } from './context.js';
-import { EVENTS_TYPE } from './negotiation.js';
-import { problemOf } from './problem.js';
+import { definite } from '../../base/errors.ts';
+import type { HttpRequest, HttpResponse } from '../../ports/http.ts';
+import { pause } from '../../ports/pause.ts';
+import { STATUS } from '../../service/access/permission.ts';
+import type { HttpContext } from './context.ts';
+import { EVENTS_TYPE } from './negotiation.ts';
+import { problemOf } from './problem.ts';
 
 const LISTENERS_MAX = 1000;
 const POLL_MS = 1000;

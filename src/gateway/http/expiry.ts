@@ -1,8 +1,8 @@
 /** Parses expiries, given as a TTL or as an absolute time. */
-import { durationMs } from '../../base/duration.js';
-import { definite } from '../../base/errors.js';
-import { EXPIRY_MS_MAX, TIMESTAMP_MS_MIN } from '../../base/limits.js';
-import { type ClusterClock, ttlStartMs } from '../../ports/clock.js';
+import { durationMs } from '../../base/duration.ts';
+import { definite } from '../../base/errors.ts';
+import { EXPIRY_MS_MAX, TIMESTAMP_MS_MIN } from '../../base/limits.ts';
+import { type ClusterClock, ttlStartMs } from '../../ports/clock.ts';
 
 /** Parses seconds, or a duration such as `10m`; undefined if invalid. */
 export function parseTtlMs(text: string): number | undefined {

@@ -1,27 +1,27 @@
 /** The HTTP gateway: finds each request's route in `routes/all.ts`, runs it, and converts errors to responses. */
 
-import { FROM_HTTP } from '../../base/origin.js';
-import type { ConsoleFiles } from '../../ports/console-files.js';
-import type { HttpHandler, HttpRequest, HttpResponse } from '../../ports/http.js';
-import type { Log } from '../../ports/log.js';
-import { ANONYMOUS, type Caller, OBSERVER } from '../../service/access/principal.js';
-import { logFault } from '../../service/fault-boundary.js';
-import { RequestTrace } from '../../service/load/request-trace.js';
-import { ConsoleAssets } from './console-assets.js';
-import { HttpContext, type HttpHost, type HttpNode, startingError } from './context.js';
-import { hostNameOf, rejectCrossSite } from './cross-site.js';
-import { reconnectResponse } from './event-stream.js';
-import { logIn } from './login.js';
-import { feedRequest } from './monitored.js';
-import { EVENTS_TYPE } from './negotiation.js';
-import { statusesOf } from './openapi.js';
-import { HttpError, isExpected, isFailure, problemOf, problemResponse } from './problem.js';
-import { RequestBoundary } from './request-boundary.js';
-import type { Route } from './route.js';
-import { Router } from './router.js';
-import { ROUTES } from './routes/all.js';
-import { parseTarget } from './target.js';
-import { rejectUnsupportedHeaders } from './unsupported-headers.js';
+import { FROM_HTTP } from '../../base/origin.ts';
+import type { ConsoleFiles } from '../../ports/console-files.ts';
+import type { HttpHandler, HttpRequest, HttpResponse } from '../../ports/http.ts';
+import type { Log } from '../../ports/log.ts';
+import { ANONYMOUS, type Caller, OBSERVER } from '../../service/access/principal.ts';
+import { logFault } from '../../service/fault-boundary.ts';
+import { RequestTrace } from '../../service/load/request-trace.ts';
+import { ConsoleAssets } from './console-assets.ts';
+import { HttpContext, type HttpHost, type HttpNode, startingError } from './context.ts';
+import { hostNameOf, rejectCrossSite } from './cross-site.ts';
+import { reconnectResponse } from './event-stream.ts';
+import { logIn } from './login.ts';
+import { feedRequest } from './monitored.ts';
+import { EVENTS_TYPE } from './negotiation.ts';
+import { statusesOf } from './openapi.ts';
+import { HttpError, isExpected, isFailure, problemOf, problemResponse } from './problem.ts';
+import { RequestBoundary } from './request-boundary.ts';
+import type { Route } from './route.ts';
+import { Router } from './router.ts';
+import { ROUTES } from './routes/all.ts';
+import { parseTarget } from './target.ts';
+import { rejectUnsupportedHeaders } from './unsupported-headers.ts';
 
 export interface HttpGatewayOptions {
   /** Returns undefined until the node has opened its storage. */

@@ -1,17 +1,17 @@
 /** Parses the fields that the JSON operations of batches and transactions share. Each function throws KvError. */
 
-import { definite, type KvError } from '../../base/errors.js';
-import { keyLengthProblem, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { fromBase64, textOf, utf8Of } from '../../base/text-bytes.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import { keyLengthProblem, VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { fromBase64, textOf, utf8Of } from '../../base/text-bytes.ts';
 import {
   type Collection,
   type CollectionType,
   VALUE_TYPES,
   type Value,
-} from '../../collections/collection.js';
-import { collectionFromJson, encodedBytesMin, requireMilliseconds } from '../../collections/json.js';
-import { requireWholeSize } from '../../ops/collections/workspace.js';
-import { parseTimestampMs, parseTtlMs } from './expiry.js';
+} from '../../collections/collection.ts';
+import { collectionFromJson, encodedBytesMin, requireMilliseconds } from '../../collections/json.ts';
+import { requireWholeSize } from '../../ops/collections/workspace.ts';
+import { parseTimestampMs, parseTtlMs } from './expiry.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 

@@ -3,11 +3,11 @@
  * never converted at once. An empty piece is a point at which the conversion may pause.
  */
 
-import { textOf } from '../../base/text-bytes.js';
-import { spendOnScan } from '../../base/work-meter.js';
-import { isCollection, typeOf, type Value } from '../../collections/collection.js';
-import { collectionJsonPieces, valueJson } from '../../collections/json.js';
-import { lacksContents } from '../../collections/omitted.js';
+import { textOf } from '../../base/text-bytes.ts';
+import { spendOnScan } from '../../base/work-meter.ts';
+import { isCollection, typeOf, type Value } from '../../collections/collection.ts';
+import { collectionJsonPieces, valueJson } from '../../collections/json.ts';
+import { lacksContents } from '../../collections/omitted.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 

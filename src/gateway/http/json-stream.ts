@@ -1,10 +1,10 @@
 /** Turns pieces of JSON into a response body: as fast as the client reads, and within the work budget. */
-import { spend, spendOnScan } from '../../base/work-meter.js';
-import type { HttpResponse } from '../../ports/http.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { HttpContext } from './context.js';
-import { type JsonObject, largeBytesOf, linePieces } from './json-pieces.js';
-import { JSON_HEADERS, jsonResponse } from './responses.js';
+import { spend, spendOnScan } from '../../base/work-meter.ts';
+import type { HttpResponse } from '../../ports/http.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import type { HttpContext } from './context.ts';
+import { type JsonObject, largeBytesOf, linePieces } from './json-pieces.ts';
+import { JSON_HEADERS, jsonResponse } from './responses.ts';
 
 const CHUNK_CHARACTERS = 48 * 1024;
 const PIECE_STEPS = 20;

@@ -3,19 +3,19 @@
  * one atomic operation. Any other is evaluated on a read, followed by a compare-and-set on the version that was read.
  */
 
-import { definite } from '../../base/errors.js';
-import { isCollection, type Value } from '../../collections/collection.js';
-import { evaluate } from '../../ops/evaluate.js';
-import { type Condition, pairOf } from '../../ops/keys.js';
-import type { Operation } from '../../ops/table.js';
-import type { ServiceSession } from '../../service/session.js';
-import { NO_VERSION, type Version } from '../../version/version.js';
-import { conditionFailed, isSatisfied, type Precondition, preconditionOf } from './condition.js';
-import type { HttpContext } from './context.js';
-import { findEntry, type VersionedEntry } from './entry.js';
-import { versionOfEtag } from './etag.js';
-import { W } from './parameter.js';
-import { setOperation } from './set-operation.js';
+import { definite } from '../../base/errors.ts';
+import { isCollection, type Value } from '../../collections/collection.ts';
+import { evaluate } from '../../ops/evaluate.ts';
+import { type Condition, pairOf } from '../../ops/keys.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import { NO_VERSION, type Version } from '../../version/version.ts';
+import { conditionFailed, isSatisfied, type Precondition, preconditionOf } from './condition.ts';
+import type { HttpContext } from './context.ts';
+import { findEntry, type VersionedEntry } from './entry.ts';
+import { versionOfEtag } from './etag.ts';
+import { W } from './parameter.ts';
+import { setOperation } from './set-operation.ts';
 
 type Addition = Extract<Operation, { op: 'increment' | 'add' }>;
 

@@ -1,17 +1,17 @@
 /** Sends the pages of a scan or an ordered listing, as an NDJSON stream with backpressure or as one JSON page. */
 
-import { definite } from '../../base/errors.js';
-import { jsonBytes } from '../../base/text-bytes.js';
-import type { HttpResponse } from '../../ports/http.js';
-import type { ScanPageEntry } from '../../service/scan/pages.js';
-import type { HttpContext } from './context.js';
-import { linePieces, listPieces, valueFields } from './json-pieces.js';
-import { streamedResponse, streamOf } from './json-stream.js';
-import { JSON_TYPE, LINES_TYPE, prefers } from './negotiation.js';
-import { flag, LIMIT } from './parameter.js';
-import { problemOf } from './problem.js';
-import { jsonBody } from './responses.js';
-import { bytesFields, fields, listOf, type Schema, TEXT, TYPED_VALUE } from './schema.js';
+import { definite } from '../../base/errors.ts';
+import { jsonBytes } from '../../base/text-bytes.ts';
+import type { HttpResponse } from '../../ports/http.ts';
+import type { ScanPageEntry } from '../../service/scan/pages.ts';
+import type { HttpContext } from './context.ts';
+import { linePieces, listPieces, valueFields } from './json-pieces.ts';
+import { streamedResponse, streamOf } from './json-stream.ts';
+import { JSON_TYPE, LINES_TYPE, prefers } from './negotiation.ts';
+import { flag, LIMIT } from './parameter.ts';
+import { problemOf } from './problem.ts';
+import { jsonBody } from './responses.ts';
+import { bytesFields, fields, listOf, type Schema, TEXT, TYPED_VALUE } from './schema.ts';
 
 /** Keys per page of the store. */
 const PAGE_KEYS_MAX = 500;

@@ -1,12 +1,12 @@
 /** Authenticates an HTTP request, from its `Authorization` header or Upstash's `_token` parameter. */
 
-import { definite } from '../../base/errors.js';
-import { FROM_HTTP } from '../../base/origin.js';
-import { fromBase64, textOf } from '../../base/text-bytes.js';
-import type { HttpRequest } from '../../ports/http.js';
-import { type Caller, DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
-import type { Service } from '../../service/service.js';
-import { unescapeBytes } from './escapes.js';
+import { definite } from '../../base/errors.ts';
+import { FROM_HTTP } from '../../base/origin.ts';
+import { fromBase64, textOf } from '../../base/text-bytes.ts';
+import type { HttpRequest } from '../../ports/http.ts';
+import { type Caller, DEFAULT_PRINCIPAL } from '../../service/access/principal.ts';
+import type { Service } from '../../service/service.ts';
+import { unescapeBytes } from './escapes.ts';
 
 const COLON = 0x3a;
 

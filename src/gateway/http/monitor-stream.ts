@@ -1,14 +1,14 @@
 /** The command feed as a body of server-sent events. Lines are converted only when the client can take them, within the work budget. */
-import type { KvError } from '../../base/errors.js';
-import { spend } from '../../base/work-meter.js';
-import type { Clock } from '../../ports/clock.js';
-import type { CallerAccess } from '../../service/access/caller-access.js';
-import type { FeedReader } from '../../service/command-feed/command-feed.js';
-import { monitorJson } from '../../wire/resp/monitor-line.js';
-import type { HttpContext } from './context.js';
-import { eventHead, eventOf, RETRY_FIELD } from './event-stream.js';
-import { chunksOf } from './json-stream.js';
-import { problemOf } from './problem.js';
+import type { KvError } from '../../base/errors.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { CallerAccess } from '../../service/access/caller-access.ts';
+import type { FeedReader } from '../../service/command-feed/command-feed.ts';
+import { monitorJson } from '../../wire/resp/monitor-line.ts';
+import type { HttpContext } from './context.ts';
+import { eventHead, eventOf, RETRY_FIELD } from './event-stream.ts';
+import { chunksOf } from './json-stream.ts';
+import { problemOf } from './problem.ts';
 
 /** An idle stream gets a comment, which keeps proxies from closing it, and notices a shutdown. */
 const IDLE_MS = 1000;

@@ -1,9 +1,9 @@
 /** What MONITOR shows of an HTTP request for data: its method, path and query. Headers and bodies never appear. */
-import { parseDatabase } from '../../base/databases.js';
-import type { HttpContext } from './context.js';
-import { DB, TOKEN } from './parameter.js';
-import type { Route } from './route.js';
-import { parseTarget } from './target.js';
+import { parseDatabase } from '../../base/databases.ts';
+import type { HttpContext } from './context.ts';
+import { DB, TOKEN } from './parameter.ts';
+import type { Route } from './route.ts';
+import { parseTarget } from './target.ts';
 
 /**
  * The routes for data are those that take a database. Those that also take a token run Redis commands, which appear as such. On any

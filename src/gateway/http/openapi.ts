@@ -1,9 +1,9 @@
 /** Generates an OpenAPI 3.1 document from the route table: https://spec.openapis.org/oas/v3.1.0 */
-import { EVENTS_TYPE, JSON_TYPE } from './negotiation.js';
-import { KEY_BASE64, type Parameter } from './parameter.js';
-import { PROBLEM_TYPE } from './problem.js';
-import { mayWrite, pathWithoutKey, type Route } from './route.js';
-import { fields, KEY, OBJECT, type Schema, TEXT } from './schema.js';
+import { EVENTS_TYPE, JSON_TYPE } from './negotiation.ts';
+import { KEY_BASE64, type Parameter } from './parameter.ts';
+import { PROBLEM_TYPE } from './problem.ts';
+import { mayWrite, pathWithoutKey, type Route } from './route.ts';
+import { fields, KEY, OBJECT, type Schema, TEXT } from './schema.ts';
 
 const WITHOUT_BODY = new Set([204, 304, 307, 308]);
 const PROBLEM: Schema = fields({

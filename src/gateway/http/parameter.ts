@@ -1,19 +1,19 @@
 /** Query and header parameters: their parsers, defaults and OpenAPI descriptions. */
 
-import { latin1 } from '../../base/bytes.js';
-import { DATABASE_COUNT, parseDatabase } from '../../base/databases.js';
-import { durationMs } from '../../base/duration.js';
+import { latin1 } from '../../base/bytes.ts';
+import { DATABASE_COUNT, parseDatabase } from '../../base/databases.ts';
+import { durationMs } from '../../base/duration.ts';
 import {
   EXPIRY_MS_MAX,
   REQUEST_TIMEOUT_MS_DEFAULT,
   REQUEST_TIMEOUT_MS_MAX,
   TIMESTAMP_MS_MIN,
-} from '../../base/limits.js';
-import { fromBase64 } from '../../base/text-bytes.js';
-import { VALUE_TYPES, type ValueType } from '../../collections/collection.js';
-import { REPLICAS_MAX } from '../../membership/config/cluster-config.js';
-import { parseTimestampMs, parseTtlMs } from './expiry.js';
-import { BASE64, type Schema, VALUE_TYPE } from './schema.js';
+} from '../../base/limits.ts';
+import { fromBase64 } from '../../base/text-bytes.ts';
+import { VALUE_TYPES, type ValueType } from '../../collections/collection.ts';
+import { REPLICAS_MAX } from '../../membership/config/cluster-config.ts';
+import { parseTimestampMs, parseTtlMs } from './expiry.ts';
+import { BASE64, type Schema, VALUE_TYPE } from './schema.ts';
 
 export interface Parameter<T> {
   readonly name: string;

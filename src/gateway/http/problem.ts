@@ -1,9 +1,9 @@
 /**
  * Maps errors to HTTP: a status code, and an `application/problem+json` body that says whether the error is definite.
  */
-import { type ErrorCode, KvError, messageOf, requireKvError } from '../../base/errors.js';
-import type { HttpResponse } from '../../ports/http.js';
-import { jsonBody } from './responses.js';
+import { type ErrorCode, KvError, messageOf, requireKvError } from '../../base/errors.ts';
+import type { HttpResponse } from '../../ports/http.ts';
+import { jsonBody } from './responses.ts';
 
 /**
  * Error codes specific to HTTP.

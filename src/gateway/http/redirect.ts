@@ -1,11 +1,11 @@
 /** The optional `redirect` parameter, which sends a client to a replica of its key to save a network hop. */
-import { latin1 } from '../../base/bytes.js';
-import type { HttpResponse } from '../../ports/http.js';
-import { arrayField } from '../../wire/body.js';
-import type { HttpContext } from './context.js';
-import type { Parameter } from './parameter.js';
-import { NO_BODY } from './responses.js';
-import type { Route } from './route.js';
+import { latin1 } from '../../base/bytes.ts';
+import type { HttpResponse } from '../../ports/http.ts';
+import { arrayField } from '../../wire/body.ts';
+import type { HttpContext } from './context.ts';
+import type { Parameter } from './parameter.ts';
+import { NO_BODY } from './responses.ts';
+import type { Route } from './route.ts';
 
 export const REDIRECT: Parameter<number> = {
   name: 'redirect',

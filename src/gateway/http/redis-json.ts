@@ -3,10 +3,10 @@
  * That text is built from the source, because `JSON.parse` rounds numbers.
  */
 
-import { definite, type KvError } from '../../base/errors.js';
-import { fromBase64, textOf } from '../../base/text-bytes.js';
-import { spendOnScan } from '../../base/work-meter.js';
-import type { CommandArgs } from './redis-run.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import { fromBase64, textOf } from '../../base/text-bytes.ts';
+import { spendOnScan } from '../../base/work-meter.ts';
+import type { CommandArgs } from './redis-run.ts';
 
 /** A decimal number with at most this many digits survives the conversion to a double. */
 const EXACT_DIGITS = 15;

@@ -3,9 +3,9 @@
  * The session splits no line or string between two chunks. It writes whole replies, except for streamed ones.
  */
 
-import { latin1 } from '../../base/bytes.js';
-import { errorText } from '../redis/errors.js';
-import { stringPieces } from './json-pieces.js';
+import { latin1 } from '../../base/bytes.ts';
+import { errorText } from '../redis/errors.ts';
+import { stringPieces } from './json-pieces.ts';
 
 const CARRIAGE_RETURN = 0x0d;
 const LINE_END_BYTES = 2;

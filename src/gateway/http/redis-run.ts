@@ -3,18 +3,18 @@
  * supported and appears in the Redis statistics. The connection has backpressure: commands run as fast as the client reads the results.
  */
 
-import { FROM_REDIS } from '../../base/origin.js';
-import { spend, spendOnCopy } from '../../base/work-meter.js';
-import type { HttpClient } from '../../ports/http.js';
-import type { Connection } from '../../ports/network.js';
-import { Flusher } from '../../wire/outbox.js';
-import { HeldBytes } from '../../wire/resp/held-bytes.js';
-import { ReplyWriter } from '../../wire/resp/reply-writer.js';
-import { COMMAND_BYTES } from '../redis/clients/transaction.js';
-import { RedisSession } from '../redis/connection/session.js';
-import type { HttpContext } from './context.js';
-import { DB } from './parameter.js';
-import { RedisResults } from './redis-result.js';
+import { FROM_REDIS } from '../../base/origin.ts';
+import { spend, spendOnCopy } from '../../base/work-meter.ts';
+import type { HttpClient } from '../../ports/http.ts';
+import type { Connection } from '../../ports/network.ts';
+import { Flusher } from '../../wire/outbox.ts';
+import { HeldBytes } from '../../wire/resp/held-bytes.ts';
+import { ReplyWriter } from '../../wire/resp/reply-writer.ts';
+import { COMMAND_BYTES } from '../redis/clients/transaction.ts';
+import { RedisSession } from '../redis/connection/session.ts';
+import type { HttpContext } from './context.ts';
+import { DB } from './parameter.ts';
+import { RedisResults } from './redis-result.ts';
 
 /** A command's name and arguments. */
 export interface CommandArgs extends Iterable<Uint8Array> {

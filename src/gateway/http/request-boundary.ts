@@ -1,7 +1,7 @@
 /** The fault boundary of one HTTP request. A fault ends the wait for its response, or for the next chunk of its body. */
-import type { Log } from '../../ports/log.js';
-import { FaultBoundary } from '../../service/fault-boundary.js';
-import { isExpected } from './problem.js';
+import type { Log } from '../../ports/log.ts';
+import { FaultBoundary } from '../../service/fault-boundary.ts';
+import { isExpected } from './problem.ts';
 
 export class RequestBoundary extends FaultBoundary {
   #fault: { readonly error: unknown } | undefined;

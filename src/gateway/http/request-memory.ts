@@ -1,9 +1,9 @@
 /** Counts one HTTP request against the memory budget: its body, what its response is made from, and what the client has yet to read. */
 
-import type { HttpRequest, HttpResponse } from '../../ports/http.js';
-import type { Consumer, MemoryAccount } from '../../scheduling/memory/account.js';
-import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import { ALLOWANCE_BYTES } from '../../scheduling/memory/ledger.js';
+import type { HttpRequest, HttpResponse } from '../../ports/http.ts';
+import type { Consumer, MemoryAccount } from '../../scheduling/memory/account.ts';
+import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
+import { ALLOWANCE_BYTES } from '../../scheduling/memory/ledger.ts';
 
 export class RequestMemory implements Consumer {
   readonly account: MemoryAccount;

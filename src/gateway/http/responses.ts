@@ -1,5 +1,5 @@
 /** Builders for JSON and plain-text responses. */
-import type { HttpResponse } from '../../ports/http.js';
+import type { HttpResponse } from '../../ports/http.ts';
 
 export const NO_BODY = new Uint8Array(0);
 export const JSON_HEADERS = { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' };

@@ -2,11 +2,11 @@
  * An entry in the route table. Dispatch, the OpenAPI document and the table in `cli/docs/http.md` all derive from it.
  */
 
-import type { RequestKind } from '../../base/origin.js';
-import type { HttpResponse } from '../../ports/http.js';
-import type { HttpContext } from './context.js';
-import { KEY_BASE64, type Parameter } from './parameter.js';
-import type { Schema } from './schema.js';
+import type { RequestKind } from '../../base/origin.ts';
+import type { HttpResponse } from '../../ports/http.ts';
+import type { HttpContext } from './context.ts';
+import { KEY_BASE64, type Parameter } from './parameter.ts';
+import type { Schema } from './schema.ts';
 
 export type Method = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
 

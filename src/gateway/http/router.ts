@@ -2,8 +2,8 @@
  * Finds the route for a request. Paths are matched before percent-decoding, because an encoded slash is part of a key,
  * and keys are bytes rather than text.
  */
-import { HttpError } from './problem.js';
-import { mayWrite, pathWithoutKey, type Route } from './route.js';
+import { HttpError } from './problem.ts';
+import { mayWrite, pathWithoutKey, type Route } from './route.ts';
 
 export interface Match {
   readonly route: Route;

@@ -1,7 +1,7 @@
 /** JSON Schema building blocks for the OpenAPI document. */
 
-import { FIELD_DEADLINE_MS_MAX, KEY_BYTES_MAX, TIMESTAMP_MS_MIN } from '../../base/limits.js';
-import { VALUE_TYPES } from '../../collections/collection.js';
+import { FIELD_DEADLINE_MS_MAX, KEY_BYTES_MAX, TIMESTAMP_MS_MIN } from '../../base/limits.ts';
+import { VALUE_TYPES } from '../../collections/collection.ts';
 
 export type Schema = Readonly<Record<string, unknown>>;
 

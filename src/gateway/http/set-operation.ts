@@ -1,8 +1,8 @@
 /** Builds the atomic operation that stores a value of any type. */
-import { isCollection, type Value } from '../../collections/collection.js';
-import type { SetArgs } from '../../ops/keys.js';
-import type { Operation } from '../../ops/table.js';
-import type { GatewayHost } from '../host.js';
+import { isCollection, type Value } from '../../collections/collection.ts';
+import type { SetArgs } from '../../ops/keys.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { GatewayHost } from '../host.ts';
 
 /** @throws KvError if the cluster cannot store this collection. */
 export function setOperation(

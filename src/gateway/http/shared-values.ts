@@ -1,9 +1,9 @@
 /** The JSON of the large values that watch streams are sending. Each is encoded and counted once, however many streams send it. */
-import type { Value } from '../../collections/collection.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { HttpContext } from './context.js';
-import { valuePieces } from './json-pieces.js';
-import { chunksOf } from './json-stream.js';
+import type { Value } from '../../collections/collection.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import type { HttpContext } from './context.ts';
+import { valuePieces } from './json-pieces.ts';
+import { chunksOf } from './json-stream.ts';
 
 interface Encoded {
   readonly chunks: Uint8Array[];

@@ -1,6 +1,6 @@
 /** Splits a request target into its path and query parameters. */
-import { definite } from '../../base/errors.js';
-import { unescapeBytes } from './escapes.js';
+import { definite } from '../../base/errors.ts';
+import { unescapeBytes } from './escapes.ts';
 
 export interface Target {
   /** Still percent-encoded. */

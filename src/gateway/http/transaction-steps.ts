@@ -4,16 +4,16 @@
  *     {"conditions":[{"key":"a","version":"8v4u8h3ldt-f4b004a6"},{"key":"b","exists":false}],
  *      "operations":[{"op":"set","key":"b","value":"x","ttl":"10m"},{"op":"increment","key":"n","by":5}]}
  */
-import { jsonBytes } from '../../base/text-bytes.js';
-import { type Entry, pairOf, type VersionPair } from '../../ops/keys.js';
-import type { Operation } from '../../ops/table.js';
-import type { ConditionalTransaction, KeyCondition } from '../../service/programs/conditional-transaction.js';
-import { inStep, type KeyOperation, requireStepCount } from '../../service/programs/transaction-steps.js';
-import { parseVersionText, versionText } from '../../version/version-text.js';
-import type { Body } from '../../wire/body.js';
-import type { GatewayHost } from '../host.js';
-import { GET_ANY, valueInEntry } from './entry.js';
-import { expiryMsOf } from './expiry.js';
+import { jsonBytes } from '../../base/text-bytes.ts';
+import { type Entry, pairOf, type VersionPair } from '../../ops/keys.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { ConditionalTransaction, KeyCondition } from '../../service/programs/conditional-transaction.ts';
+import { inStep, type KeyOperation, requireStepCount } from '../../service/programs/transaction-steps.ts';
+import { parseVersionText, versionText } from '../../version/version-text.ts';
+import type { Body } from '../../wire/body.ts';
+import type { GatewayHost } from '../host.ts';
+import { GET_ANY, valueInEntry } from './entry.ts';
+import { expiryMsOf } from './expiry.ts';
 import {
   bodyText,
   EXPIRY_FIELDS,
@@ -29,11 +29,11 @@ import {
   typedValueIn,
   VALUE_FIELDS,
   valueIn,
-} from './json-fields.js';
-import { isObject, parseObject } from './json-object.js';
-import { valueFields } from './json-pieces.js';
-import { additionOf, BY } from './parameter.js';
-import { setOperation } from './set-operation.js';
+} from './json-fields.ts';
+import { isObject, parseObject } from './json-object.ts';
+import { valueFields } from './json-pieces.ts';
+import { additionOf, BY } from './parameter.ts';
+import { setOperation } from './set-operation.ts';
 
 interface JsonOperation {
   /** Besides `op` and the key. */

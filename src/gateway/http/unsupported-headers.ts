@@ -1,7 +1,7 @@
 /** Rejects headers that change the meaning of a request and that its route does not implement. Ignoring them would corrupt data. */
-import type { HttpRequest } from '../../ports/http.js';
-import { HttpError } from './problem.js';
-import { mayWrite, type Route } from './route.js';
+import type { HttpRequest } from '../../ports/http.ts';
+import { HttpError } from './problem.ts';
+import { mayWrite, type Route } from './route.ts';
 
 /** Applies to every request. @throws HttpError 412 or 501. */
 export function rejectUnsupportedHeaders({ headers }: HttpRequest, route: Route): void {

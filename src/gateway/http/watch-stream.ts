@@ -3,14 +3,14 @@
  * watch. Events are encoded only when the client can take them, so the watchers of one key share its value until then.
  */
 
-import type { KvError } from '../../base/errors.js';
-import type { Value } from '../../collections/collection.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { Watch, WatchEvent, WatchSink } from '../../service/watch/events.js';
-import type { HttpContext } from './context.js';
-import { eventOf, RETRY_FIELD } from './event-stream.js';
-import { problemOf } from './problem.js';
-import { sharedValueChunks } from './shared-values.js';
+import type { KvError } from '../../base/errors.ts';
+import type { Value } from '../../collections/collection.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import type { Watch, WatchEvent, WatchSink } from '../../service/watch/events.ts';
+import type { HttpContext } from './context.ts';
+import { eventOf, RETRY_FIELD } from './event-stream.ts';
+import { problemOf } from './problem.ts';
+import { sharedValueChunks } from './shared-values.ts';
 
 const BUFFER_BYTES_MAX = 64 * 1024;
 /** The approximate size of an event without its key and value. */

@@ -3,22 +3,22 @@
  * that of a timed hash may still have expired fields, and that of a stream the active times of its consumers. A client of 0.8.0 cannot
  * read an ordered hash.
  */
-import { copyBytes, wholeOf } from '../../base/bytes.js';
-import { requireKvError } from '../../base/errors.js';
-import { prefixOf } from '../../collections/field-order.js';
-import { codeIn, STREAM_CODE, TIMED_HASH_CODE } from '../../collections/types.js';
-import type { Entry } from '../../ops/keys.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Responder } from '../../service/session.js';
+import { copyBytes, wholeOf } from '../../base/bytes.ts';
+import { requireKvError } from '../../base/errors.ts';
+import { prefixOf } from '../../collections/field-order.ts';
+import { codeIn, STREAM_CODE, TIMED_HASH_CODE } from '../../collections/types.ts';
+import type { Entry } from '../../ops/keys.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Responder } from '../../service/session.ts';
 import {
   encodeRecord,
   flagAsCollection,
   holdsCollection,
   holdsRoot,
   valueStart,
-} from '../../version/record.js';
-import type { Version } from '../../version/version.js';
-import type { NativeCall } from './call.js';
+} from '../../version/record.ts';
+import type { Version } from '../../version/version.ts';
+import type { NativeCall } from './call.ts';
 
 const NO_RECORD = new Uint8Array(0);
 

@@ -1,7 +1,7 @@
 /** What the handler of a native request needs to call the service. */
-import type { CallContext } from '../../service/call-context.js';
-import type { ServiceSession } from '../../service/session.js';
-import type { RedisHost } from '../redis/host.js';
+import type { CallContext } from '../../service/call-context.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import type { RedisHost } from '../redis/host.ts';
 
 export interface NativeCall {
   readonly host: RedisHost;

@@ -1,30 +1,30 @@
 /** Commands on collections in the native protocol: the handlers of COMMAND and BLOCK, and the operation `command`. */
-import { definite, overloadedError } from '../../base/errors.js';
-import { FRAME_BYTES_MAX } from '../../base/limits.js';
-import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
-import type { CollectionCommand } from '../../ops/collections/command.js';
-import { requireArity } from '../../ops/collections/operations.js';
-import { expiryField } from '../../ops/fields.js';
-import { permissionOfCommand } from '../../service/access/permission.js';
-import type { Blocked } from '../../service/blocking/waiter.js';
-import type { CommandOperation } from '../../service/execution/collections.js';
+import { definite, overloadedError } from '../../base/errors.ts';
+import { FRAME_BYTES_MAX } from '../../base/limits.ts';
+import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
+import type { CollectionCommand } from '../../ops/collections/command.ts';
+import { requireArity } from '../../ops/collections/operations.ts';
+import { expiryField } from '../../ops/fields.ts';
+import { permissionOfCommand } from '../../service/access/permission.ts';
+import type { Blocked } from '../../service/blocking/waiter.ts';
+import type { CommandOperation } from '../../service/execution/collections.ts';
 import {
   COLLECTION_PROGRAM,
   type CollectionTransaction,
   collectionTransaction,
-} from '../../service/programs/collection-transaction.js';
-import { programOf } from '../../service/programs/encoding.js';
-import { authorizeStep } from '../../service/programs/transaction-steps.js';
-import type { ReplyStream } from '../../service/reads/reply-stream.js';
-import type { ReadResult, ReplyStreams } from '../../service/reads/reply-streams.js';
-import type { Body } from '../../wire/body.js';
-import { type ReplyOf, type RequestOf, readStep } from '../../wire/requests/client-rpc.js';
-import { type COMMAND_CALL, COMMAND_OPERATION, type COMMAND_RPC } from '../../wire/requests/commands.js';
-import { INVALID_QUORUM } from '../../wire/requests/fields.js';
-import { INVALID_KEY } from '../../wire/requests/transact.js';
-import type { Infer } from '../../wire/schema.js';
-import type { GatewayHost } from '../host.js';
-import type { NativeCall } from './call.js';
+} from '../../service/programs/collection-transaction.ts';
+import { programOf } from '../../service/programs/encoding.ts';
+import { authorizeStep } from '../../service/programs/transaction-steps.ts';
+import type { ReplyStream } from '../../service/reads/reply-stream.ts';
+import type { ReadResult, ReplyStreams } from '../../service/reads/reply-streams.ts';
+import type { Body } from '../../wire/body.ts';
+import { type ReplyOf, type RequestOf, readStep } from '../../wire/requests/client-rpc.ts';
+import { type COMMAND_CALL, COMMAND_OPERATION, type COMMAND_RPC } from '../../wire/requests/commands.ts';
+import { INVALID_QUORUM } from '../../wire/requests/fields.ts';
+import { INVALID_KEY } from '../../wire/requests/transact.ts';
+import type { Infer } from '../../wire/schema.ts';
+import type { GatewayHost } from '../host.ts';
+import type { NativeCall } from './call.ts';
 
 /** Leaves room in the frame for the other fields of the reply. */
 const REPLY_LIMIT = { replyBytesMax: FRAME_BYTES_MAX - 1024 };

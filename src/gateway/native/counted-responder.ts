@@ -1,15 +1,15 @@
 /** Counts the GETs, SETs or DELETEs of one connection as their results pass to it. Only a sampled or slow request allocates. */
 
-import type { ErrorCode } from '../../base/errors.js';
-import { FROM_FRAME, type Operation } from '../../base/origin.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { RequestTerms } from '../../scheduling/request-terms.js';
-import type { ClientLoad, RequestTotals } from '../../service/load/client-load.js';
-import { RequestTrace } from '../../service/load/request-trace.js';
-import type { Sender } from '../../service/load/sender.js';
-import type { Responder } from '../../service/session.js';
-import { holdsPagedString } from '../../version/record.js';
-import type { NativeCall } from './call.js';
+import type { ErrorCode } from '../../base/errors.ts';
+import { FROM_FRAME, type Operation } from '../../base/origin.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { RequestTerms } from '../../scheduling/request-terms.ts';
+import type { ClientLoad, RequestTotals } from '../../service/load/client-load.ts';
+import { RequestTrace } from '../../service/load/request-trace.ts';
+import type { Sender } from '../../service/load/sender.ts';
+import type { Responder } from '../../service/session.ts';
+import { holdsPagedString } from '../../version/record.ts';
+import type { NativeCall } from './call.ts';
 
 export interface Results extends Pick<Responder, 'onRead' | 'onWritten' | 'onError'> {
   /** In place of `onRead`. The stored key and the record are valid only during the call. */

@@ -4,30 +4,30 @@
  * The store's errors never pass through a Redis reply. A script can return any error text after it has written, and a
  * client that took the text for a transient error would run the script twice.
  */
-import { latin1Bytes } from '../../base/bytes.js';
-import { storedKey } from '../../base/databases.js';
-import { definite, KvError } from '../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { FROM_REDIS } from '../../base/origin.js';
-import { READ, READ_WRITE } from '../../service/access/key-access.js';
-import type { CallContext } from '../../service/call-context.js';
-import type { ServiceSession } from '../../service/session.js';
-import { isStopped } from '../../transactions/long/allowance.js';
-import type { TransactionView } from '../../transactions/view.js';
-import { Flusher } from '../../wire/outbox.js';
-import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
-import type { EVAL_RPC } from '../../wire/requests/commands.js';
-import { RequestArguments } from '../../wire/resp/request-parser.js';
-import { HostedSession } from '../redis/connection/hosted-session.js';
-import { errorTextOf, ReplyError } from '../redis/errors.js';
-import type { RunnableCommand, Session } from '../redis/execution/command-context.js';
-import { transactCounted } from '../redis/execution/counted-transaction.js';
-import { scriptProgram } from '../redis/execution/list-program.js';
-import { limitedReply, scriptRequest } from '../redis/execution/script-request.js';
-import type { RedisHost } from '../redis/host.js';
-import { bytesOfReply, errorReply } from '../redis/replies.js';
-import { MissingScript } from '../redis/scripts/scripts.js';
-import type { NativeCall } from './call.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { storedKey } from '../../base/databases.ts';
+import { definite, KvError } from '../../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { FROM_REDIS } from '../../base/origin.ts';
+import { READ, READ_WRITE } from '../../service/access/key-access.ts';
+import type { CallContext } from '../../service/call-context.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import { isStopped } from '../../transactions/long/allowance.ts';
+import type { TransactionView } from '../../transactions/view.ts';
+import { Flusher } from '../../wire/outbox.ts';
+import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.ts';
+import type { EVAL_RPC } from '../../wire/requests/commands.ts';
+import { RequestArguments } from '../../wire/resp/request-parser.ts';
+import { HostedSession } from '../redis/connection/hosted-session.ts';
+import { errorTextOf, ReplyError } from '../redis/errors.ts';
+import type { RunnableCommand, Session } from '../redis/execution/command-context.ts';
+import { transactCounted } from '../redis/execution/counted-transaction.ts';
+import { scriptProgram } from '../redis/execution/list-program.ts';
+import { limitedReply, scriptRequest } from '../redis/execution/script-request.ts';
+import type { RedisHost } from '../redis/host.ts';
+import { bytesOfReply, errorReply } from '../redis/replies.ts';
+import { MissingScript } from '../redis/scripts/scripts.ts';
+import type { NativeCall } from './call.ts';
 
 type EvalRequest = RequestOf<typeof EVAL_RPC>;
 type EvalReply = ReplyOf<typeof EVAL_RPC>;

@@ -1,11 +1,11 @@
 /** The stored keys to which a native request may add data. Its body has not been validated. */
-import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
-import { keyIndexesIn } from '../../collections/key-positions.js';
-import { GROWING_OPERATIONS } from '../../ops/table.js';
-import { arrayField, type Body, frameBody, integerField, isMap } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { CHANGE, COMMAND, DELETE, EVAL, GET, SET } from '../../wire/message-type.js';
-import { commandIn } from './request-trace.js';
+import { DATABASE_COUNT, storedKey } from '../../base/databases.ts';
+import { keyIndexesIn } from '../../collections/key-positions.ts';
+import { GROWING_OPERATIONS } from '../../ops/table.ts';
+import { arrayField, type Body, frameBody, integerField, isMap } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { CHANGE, COMMAND, DELETE, EVAL, GET, SET } from '../../wire/message-type.ts';
+import { commandIn } from './request-trace.ts';
 
 const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array;
 

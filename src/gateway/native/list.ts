@@ -1,11 +1,11 @@
 /** LIST: one page of a range, in key order. */
 
-import { encodeValue, VALUE_TYPES } from '../../collections/collection.js';
-import { lacksContents } from '../../collections/omitted.js';
-import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
-import type { LIST_RPC } from '../../wire/requests/list.js';
-import type { NativeCall } from './call.js';
-import { valueFor } from './field-order.js';
+import { encodeValue, VALUE_TYPES } from '../../collections/collection.ts';
+import { lacksContents } from '../../collections/omitted.ts';
+import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.ts';
+import type { LIST_RPC } from '../../wire/requests/list.ts';
+import type { NativeCall } from './call.ts';
+import { valueFor } from './field-order.ts';
 
 export async function list(
   { store, context }: NativeCall,

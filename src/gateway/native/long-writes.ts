@@ -2,14 +2,14 @@
  * A CHANGE with a command that is too long for an atomic operation. A transaction leaves no receipt, so the node cannot start one for a
  * request that its client may retry. It replies `tooLong`, and the client sends the write again, with `long` in place of an id.
  */
-import { hasReason } from '../../base/errors.js';
-import type { Operation } from '../../ops/table.js';
-import type { GiveUp } from '../../scheduling/work-budget.js';
-import type { CallContext } from '../../service/call-context.js';
-import { executeAsTransaction, hasGivenUp, isTooLong } from '../../service/programs/long-writes.js';
-import { authorizeStep, type KeyOperation } from '../../service/programs/transaction-steps.js';
-import type { Body } from '../../wire/body.js';
-import type { NativeCall } from './call.js';
+import { hasReason } from '../../base/errors.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { GiveUp } from '../../scheduling/work-budget.ts';
+import type { CallContext } from '../../service/call-context.ts';
+import { executeAsTransaction, hasGivenUp, isTooLong } from '../../service/programs/long-writes.ts';
+import { authorizeStep, type KeyOperation } from '../../service/programs/transaction-steps.ts';
+import type { Body } from '../../wire/body.ts';
+import type { NativeCall } from './call.ts';
 
 const FEW_ARGUMENTS_MAX = 16;
 

@@ -2,14 +2,14 @@
  * What MONITOR shows of a native request: the Redis command that does the same, or else the operation and its operands. Only the
  * message types and fields that this file names appear, so a login or a restored user never does.
  */
-import { databaseOf, userKey } from '../../base/databases.js';
-import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
-import { OPERATION_NAMES } from '../../ops/table.js';
-import type { CallerAccess } from '../../service/access/caller-access.js';
-import type { CommandFeed } from '../../service/command-feed/command-feed.js';
-import { arrayField, type Body, bytesField, frameBody, isMap } from '../../wire/body.js';
-import { readExpiryField, setValueOffset } from '../../wire/client-messages.js';
-import type { Frame } from '../../wire/frame.js';
+import { databaseOf, userKey } from '../../base/databases.ts';
+import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
+import { OPERATION_NAMES } from '../../ops/table.ts';
+import type { CallerAccess } from '../../service/access/caller-access.ts';
+import type { CommandFeed } from '../../service/command-feed/command-feed.ts';
+import { arrayField, type Body, bytesField, frameBody, isMap } from '../../wire/body.ts';
+import { readExpiryField, setValueOffset } from '../../wire/client-messages.ts';
+import type { Frame } from '../../wire/frame.ts';
 import {
   BLOCK,
   CHANGE,
@@ -28,10 +28,10 @@ import {
   TRANSACT,
   typeName,
   WATCH,
-} from '../../wire/message-type.js';
-import { COMMAND_CALL, EVAL_RPC } from '../../wire/requests/commands.js';
-import { type MonitoredCommand, WORDS_SHOWN_MAX, type Word } from '../../wire/resp/monitor-line.js';
-import { parse } from '../../wire/schema.js';
+} from '../../wire/message-type.ts';
+import { COMMAND_CALL, EVAL_RPC } from '../../wire/requests/commands.ts';
+import { type MonitoredCommand, WORDS_SHOWN_MAX, type Word } from '../../wire/resp/monitor-line.ts';
+import { parse } from '../../wire/schema.ts';
 
 /** A larger body is not decoded a second time. */
 const DECODED_BYTES_MAX = 256 * 1024;

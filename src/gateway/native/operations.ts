@@ -1,10 +1,10 @@
 /** The operations that a native client may send in a CHANGE or a TRANSACT. */
 
-import { type Operation, parseOperation, unknownOperation } from '../../ops/table.js';
-import { ttlStartMs } from '../../ports/clock.js';
-import type { Body } from '../../wire/body.js';
-import type { GatewayHost } from '../host.js';
-import { commandOperation } from './command.js';
+import { type Operation, parseOperation, unknownOperation } from '../../ops/table.ts';
+import { ttlStartMs } from '../../ports/clock.ts';
+import type { Body } from '../../wire/body.ts';
+import type { GatewayHost } from '../host.ts';
+import { commandOperation } from './command.ts';
 
 /**
  * A sequence continues after a failed operation, and its operations have no permissions of their own. The other two carry

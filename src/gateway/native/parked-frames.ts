@@ -6,20 +6,20 @@
  * Paced cache writes have wider bounds, and start when their time is up.
  */
 
-import { FROM_FRAME, type RequestKind } from '../../base/origin.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { MemoryAccount } from '../../scheduling/memory/account.js';
-import type { Stage } from '../../scheduling/request-terms.js';
-import type { FaultBoundary } from '../../service/fault-boundary.js';
-import type { Service } from '../../service/service.js';
-import { frameBody } from '../../wire/body.js';
-import { REQUEST_BODY_BYTES, readTimeoutField } from '../../wire/client-messages.js';
-import type { Frame } from '../../wire/frame.js';
-import { copyFrame, payloadBytes } from '../../wire/frame-copy.js';
-import { CHANGE, COMMAND, DELETE, EVAL, GET, PING, RING, SET, TRANSACT } from '../../wire/message-type.js';
-import { timeout } from '../../wire/requests/fields.js';
-import { parse } from '../../wire/schema.js';
-import { growingKeys } from './growing-keys.js';
+import { FROM_FRAME, type RequestKind } from '../../base/origin.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import type { MemoryAccount } from '../../scheduling/memory/account.ts';
+import type { Stage } from '../../scheduling/request-terms.ts';
+import type { FaultBoundary } from '../../service/fault-boundary.ts';
+import type { Service } from '../../service/service.ts';
+import { frameBody } from '../../wire/body.ts';
+import { REQUEST_BODY_BYTES, readTimeoutField } from '../../wire/client-messages.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { copyFrame, payloadBytes } from '../../wire/frame-copy.ts';
+import { CHANGE, COMMAND, DELETE, EVAL, GET, PING, RING, SET, TRANSACT } from '../../wire/message-type.ts';
+import { timeout } from '../../wire/requests/fields.ts';
+import { parse } from '../../wire/schema.ts';
+import { growingKeys } from './growing-keys.ts';
 
 const FRAMES_MAX = 128;
 /** As much as a paused connection may hold of its last read. */

@@ -1,11 +1,11 @@
 /** A native call with the responders for GET, SET and DELETE. The requests of a connection share two of these, unless they have waited. */
 
-import type { Payer } from '../../scheduling/request-terms.js';
-import type { CallContext } from '../../service/call-context.js';
-import type { ServiceSession } from '../../service/session.js';
-import type { RedisHost } from '../redis/host.js';
-import type { NativeCall } from './call.js';
-import { CountedResponder, type Results } from './counted-responder.js';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import type { CallContext } from '../../service/call-context.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import type { RedisHost } from '../redis/host.ts';
+import type { NativeCall } from './call.ts';
+import { CountedResponder, type Results } from './counted-responder.ts';
 
 export class PlainCall implements NativeCall {
   readonly host: RedisHost;

@@ -1,11 +1,11 @@
 /** The handler of POST, which publishes a message. */
-import { latin1 } from '../../base/bytes.js';
-import { PUBLISH } from '../../service/access/permission.js';
-import { requireNameLength } from '../../service/pubsub/topics.js';
-import type { ServiceSession } from '../../service/session.js';
-import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
-import type { POST_RPC } from '../../wire/requests/messaging.js';
-import type { GatewayHost } from '../host.js';
+import { latin1 } from '../../base/bytes.ts';
+import { PUBLISH } from '../../service/access/permission.ts';
+import { requireNameLength } from '../../service/pubsub/topics.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.ts';
+import type { POST_RPC } from '../../wire/requests/messaging.ts';
+import type { GatewayHost } from '../host.ts';
 
 export async function publish(
   { service: { pubsub } }: GatewayHost,

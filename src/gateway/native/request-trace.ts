@@ -1,13 +1,13 @@
 /** Traces a request with a MessagePack body. The body has not been validated, so a name is used only if a table has it. */
-import { DATABASE_COUNT } from '../../base/databases.js';
-import type { RequestKind } from '../../base/origin.js';
-import { keyIndexesIn } from '../../collections/key-positions.js';
-import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
-import type { CollectionCommand } from '../../ops/collections/command.js';
-import { accessOf, OPERATION_NAMES, type Operation } from '../../ops/table.js';
-import { RequestTrace } from '../../service/load/request-trace.js';
-import { arrayField, type Body, isMap } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import type { RequestKind } from '../../base/origin.ts';
+import { keyIndexesIn } from '../../collections/key-positions.ts';
+import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
+import type { CollectionCommand } from '../../ops/collections/command.ts';
+import { accessOf, OPERATION_NAMES, type Operation } from '../../ops/table.ts';
+import { RequestTrace } from '../../service/load/request-trace.ts';
+import { arrayField, type Body, isMap } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
 import {
   BLOCK,
   CHANGE,
@@ -23,9 +23,9 @@ import {
   SET,
   TRANSACT,
   typeName,
-} from '../../wire/message-type.js';
-import * as s from '../../wire/schema.js';
-import type { RedisHost } from '../redis/host.js';
+} from '../../wire/message-type.ts';
+import * as s from '../../wire/schema.ts';
+import type { RedisHost } from '../redis/host.ts';
 
 const NAME_LENGTH_MAX = 64;
 const DATABASE = s.integer(0, DATABASE_COUNT - 1);

@@ -1,15 +1,15 @@
 /** The handlers of the client RPCs, which `wire/requests/` declares. Each calls the service and returns the reply. */
 
-import { copyBytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { type OperationName, unknownOperation } from '../../ops/table.js';
-import { isPartCursor } from '../../service/backup/backup-trees.js';
-import type { ClientClaims } from '../../service/client-claims.js';
-import { replyOf } from '../../service/execution/executor.js';
-import type { RequestTrace } from '../../service/load/request-trace.js';
-import { isCursor } from '../../service/scan/cursor.js';
-import { type Body, frameBody } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { type OperationName, unknownOperation } from '../../ops/table.ts';
+import { isPartCursor } from '../../service/backup/backup-trees.ts';
+import type { ClientClaims } from '../../service/client-claims.ts';
+import { replyOf } from '../../service/execution/executor.ts';
+import type { RequestTrace } from '../../service/load/request-trace.ts';
+import { isCursor } from '../../service/scan/cursor.ts';
+import { type Body, frameBody } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
 import {
   BACKUP,
   CHANGE,
@@ -18,8 +18,8 @@ import {
   RESTORE,
   TRANSACT,
   typeName,
-} from '../../wire/message-type.js';
-import { BACKUP_FLAGS } from '../../wire/previous-release.js';
+} from '../../wire/message-type.ts';
+import { BACKUP_FLAGS } from '../../wire/previous-release.ts';
 import {
   EVENTS_RPC,
   type LIMITS_RPC,
@@ -29,31 +29,31 @@ import {
   RING_RPC,
   STATUS_RPC,
   TOP_RPC,
-} from '../../wire/requests/admin.js';
-import { BACKUP_RPC } from '../../wire/requests/backup.js';
-import { CHANGE_RPC } from '../../wire/requests/change.js';
+} from '../../wire/requests/admin.ts';
+import { BACKUP_RPC } from '../../wire/requests/backup.ts';
+import { CHANGE_RPC } from '../../wire/requests/change.ts';
 import {
   type ClientRequest,
   type ClientRpc,
   type ReplyOf,
   type RequestOf,
   readClientRequest,
-} from '../../wire/requests/client-rpc.js';
-import { COMMAND_RPC, EVAL_RPC } from '../../wire/requests/commands.js';
-import { LIST_RPC, SCAN_RPC } from '../../wire/requests/list.js';
-import { POST_RPC } from '../../wire/requests/messaging.js';
-import { SPACE_RPC } from '../../wire/requests/space.js';
-import type { RedisHost } from '../redis/host.js';
-import type { NativeCall } from './call.js';
-import { command } from './command.js';
-import { evaluate } from './eval.js';
-import { list } from './list.js';
-import { longWrite, needsTransaction, whenToGiveUp } from './long-writes.js';
-import { operationFrom } from './operations.js';
-import { publish } from './publish.js';
-import { traceBody } from './request-trace.js';
-import { scan } from './scan.js';
-import { transact } from './transact.js';
+} from '../../wire/requests/client-rpc.ts';
+import { COMMAND_RPC, EVAL_RPC } from '../../wire/requests/commands.ts';
+import { LIST_RPC, SCAN_RPC } from '../../wire/requests/list.ts';
+import { POST_RPC } from '../../wire/requests/messaging.ts';
+import { SPACE_RPC } from '../../wire/requests/space.ts';
+import type { RedisHost } from '../redis/host.ts';
+import type { NativeCall } from './call.ts';
+import { command } from './command.ts';
+import { evaluate } from './eval.ts';
+import { list } from './list.ts';
+import { longWrite, needsTransaction, whenToGiveUp } from './long-writes.ts';
+import { operationFrom } from './operations.ts';
+import { publish } from './publish.ts';
+import { traceBody } from './request-trace.ts';
+import { scan } from './scan.ts';
+import { transact } from './transact.ts';
 
 export interface NativeRequest extends NativeCall {
   readonly host: RedisHost;

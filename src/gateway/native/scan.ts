@@ -1,14 +1,14 @@
 /** SCAN: one page of keys, in no particular order. */
-import { definite } from '../../base/errors.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { encodeValue } from '../../collections/collection.js';
-import { lacksContents } from '../../collections/omitted.js';
-import { isCursor } from '../../service/scan/cursor.js';
-import type { ScanPageEntry } from '../../service/scan/pages.js';
-import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.js';
-import type { SCAN_RPC, ScanItem } from '../../wire/requests/list.js';
-import type { NativeCall } from './call.js';
-import { valueFor } from './field-order.js';
+import { definite } from '../../base/errors.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { encodeValue } from '../../collections/collection.ts';
+import { lacksContents } from '../../collections/omitted.ts';
+import { isCursor } from '../../service/scan/cursor.ts';
+import type { ScanPageEntry } from '../../service/scan/pages.ts';
+import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.ts';
+import type { SCAN_RPC, ScanItem } from '../../wire/requests/list.ts';
+import type { NativeCall } from './call.ts';
+import { valueFor } from './field-order.ts';
 
 type ScanBody = RequestOf<typeof SCAN_RPC>;
 

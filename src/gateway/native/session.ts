@@ -5,27 +5,27 @@
  * requests in flight or {@link UNREAD_BYTES_MAX} of unread responses, or fewer while the node's memory budget is full.
  */
 
-import { toBytes } from '../../base/bytes.js';
-import { definite, type ErrorCode, OVERLOADED, requireKvError, stoppingError } from '../../base/errors.js';
-import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { FROM_FRAME } from '../../base/origin.js';
-import { ORDERED_HASH_CODE } from '../../collections/field-order.js';
-import { STRING_CODE, TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.js';
-import type { Clock } from '../../ports/clock.js';
-import { ttlStartMs } from '../../ports/clock.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
-import type { Payer } from '../../scheduling/request-terms.js';
-import type { CallerAccess } from '../../service/access/caller-access.js';
-import { DEFAULT_PRINCIPAL } from '../../service/access/principal.js';
-import type { ClientClaims } from '../../service/client-claims.js';
-import { WriteOrder } from '../../service/execution/write-order.js';
-import type { FaultBoundary } from '../../service/fault-boundary.js';
-import type { RequestTrace } from '../../service/load/request-trace.js';
-import type { ServiceSession } from '../../service/session.js';
-import { holdsCollection, isAbsent, valueStart } from '../../version/record.js';
-import { type Body, writeBody } from '../../wire/body.js';
-import { valueCountOf } from '../../wire/body-shape.js';
+import { toBytes } from '../../base/bytes.ts';
+import { definite, type ErrorCode, OVERLOADED, requireKvError, stoppingError } from '../../base/errors.ts';
+import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { FROM_FRAME } from '../../base/origin.ts';
+import { ORDERED_HASH_CODE } from '../../collections/field-order.ts';
+import { STRING_CODE, TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { ttlStartMs } from '../../ports/clock.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import type { CallerAccess } from '../../service/access/caller-access.ts';
+import { DEFAULT_PRINCIPAL } from '../../service/access/principal.ts';
+import type { ClientClaims } from '../../service/client-claims.ts';
+import { WriteOrder } from '../../service/execution/write-order.ts';
+import type { FaultBoundary } from '../../service/fault-boundary.ts';
+import type { RequestTrace } from '../../service/load/request-trace.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import { holdsCollection, isAbsent, valueStart } from '../../version/record.ts';
+import { type Body, writeBody } from '../../wire/body.ts';
+import { valueCountOf } from '../../wire/body-shape.ts';
 import {
   REQUEST_BODY_BYTES,
   readExpiryField,
@@ -36,11 +36,11 @@ import {
   writeAbsent,
   writeDone,
   writeValue,
-} from '../../wire/client-messages.js';
-import { writeError } from '../../wire/error-message.js';
-import type { Frame } from '../../wire/frame.js';
-import type { FrameConnection, FrameConsumer } from '../../wire/frame-connection.js';
-import { CLIENT_HELLO, CREDENTIALS } from '../../wire/handshake-messages.js';
+} from '../../wire/client-messages.ts';
+import { writeError } from '../../wire/error-message.ts';
+import type { Frame } from '../../wire/frame.ts';
+import type { FrameConnection, FrameConsumer } from '../../wire/frame-connection.ts';
+import { CLIENT_HELLO, CREDENTIALS } from '../../wire/handshake-messages.ts';
 import {
   BLOCK,
   COMMAND,
@@ -61,24 +61,24 @@ import {
   UNBLOCK,
   UNWATCH,
   WATCH,
-} from '../../wire/message-type.js';
-import { BLOCK_RPC } from '../../wire/requests/commands.js';
-import { parse } from '../../wire/schema.js';
-import { ConnectionMemory } from '../connection-memory.js';
-import type { RedisHost } from '../redis/host.js';
-import { getAnyType, respond } from './any-type-get.js';
-import type { NativeCall } from './call.js';
-import { block, command } from './command.js';
-import type { Results } from './counted-responder.js';
-import { feedFrame } from './monitored.js';
-import { ParkedFrames, type Release } from './parked-frames.js';
-import { PlainCall } from './plain-call.js';
-import { newTrace } from './request-trace.js';
-import { NATIVE_REQUESTS, tracedRequest } from './requests.js';
-import { NativeSubscriptions } from './subscriptions.js';
-import { WaitingNotices } from './waiting-notices.js';
-import { NativeWaits } from './waits.js';
-import { NativeWatches } from './watches.js';
+} from '../../wire/message-type.ts';
+import { BLOCK_RPC } from '../../wire/requests/commands.ts';
+import { parse } from '../../wire/schema.ts';
+import { ConnectionMemory } from '../connection-memory.ts';
+import type { RedisHost } from '../redis/host.ts';
+import { getAnyType, respond } from './any-type-get.ts';
+import type { NativeCall } from './call.ts';
+import { block, command } from './command.ts';
+import type { Results } from './counted-responder.ts';
+import { feedFrame } from './monitored.ts';
+import { ParkedFrames, type Release } from './parked-frames.ts';
+import { PlainCall } from './plain-call.ts';
+import { newTrace } from './request-trace.ts';
+import { NATIVE_REQUESTS, tracedRequest } from './requests.ts';
+import { NativeSubscriptions } from './subscriptions.ts';
+import { WaitingNotices } from './waiting-notices.ts';
+import { NativeWaits } from './waits.ts';
+import { NativeWatches } from './watches.ts';
 
 const IN_FLIGHT_MAX = 4096;
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;

@@ -4,29 +4,29 @@
  *
  * Messages cannot wait, so a client that does not read them is disconnected, as in the Redis protocol.
  */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { definite, type KvError, requireKvError } from '../../base/errors.js';
-import type { Grants } from '../../service/access/grants.js';
-import { PSUBSCRIBE, SUBSCRIBE } from '../../service/access/permission.js';
-import type { Subscriber } from '../../service/pubsub/local-subscribers.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { definite, type KvError, requireKvError } from '../../base/errors.ts';
+import type { Grants } from '../../service/access/grants.ts';
+import { PSUBSCRIBE, SUBSCRIBE } from '../../service/access/permission.ts';
+import type { Subscriber } from '../../service/pubsub/local-subscribers.ts';
 import {
   type Message,
   requireNameLength,
   SUBSCRIBER_BYTES_MAX,
   sizeOf,
-} from '../../service/pubsub/topics.js';
-import type { ServiceSession } from '../../service/session.js';
-import { writeBody } from '../../wire/body.js';
-import { writeError } from '../../wire/error-message.js';
-import type { Frame } from '../../wire/frame.js';
-import { RESULT } from '../../wire/message-type.js';
-import type { Outbox } from '../../wire/outbox.js';
-import { SUBSCRIPTION_TOPICS_MAX, writeMessage } from '../../wire/pubsub-messages.js';
-import type { RequestOf } from '../../wire/requests/client-rpc.js';
-import { SUBSCRIBE_REQUEST } from '../../wire/requests/messaging.js';
-import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.js';
-import type { GatewayHost } from '../host.js';
-import { requestIn } from './requests.js';
+} from '../../service/pubsub/topics.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import { writeBody } from '../../wire/body.ts';
+import { writeError } from '../../wire/error-message.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { RESULT } from '../../wire/message-type.ts';
+import type { Outbox } from '../../wire/outbox.ts';
+import { SUBSCRIPTION_TOPICS_MAX, writeMessage } from '../../wire/pubsub-messages.ts';
+import type { RequestOf } from '../../wire/requests/client-rpc.ts';
+import { SUBSCRIBE_REQUEST } from '../../wire/requests/messaging.ts';
+import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.ts';
+import type { GatewayHost } from '../host.ts';
+import { requestIn } from './requests.ts';
 
 const CONNECTION_SUBSCRIPTIONS_MAX = 16_384;
 const KINDS = ['channel', 'pattern'] as const;

@@ -1,19 +1,19 @@
 /** The handler of TRANSACT, which runs a conditional transaction, previews its steps, or reserves its keys. */
 
-import { definite } from '../../base/errors.js';
-import { requireKey } from '../../base/limits.js';
-import { conditionField } from '../../ops/keys.js';
-import { isLeaseOperation } from '../../ops/leases.js';
-import { unknownOperation } from '../../ops/table.js';
-import { ttlStartMs } from '../../ports/clock.js';
-import { WRITE } from '../../service/access/key-access.js';
-import type { ClientClaims } from '../../service/client-claims.js';
-import { type KeyCondition, runConditional } from '../../service/programs/conditional-transaction.js';
-import { runPreview } from '../../service/programs/transaction-preview.js';
-import { inStep, requireStepCount, type TransactionStep } from '../../service/programs/transaction-steps.js';
-import type { Body } from '../../wire/body.js';
-import { type ReplyOf, type RequestOf, readClientRequest, readStep } from '../../wire/requests/client-rpc.js';
-import { COMMAND_CALL } from '../../wire/requests/commands.js';
+import { definite } from '../../base/errors.ts';
+import { requireKey } from '../../base/limits.ts';
+import { conditionField } from '../../ops/keys.ts';
+import { isLeaseOperation } from '../../ops/leases.ts';
+import { unknownOperation } from '../../ops/table.ts';
+import { ttlStartMs } from '../../ports/clock.ts';
+import { WRITE } from '../../service/access/key-access.ts';
+import type { ClientClaims } from '../../service/client-claims.ts';
+import { type KeyCondition, runConditional } from '../../service/programs/conditional-transaction.ts';
+import { runPreview } from '../../service/programs/transaction-preview.ts';
+import { inStep, requireStepCount, type TransactionStep } from '../../service/programs/transaction-steps.ts';
+import type { Body } from '../../wire/body.ts';
+import { type ReplyOf, type RequestOf, readClientRequest, readStep } from '../../wire/requests/client-rpc.ts';
+import { COMMAND_CALL } from '../../wire/requests/commands.ts';
 import {
   COMMIT_RPC,
   CONDITION,
@@ -21,11 +21,11 @@ import {
   PREVIEW_RPC,
   RESERVE_RPC,
   STEP,
-} from '../../wire/requests/transact.js';
-import type { GatewayHost } from '../host.js';
-import type { NativeCall } from './call.js';
-import { commandTransaction } from './command.js';
-import { operationFrom } from './operations.js';
+} from '../../wire/requests/transact.ts';
+import type { GatewayHost } from '../host.ts';
+import type { NativeCall } from './call.ts';
+import { commandTransaction } from './command.ts';
+import { operationFrom } from './operations.ts';
 
 export async function transact(call: NativeCall, claims: ClientClaims, body: Body): Promise<Body> {
   if (body.reserve !== undefined) return reserve(call, claims, readClientRequest(RESERVE_RPC, body));

@@ -1,7 +1,7 @@
 /** Tells a client that some of its requests wait for a transaction or are large, so that it extends its default timeouts. */
-import type { Clock, Timer } from '../../ports/clock.js';
-import { WAITING } from '../../wire/message-type.js';
-import type { Outbox } from '../../wire/outbox.js';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { WAITING } from '../../wire/message-type.ts';
+import type { Outbox } from '../../wire/outbox.ts';
 
 /** Below the time after which the library suspects a silent node. */
 const INTERVAL_MS = 250;

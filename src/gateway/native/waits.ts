@@ -1,7 +1,7 @@
 /** The BLOCK requests of one native connection. They do not count as in flight, because no number of them may pause it. */
-import { definite, type KvError } from '../../base/errors.js';
-import type { Blocked } from '../../service/blocking/waiter.js';
-import type { Body } from '../../wire/body.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { Blocked } from '../../service/blocking/waiter.ts';
+import type { Body } from '../../wire/body.ts';
 
 const UNBLOCKED = definite('ABORTED', 'the client ended the wait');
 

@@ -9,24 +9,24 @@
  * closed in the service, and reopened when the connection has room. Its client sees only a `reset`.
  */
 
-import { definite, type KvError, requireKvError } from '../../base/errors.js';
-import { KEY_BYTES_MAX, requireKey } from '../../base/limits.js';
-import { isCollection, type Value } from '../../collections/collection.js';
-import type { Clock } from '../../ports/clock.js';
-import type { MemoryAccount } from '../../scheduling/memory/account.js';
-import type { ServiceSession } from '../../service/session.js';
-import type { Watch, WatchEvent, WatchTarget } from '../../service/watch/events.js';
-import { type Body, encodeBody, writeBody } from '../../wire/body.js';
-import { writeError } from '../../wire/error-message.js';
-import { type Frame, HEADER_BYTES } from '../../wire/frame.js';
-import type { FrameConnection } from '../../wire/frame-connection.js';
-import { EVENT } from '../../wire/message-type.js';
-import type { RequestOf } from '../../wire/requests/client-rpc.js';
-import { WATCH_REQUEST } from '../../wire/requests/messaging.js';
-import { CONNECTION_WATCHES_MAX, stateBody } from '../../wire/watch-event.js';
-import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.js';
-import { valueFor } from './field-order.js';
-import { requestIn } from './requests.js';
+import { definite, type KvError, requireKvError } from '../../base/errors.ts';
+import { KEY_BYTES_MAX, requireKey } from '../../base/limits.ts';
+import { isCollection, type Value } from '../../collections/collection.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { MemoryAccount } from '../../scheduling/memory/account.ts';
+import type { ServiceSession } from '../../service/session.ts';
+import type { Watch, WatchEvent, WatchTarget } from '../../service/watch/events.ts';
+import { type Body, encodeBody, writeBody } from '../../wire/body.ts';
+import { writeError } from '../../wire/error-message.ts';
+import { type Frame, HEADER_BYTES } from '../../wire/frame.ts';
+import type { FrameConnection } from '../../wire/frame-connection.ts';
+import { EVENT } from '../../wire/message-type.ts';
+import type { RequestOf } from '../../wire/requests/client-rpc.ts';
+import { WATCH_REQUEST } from '../../wire/requests/messaging.ts';
+import { CONNECTION_WATCHES_MAX, stateBody } from '../../wire/watch-event.ts';
+import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../connection-memory.ts';
+import { valueFor } from './field-order.ts';
+import { requestIn } from './requests.ts';
 
 /** Well below the amount at which the session stops reading requests. */
 const UNSENT_BYTES_MAX = 1024 * 1024;

@@ -1,6 +1,6 @@
 /** Parses integer and keyword arguments by Redis's rules. */
-import { upperCase } from '../../base/bytes.js';
-import type { RequestArguments } from '../../wire/resp/request-parser.js';
+import { upperCase } from '../../base/bytes.ts';
+import type { RequestArguments } from '../../wire/resp/request-parser.ts';
 
 const MINUS = 0x2d;
 const ZERO = 0x30;

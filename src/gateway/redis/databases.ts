@@ -4,11 +4,11 @@
  * database names it in its context (`service/call-context.ts`).
  */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
-import type { RequestArguments } from '../../wire/resp/request-parser.js';
-import { integerAt } from './arguments.js';
-import { NOT_AN_INTEGER } from './errors.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { DATABASE_COUNT, storedKey } from '../../base/databases.ts';
+import type { RequestArguments } from '../../wire/resp/request-parser.ts';
+import { integerAt } from './arguments.ts';
+import { NOT_AN_INTEGER } from './errors.ts';
 
 const INT32_MIN = -(2 ** 31);
 const INT32_MAX = 2 ** 31 - 1;

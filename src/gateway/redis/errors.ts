@@ -2,7 +2,7 @@
  * Error replies: Redis's texts where clients depend on them, and Quoral's error codes for failures that Redis does not
  * have.
  */
-import { type ErrorCode, requireKvError, WRONG_TYPE_MESSAGE } from '../../base/errors.js';
+import { type ErrorCode, requireKvError, WRONG_TYPE_MESSAGE } from '../../base/errors.ts';
 
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';

@@ -1,15 +1,15 @@
 /** The node services that Redis commands depend on. */
 
-import type { MultiKeyMode, PipelineMode } from '../../options/redis-modes.js';
-import type { Random } from '../../ports/random.js';
-import type { CommonMaster } from '../../service/routing/common-master.js';
-import type { GatewayHost } from '../host.js';
-import type { Clients } from './clients/clients.js';
-import type { ClusterClients } from './clients/cluster-clients.js';
-import type { PrefixScans } from './prefix-scans.js';
-import type { Scripts } from './scripts/scripts.js';
-import type { LatencyMonitor } from './statistics/latency-monitor.js';
-import type { Statistics } from './statistics/statistics.js';
+import type { MultiKeyMode, PipelineMode } from '../../options/redis-modes.ts';
+import type { Random } from '../../ports/random.ts';
+import type { CommonMaster } from '../../service/routing/common-master.ts';
+import type { GatewayHost } from '../host.ts';
+import type { Clients } from './clients/clients.ts';
+import type { ClusterClients } from './clients/cluster-clients.ts';
+import type { PrefixScans } from './prefix-scans.ts';
+import type { Scripts } from './scripts/scripts.ts';
+import type { LatencyMonitor } from './statistics/latency-monitor.ts';
+import type { Statistics } from './statistics/statistics.ts';
 
 export interface RedisHost extends GatewayHost {
   /** The modes that a connection starts in. */

@@ -4,11 +4,11 @@
  * A cursor is an ordinary position (`ring/scan-position.ts`) in the gap between two keys, so it is valid without this table. Its low bits
  * name the scan. A node may reuse only a listing that it took for that same scan, because an earlier one could lack a key.
  */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { lowerBound } from '../../base/lower-bound.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { lowerBound } from '../../base/lower-bound.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
 
 /** The low bits of a cursor: a marker of 8 bits, and then the scan's id. */
 const IDS = 2 ** 28;

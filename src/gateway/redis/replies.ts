@@ -1,8 +1,8 @@
 /** The type of a reply, and the replies that several commands share. */
-import type { Entry } from '../../ops/keys.js';
-import type { Done } from '../../ops/operation-type.js';
-import { HeldBytes } from '../../wire/resp/held-bytes.js';
-import { ReplyWriter } from '../../wire/resp/reply-writer.js';
+import type { Entry } from '../../ops/keys.ts';
+import type { Done } from '../../ops/operation-type.ts';
+import { HeldBytes } from '../../wire/resp/held-bytes.ts';
+import { ReplyWriter } from '../../wire/resp/reply-writer.ts';
 
 /** Writes a reply. */
 export interface Reply {

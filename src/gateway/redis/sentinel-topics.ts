@@ -3,10 +3,10 @@
  * no user can forge an event, and an application's pattern such as `*` matches none. On the sentinel port, no subscription is part of
  * pub/sub, and patterns match as usual.
  */
-import { latin1Bytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { Glob } from '../../base/glob.js';
-import type { TopicKind } from '../../service/pubsub/topics.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { Glob } from '../../base/glob.ts';
+import type { TopicKind } from '../../service/pubsub/topics.ts';
 
 const EVENT = /^([-+]|\[-\+\])(switch-master|[so]down|slave|sentinel|(slave|replica)-reconf-done)$/;
 

@@ -7,16 +7,16 @@
  * A node that joins under an existing name with a new identity has lost its data. It replaces the old member once that
  * member is unreachable, and stays non-voting until it has recovered (`replication/recovery/replica-recovery.ts`).
  */
-import { definite, KvError, messageOf } from '../../base/errors.js';
-import type { Body } from '../../wire/body.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import { type Agreement, changeRejected, type MemberRpc } from '../agreement.js';
-import type { ClusterState } from '../cluster-state.js';
-import { type ClusterConfig, type Member, memberNamed } from '../config/cluster-config.js';
-import { join, replaceLost, replicaShortage } from '../config/config-changes.js';
-import { type LevelSupport, peerProblem } from '../config/feature-level.js';
-import { CONFIG_PULL, CONFIG_PUSH, JOIN } from '../rpcs.js';
-import { type ChangeRequest, parseChangeRequest, plannedJoin } from './change-request.js';
+import { definite, KvError, messageOf } from '../../base/errors.ts';
+import type { Body } from '../../wire/body.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import { type Agreement, changeRejected, type MemberRpc } from '../agreement.ts';
+import type { ClusterState } from '../cluster-state.ts';
+import { type ClusterConfig, type Member, memberNamed } from '../config/cluster-config.ts';
+import { join, replaceLost, replicaShortage } from '../config/config-changes.ts';
+import { type LevelSupport, peerProblem } from '../config/feature-level.ts';
+import { CONFIG_PULL, CONFIG_PUSH, JOIN } from '../rpcs.ts';
+import { type ChangeRequest, parseChangeRequest, plannedJoin } from './change-request.ts';
 
 export interface AdmissionOptions {
   readonly name: string;

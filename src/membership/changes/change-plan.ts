@@ -1,12 +1,12 @@
 /** Estimates how much data a cluster change would move. A pure function of the configurations before and after it. */
-import type { KeyHasher } from '../../ring/hash.js';
-import { buildRing } from '../../ring/ring.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { type ClusterConfig, memberNamed } from '../config/cluster-config.js';
-import { targetLayout } from '../config/config-changes.js';
-import type { Share } from '../config/layout.js';
-import { quorumWarnings } from '../config/quorum-change.js';
-import { SlotOwners } from '../config/slot-owners.js';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { buildRing } from '../../ring/ring.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import { type ClusterConfig, memberNamed } from '../config/cluster-config.ts';
+import { targetLayout } from '../config/config-changes.ts';
+import type { Share } from '../config/layout.ts';
+import { quorumWarnings } from '../config/quorum-change.ts';
+import { SlotOwners } from '../config/slot-owners.ts';
 
 export interface ChangePlan {
   /** The replication factor N before and after the change. */

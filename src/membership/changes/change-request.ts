@@ -1,8 +1,8 @@
 /** Parses and validates the body of CHANGE_CLUSTER, and turns it into a function on configurations. */
-import { definite } from '../../base/errors.js';
-import { COPY_RATE_MAX, COPY_RATE_MIN, REPLICAS_MAX } from '../../base/limits.js';
-import { arrayField, type Body, integerField, stringField } from '../../wire/body.js';
-import { type ClusterConfig, type Member, memberNamed, nameProblem } from '../config/cluster-config.js';
+import { definite } from '../../base/errors.ts';
+import { COPY_RATE_MAX, COPY_RATE_MIN, REPLICAS_MAX } from '../../base/limits.ts';
+import { arrayField, type Body, integerField, stringField } from '../../wire/body.ts';
+import { type ClusterConfig, type Member, memberNamed, nameProblem } from '../config/cluster-config.ts';
 import {
   abort,
   join,
@@ -14,9 +14,9 @@ import {
   reshape,
   setReplicas,
   throttle,
-} from '../config/config-changes.js';
-import { WEIGHT_MAX } from '../config/layout.js';
-import { type Quorums, setQuorums } from '../config/quorum-change.js';
+} from '../config/config-changes.ts';
+import { WEIGHT_MAX } from '../config/layout.ts';
+import { type Quorums, setQuorums } from '../config/quorum-change.ts';
 
 export interface ChangeRequest {
   /** See `Change` in `agreement.ts` for `wasProposed`. */

@@ -8,16 +8,16 @@
  * So an older version is never a member at the new level, nor a proposer or an acceptor of the configuration that introduces it. The
  * first phase is idempotent: after a crash any member starts over.
  */
-import { definite } from '../../base/errors.js';
-import type { StatusPart } from '../../base/node-status.js';
-import type { Clock } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { Agreement, MemberRpc } from '../agreement.js';
-import type { ClusterState } from '../cluster-state.js';
-import type { ClusterConfig } from '../config/cluster-config.js';
-import { raiseLevel } from '../config/config-changes.js';
+import { definite } from '../../base/errors.ts';
+import type { StatusPart } from '../../base/node-status.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { Agreement, MemberRpc } from '../agreement.ts';
+import type { ClusterState } from '../cluster-state.ts';
+import type { ClusterConfig } from '../config/cluster-config.ts';
+import { raiseLevel } from '../config/config-changes.ts';
 import {
   type LevelSupport,
   levelBlockers,
@@ -25,8 +25,8 @@ import {
   reachableLevel,
   storedLevelOf,
   willingLevel,
-} from '../config/feature-level.js';
-import { LEVEL_PREPARE } from '../rpcs.js';
+} from '../config/feature-level.ts';
+import { LEVEL_PREPARE } from '../rpcs.ts';
 
 export interface LevelUpgradeOptions {
   readonly state: ClusterState;

@@ -1,8 +1,8 @@
 /**
  * Summarizes rebalancing for operators: cluster-wide progress from each member's `move` status, and pending changes.
  */
-import type { MoveStatus, ReportedMember, ReportedPart, ReportedStatus } from '../../base/node-status.js';
-import type { MoveProgress } from '../../base/overview.js';
+import type { MoveStatus, ReportedMember, ReportedPart, ReportedStatus } from '../../base/node-status.ts';
+import type { MoveProgress } from '../../base/overview.ts';
 
 export interface MoveReport {
   readonly name: string;

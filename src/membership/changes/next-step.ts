@@ -6,12 +6,12 @@
  * all the state, so any member can take the next step, and nothing has to be resumed after a crash.
  */
 
-import { assert } from '../../base/errors.js';
-import { type ClusterConfig, holdersOf, markedHolder } from '../config/cluster-config.js';
-import { currentLayout, isDead, nextLayout, successor } from '../config/config-changes.js';
-import { isSameLayout, type Layout } from '../config/layout.js';
-import { hasPart, isAllParts, type Move, otherParts, PARTS, partsOf } from '../config/move.js';
-import type { PartChange } from '../config/slot-owners.js';
+import { assert } from '../../base/errors.ts';
+import { type ClusterConfig, holdersOf, markedHolder } from '../config/cluster-config.ts';
+import { currentLayout, isDead, nextLayout, successor } from '../config/config-changes.ts';
+import { isSameLayout, type Layout } from '../config/layout.ts';
+import { hasPart, isAllParts, type Move, otherParts, PARTS, partsOf } from '../config/move.ts';
+import type { PartChange } from '../config/slot-owners.ts';
 
 /** The progress that the members have just reported, by name. */
 export interface Progress {

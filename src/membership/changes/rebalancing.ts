@@ -4,19 +4,19 @@
  * The oldest reachable member is the driver. Two members may both act as the driver, which is harmless: a step applies
  * only to the configuration from which it was computed. No timer runs while there is nothing to do.
  */
-import { assert } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { ReplyOf } from '../../wire/peer-rpc.js';
-import type { Agreement, MemberRpc } from '../agreement.js';
-import type { ClusterState } from '../cluster-state.js';
-import type { ClusterConfig } from '../config/cluster-config.js';
-import { currentLayout, nextLayout } from '../config/config-changes.js';
-import { isSameLayout } from '../config/layout.js';
-import type { PartChange } from '../config/slot-owners.js';
-import { MOVE_PROGRESS } from '../rpcs.js';
-import { nextStep, type Progress } from './next-step.js';
+import { assert } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { ReplyOf } from '../../wire/peer-rpc.ts';
+import type { Agreement, MemberRpc } from '../agreement.ts';
+import type { ClusterState } from '../cluster-state.ts';
+import type { ClusterConfig } from '../config/cluster-config.ts';
+import { currentLayout, nextLayout } from '../config/config-changes.ts';
+import { isSameLayout } from '../config/layout.ts';
+import type { PartChange } from '../config/slot-owners.ts';
+import { MOVE_PROGRESS } from '../rpcs.ts';
+import { nextStep, type Progress } from './next-step.ts';
 
 export interface RebalancingOptions {
   readonly name: string;

@@ -1,7 +1,7 @@
 /** The changes of a member's absence mark, as pure functions. Each returns `config` itself if it no longer applies. */
-import { assert } from '../../base/errors.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { ALL_SLOTS } from '../../ring/slot.js';
+import { assert } from '../../base/errors.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { ALL_SLOTS } from '../../ring/slot.ts';
 import {
   type Absence,
   behindSinceOf,
@@ -10,11 +10,11 @@ import {
   partsBehind,
   SLOTS_LEFT_MAX,
   type SlotLeft,
-} from './absence.js';
-import { type ClusterConfig, type Member, majority, memberNamed } from './cluster-config.js';
-import { successor } from './config-changes.js';
-import { hasPart, PARTS, partOf } from './move.js';
-import { SlotOwners } from './slot-owners.js';
+} from './absence.ts';
+import { type ClusterConfig, type Member, majority, memberNamed } from './cluster-config.ts';
+import { successor } from './config-changes.ts';
+import { hasPart, PARTS, partOf } from './move.ts';
+import { SlotOwners } from './slot-owners.ts';
 
 /** Excuses a member in all parts, and fences them, so that it cannot vote without knowing that. */
 export function excuse(config: ClusterConfig, { name, identity }: Member, hasher: KeyHasher): ClusterConfig {

@@ -1,7 +1,7 @@
 /** The mark of a member without which tombstones may have been collected (`src/docs/outages.md`). */
-import { SLOT_COUNT } from '../../ring/slot.js';
-import * as s from '../../wire/schema.js';
-import { hasPart, maskOf, otherParts, PARTS, partOf } from './move.js';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import * as s from '../../wire/schema.ts';
+import { hasPart, maskOf, otherParts, PARTS, partOf } from './move.ts';
 
 export interface Absence {
   /** The epoch in which this mark last changed. */

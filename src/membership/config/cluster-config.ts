@@ -5,16 +5,16 @@
  * the next epoch, and nodes and clients adopt any configuration with a higher epoch than their own.
  */
 
-import { COPY_RATE_MAX, COPY_RATE_MIN, KEY_BYTES_MAX, REPLICAS_MAX } from '../../base/limits.js';
-import type { Body } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import { type Absence, absenceSchema } from './absence.js';
-import { levelSchema, STORED_ACCEPTORS_LEVEL, storedLevelOf } from './feature-level.js';
-import { replicasSchema, type Share, shareFields } from './layout.js';
-import { type Move, moveSchema, PARTS } from './move.js';
+import { COPY_RATE_MAX, COPY_RATE_MIN, KEY_BYTES_MAX, REPLICAS_MAX } from '../../base/limits.ts';
+import type { Body } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import { type Absence, absenceSchema } from './absence.ts';
+import { levelSchema, STORED_ACCEPTORS_LEVEL, storedLevelOf } from './feature-level.ts';
+import { replicasSchema, type Share, shareFields } from './layout.ts';
+import { type Move, moveSchema, PARTS } from './move.ts';
 
-export { REPLICAS_MAX } from '../../base/limits.js';
-export { WEIGHT_MAX } from './layout.js';
+export { REPLICAS_MAX } from '../../base/limits.ts';
+export { WEIGHT_MAX } from './layout.ts';
 
 export interface Member extends Share {
   /** Unique; 1 to 64 letters, digits, `.`, `_` or `-`. It never changes, because placement depends on it. */

@@ -9,8 +9,8 @@
  *   only read the result. The first configuration has no proposer: each founder computes it (`founders.ts`), so another
  *   rule for that choice needs another feature level.
  */
-import { type ClusterConfig, type Member, majority } from './cluster-config.js';
-import { STORED_ACCEPTORS_LEVEL, storedLevelOf } from './feature-level.js';
+import { type ClusterConfig, type Member, majority } from './cluster-config.ts';
+import { STORED_ACCEPTORS_LEVEL, storedLevelOf } from './feature-level.ts';
 
 /** The acceptors for the successor of `config`. */
 export function acceptorsOf({ members, acceptors }: ClusterConfig): readonly Member[] {

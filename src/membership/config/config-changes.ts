@@ -5,14 +5,14 @@
  * the data, through the layouts that {@link nextLayout} computes.
  */
 
-import { definite, errorFor } from '../../base/errors.js';
-import { REPLICAS_MAX } from '../../base/limits.js';
-import { plural } from '../../base/quantity.js';
-import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
-import { type ClusterConfig, type Member, memberNamed } from './cluster-config.js';
-import { storedLevelOf } from './feature-level.js';
-import { isSameLayout, isSameShare, type Layout, type NamedShare, type Share } from './layout.js';
-import { PARTS } from './move.js';
+import { definite, errorFor } from '../../base/errors.ts';
+import { REPLICAS_MAX } from '../../base/limits.ts';
+import { plural } from '../../base/quantity.ts';
+import { REDIS_BEHAVIOR } from '../../base/redis-version.ts';
+import { type ClusterConfig, type Member, memberNamed } from './cluster-config.ts';
+import { storedLevelOf } from './feature-level.ts';
+import { isSameLayout, isSameShare, type Layout, type NamedShare, type Share } from './layout.ts';
+import { PARTS } from './move.ts';
 
 type Changes = { readonly [K in keyof ClusterConfig]?: ClusterConfig[K] | undefined };
 

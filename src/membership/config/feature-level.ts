@@ -1,5 +1,5 @@
-import type { Body } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
+import type { Body } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
 
 /** The level of a stored configuration or identity that names none. */
 export const BASE_LEVEL = 1;

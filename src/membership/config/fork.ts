@@ -2,8 +2,8 @@
  * The configuration of a fork: a separate cluster that is made of copies of another cluster's data directories. Each
  * copy derives it alone, so it depends only on the stored configuration and the fork's name. See `src/docs/membership.md`.
  */
-import type { Crypto } from '../../ports/crypto.js';
-import type { ClusterConfig } from './cluster-config.js';
+import type { Crypto } from '../../ports/crypto.ts';
+import type { ClusterConfig } from './cluster-config.ts';
 
 /** The id contains the name, so every member recognizes the fork, including one that joined later. */
 const FORK_ID = /^(.+)-[0-9a-f]{32}$/;

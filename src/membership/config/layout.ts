@@ -1,7 +1,7 @@
 /** A layout is the input of placement: N, and each member's weight and zone. The ring computes slot owners from it. */
 
-import { REPLICAS_MAX } from '../../base/limits.js';
-import * as s from '../../wire/schema.js';
+import { REPLICAS_MAX } from '../../base/limits.ts';
+import * as s from '../../wire/schema.ts';
 
 /** A member's capacity and location. */
 export interface Share {

@@ -12,8 +12,8 @@
  * `src/docs/membership.md`.
  */
 
-import * as s from '../../wire/schema.js';
-import { type Layout, layoutSchema } from './layout.js';
+import * as s from '../../wire/schema.ts';
+import { type Layout, layoutSchema } from './layout.ts';
 
 /** The number of parts into which the slots are divided. A set of parts is a bit mask. */
 export const PARTS = 16;

@@ -4,9 +4,9 @@
  * A read finds a write only if their quorums intersect. During a change that must also hold between the old and the new
  * settings: stored writes were acknowledged under the old W, and members adopt a configuration at different times.
  */
-import { definite } from '../../base/errors.js';
-import { type ClusterConfig, effectiveReplicas, majority, quorumOf } from './cluster-config.js';
-import { successor } from './config-changes.js';
+import { definite } from '../../base/errors.ts';
+import { type ClusterConfig, effectiveReplicas, majority, quorumOf } from './cluster-config.ts';
+import { successor } from './config-changes.ts';
 
 /** R and W as configured: 0 means a majority. */
 export type Quorums = Pick<ClusterConfig, 'readQuorum' | 'writeQuorum'>;

@@ -3,9 +3,9 @@
  * still run, and their scripts would write other numbers than this node's, so the operator must switch first. Below the floor, all
  * nodes start with this release together, and the next rise of the level records the switch.
  */
-import { definite } from '../../base/errors.js';
-import { REDIS_BEHAVIOR_CHECKS } from '../../base/redis-version.js';
-import { FLOOR_LEVEL } from './feature-level.js';
+import { definite } from '../../base/errors.ts';
+import { REDIS_BEHAVIOR_CHECKS } from '../../base/redis-version.ts';
+import { FLOOR_LEVEL } from './feature-level.ts';
 
 /**
  * @param config a stored one, or that in a seed's reply to RING.

@@ -2,13 +2,13 @@
  * The owners of each slot, as a pure function of a configuration, including during a move. Members are identified by
  * their index in `config.members`.
  */
-import type { KeyHasher } from '../../ring/hash.js';
-import { buildRing, type MemberLists, type Ring } from '../../ring/ring.js';
-import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
-import { type ClusterConfig, markedHolder } from './cluster-config.js';
-import { targetLayout } from './config-changes.js';
-import type { Layout } from './layout.js';
-import { firstSlotOf, hasPart, PARTS, partOf } from './move.js';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { buildRing, type MemberLists, type Ring } from '../../ring/ring.ts';
+import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.ts';
+import { type ClusterConfig, markedHolder } from './cluster-config.ts';
+import { targetLayout } from './config-changes.ts';
+import type { Layout } from './layout.ts';
+import { firstSlotOf, hasPart, PARTS, partOf } from './move.ts';
 
 const NO_MEMBERS: readonly number[] = [];
 

@@ -14,12 +14,12 @@
  * that does not reply blocks the round.
  */
 
-import { definite, messageOf } from '../../base/errors.js';
-import { type JoinWait, joinWaitsOf } from '../../base/join-waits.js';
-import type { Log } from '../../ports/log.js';
-import { type Body, stringField } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import type { ClusterConfig } from '../config/cluster-config.js';
+import { definite, messageOf } from '../../base/errors.ts';
+import { type JoinWait, joinWaitsOf } from '../../base/join-waits.ts';
+import type { Log } from '../../ports/log.ts';
+import { type Body, stringField } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import type { ClusterConfig } from '../config/cluster-config.ts';
 import {
   type Founder,
   firstConfig,
@@ -27,7 +27,7 @@ import {
   foundersText,
   pairProblem,
   settingsProblem,
-} from './founders.js';
+} from './founders.ts';
 
 export interface FormingOptions {
   readonly own: Founder;

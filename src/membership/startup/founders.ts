@@ -3,10 +3,10 @@
  * configuration, and the pure checks of whether they can form a cluster together. `forming.ts` is the protocol.
  */
 
-import * as s from '../../wire/schema.js';
-import { type ClusterConfig, type Member, memberSchema, quorumFields } from '../config/cluster-config.js';
-import { withAcceptors } from '../config/config-acceptors.js';
-import { FLOOR_LEVEL, levelSchema } from '../config/feature-level.js';
+import * as s from '../../wire/schema.ts';
+import { type ClusterConfig, type Member, memberSchema, quorumFields } from '../config/cluster-config.ts';
+import { withAcceptors } from '../config/config-acceptors.ts';
+import { FLOOR_LEVEL, levelSchema } from '../config/feature-level.ts';
 
 /** The options that all founders must share. */
 export interface FounderSettings extends Pick<ClusterConfig, 'replicas' | 'readQuorum' | 'writeQuorum'> {

@@ -1,12 +1,12 @@
 /** The joining node's side of JOIN: it tries the seed addresses in turn until a member admits or rejects it. */
-import { definite, type ErrorCode, KvError, messageOf } from '../../base/errors.js';
-import type { Body } from '../../wire/body.js';
-import { RING } from '../../wire/message-type.js';
-import { type RequestOf, readResult } from '../../wire/peer-rpc.js';
-import { type ClusterConfig, type Member, memberNamed } from '../config/cluster-config.js';
-import { FLOOR_LEVEL, isBelowFloor, type LevelSupport } from '../config/feature-level.js';
-import { requireRedisBehavior } from '../config/redis-behavior.js';
-import { JOIN } from '../rpcs.js';
+import { definite, type ErrorCode, KvError, messageOf } from '../../base/errors.ts';
+import type { Body } from '../../wire/body.ts';
+import { RING } from '../../wire/message-type.ts';
+import { type RequestOf, readResult } from '../../wire/peer-rpc.ts';
+import { type ClusterConfig, type Member, memberNamed } from '../config/cluster-config.ts';
+import { FLOOR_LEVEL, isBelowFloor, type LevelSupport } from '../config/feature-level.ts';
+import { requireRedisBehavior } from '../config/redis-behavior.ts';
+import { JOIN } from '../rpcs.ts';
 
 export interface JoiningOptions {
   readonly seeds: readonly string[];

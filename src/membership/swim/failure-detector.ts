@@ -12,20 +12,20 @@
  * The detector does no I/O and has one timer. Its clock excludes the time by which that timer was late: a stalled node
  * cannot receive replies, so its stall must not count against other members.
  */
-import { definite, KvError } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import type { Random } from '../../ports/random.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { MemberRpc } from '../agreement.js';
-import { LocalHealth } from './local-health.js';
-import { type Claim, type MemberState, suspectors } from './member-claim.js';
-import type { MemberRecord, Moment } from './member-table.js';
-import { MemberView } from './member-view.js';
-import { Probe } from './probe.js';
-import { Rotation } from './rotation.js';
-import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from './swim-rpcs.js';
-import * as timing from './swim-timing.js';
+import { definite, KvError } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { crashOnAssertion } from '../../ports/fatal-assertion.ts';
+import type { Random } from '../../ports/random.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { MemberRpc } from '../agreement.ts';
+import { LocalHealth } from './local-health.ts';
+import { type Claim, type MemberState, suspectors } from './member-claim.ts';
+import type { MemberRecord, Moment } from './member-table.ts';
+import { MemberView } from './member-view.ts';
+import { Probe } from './probe.ts';
+import { Rotation } from './rotation.ts';
+import { GOSSIP, PROBE, PROBE_REQUEST, PUSH_PULL } from './swim-rpcs.ts';
+import * as timing from './swim-timing.ts';
 
 export interface MemberChange {
   readonly name: string;

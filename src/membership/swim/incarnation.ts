@@ -2,10 +2,10 @@
  * Persists this node's SWIM incarnation number, which rises at every start and with every refutation. Nothing waits for
  * the write: if it is lost, the next refutation raises the number again.
  */
-import { messageOf } from '../../base/errors.js';
-import type { Log } from '../../ports/log.js';
-import { decodeBody, encodeBody, integerField } from '../../wire/body.js';
-import { INCARNATION_MAX } from './member-claim.js';
+import { messageOf } from '../../base/errors.ts';
+import type { Log } from '../../ports/log.ts';
+import { decodeBody, encodeBody, integerField } from '../../wire/body.ts';
+import { INCARNATION_MAX } from './member-claim.ts';
 
 export interface IncarnationStorage {
   read(): Uint8Array | undefined;

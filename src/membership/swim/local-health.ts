@@ -2,7 +2,7 @@
  * Lifeguard's local health multiplier. Missed replies, suspicions against this node and late timers all suggest that
  * this node is the slow one, so they lengthen its probe timeouts. Each successful probe lowers the multiplier by one.
  */
-import { HEALTH_MAX } from './swim-timing.js';
+import { HEALTH_MAX } from './swim-timing.ts';
 
 export class LocalHealth {
   #multiplier = 1;

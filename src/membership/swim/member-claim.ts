@@ -2,7 +2,7 @@
  * A claim is a gossiped statement about a member's state. This file has the pure rules for merging claims. Merging is
  * commutative, associative and idempotent, so nodes that receive the same claims converge, in any order.
  */
-import { CONFIRMATIONS_MAX } from './swim-timing.js';
+import { CONFIRMATIONS_MAX } from './swim-timing.ts';
 
 export type MemberState = 'alive' | 'suspect' | 'faulty';
 

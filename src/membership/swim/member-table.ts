@@ -1,5 +1,5 @@
 /** The failure detector's record of each other member, kept in step with the cluster configuration. */
-import { assert } from '../../base/errors.js';
+import { assert } from '../../base/errors.ts';
 import {
   type Claim,
   INCARNATION_JUMP_MAX,
@@ -7,7 +7,7 @@ import {
   isPlausible,
   type MemberState,
   merge,
-} from './member-claim.js';
+} from './member-claim.ts';
 
 /** The current claim about a member, with local timestamps. */
 export interface MemberRecord {

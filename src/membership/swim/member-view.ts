@@ -2,11 +2,11 @@
  * One node's view of all members, including itself. It merges incoming claims, refutes claims against this node, and
  * selects the claims to gossip. It sends nothing: the failure detector does, prompted by `onUpdate`.
  */
-import { assert } from '../../base/errors.js';
-import { GossipQueue } from './gossip-queue.js';
-import { type Claim, isPlausible, type MemberState, suspectors } from './member-claim.js';
-import { type ClaimResult, type MemberRecord, MemberTable, type Moment } from './member-table.js';
-import { transmissionsMax } from './swim-timing.js';
+import { assert } from '../../base/errors.ts';
+import { GossipQueue } from './gossip-queue.ts';
+import { type Claim, isPlausible, type MemberState, suspectors } from './member-claim.ts';
+import { type ClaimResult, type MemberRecord, MemberTable, type Moment } from './member-table.ts';
+import { transmissionsMax } from './swim-timing.ts';
 
 export interface MemberViewOptions {
   /** This node's name, identity and initial incarnation. */

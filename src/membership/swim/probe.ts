@@ -4,7 +4,7 @@
  * States: direct → indirect → finished. Without a link to the target, a probe starts as indirect, and adds the direct
  * probe if the link comes up in time. Times are on the detector's clock.
  */
-import { probeIntervalMs, probeTimeoutMs } from './swim-timing.js';
+import { probeIntervalMs, probeTimeoutMs } from './swim-timing.ts';
 
 export class Probe {
   readonly target: string;

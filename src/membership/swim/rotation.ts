@@ -2,7 +2,7 @@
  * A shuffled round robin over member names. Each name comes up once per round, in an order that differs between rounds
  * and between nodes. This bounds the time until a failed member is probed (SWIM §4.3).
  */
-import type { Random } from '../../ports/random.js';
+import type { Random } from '../../ports/random.ts';
 
 export class Rotation {
   readonly #random: Random;

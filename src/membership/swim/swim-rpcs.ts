@@ -1,9 +1,9 @@
 /** The peer RPCs of the failure detector. */
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { IDENTITY_LENGTH_MAX, nameSchema } from '../config/cluster-config.js';
-import type { Claim } from './member-claim.js';
-import { HEALTH_MAX, PROBE_INTERVAL_MS } from './swim-timing.js';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { IDENTITY_LENGTH_MAX, nameSchema } from '../config/cluster-config.ts';
+import type { Claim } from './member-claim.ts';
+import { HEALTH_MAX, PROBE_INTERVAL_MS } from './swim-timing.ts';
 
 const SUSPECTORS_MAX = 64;
 const MALFORMED = 'malformed failure detector message';

@@ -3,9 +3,9 @@
  * agrees with it. See `src/docs/time.md`.
  */
 
-import type { Clock, ClusterClock, Timer } from '../../ports/clock.js';
-import { CLOCK_LEAP_MS } from '../../version/version.js';
-import { majority } from '../config/cluster-config.js';
+import type { Clock, ClusterClock, Timer } from '../../ports/clock.ts';
+import { CLOCK_LEAP_MS } from '../../version/version.ts';
+import { majority } from '../config/cluster-config.ts';
 import {
   CLOCK_TOLERANCE_MS,
   type ClockReading,
@@ -13,8 +13,8 @@ import {
   type ClusterTime,
   clusterTime,
   estimateOf,
-} from './cluster-time.js';
-import { majorityTime } from './majority-time.js';
+} from './cluster-time.ts';
+import { majorityTime } from './majority-time.ts';
 
 /** A step of the wall clock against the monotonic one that is checked at once, instead of at the next heartbeat. */
 const STEP_MS_MIN = 100;

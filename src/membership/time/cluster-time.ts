@@ -2,7 +2,7 @@
  * Derives the cluster time from the wall clocks that a node has heard. If at most f clocks are wrong, any f + 1 include a right one. The
  * true time therefore lies between the (f + 1)th latest and the (f + 1)th earliest clock. See `src/docs/time.md`.
  */
-import { majority } from '../config/cluster-config.js';
+import { majority } from '../config/cluster-config.ts';
 
 /** Clocks that differ by less agree. A TTL can collect this error twice where it is set, and twice where it is judged. */
 export const CLOCK_TOLERANCE_MS = 200;

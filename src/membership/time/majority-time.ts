@@ -1,6 +1,6 @@
 /** Finds the wall-clock time on which a majority of the members agrees. */
-import { CLOCK_LEAP_MS } from '../../version/version.js';
-import { majority } from '../config/cluster-config.js';
+import { CLOCK_LEAP_MS } from '../../version/version.ts';
+import { majority } from '../config/cluster-config.ts';
 
 /**
  * @param clocks simultaneous readings of the wall clocks that are available.

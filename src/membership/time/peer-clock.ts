@@ -2,7 +2,7 @@
  * Measures a peer's wall clock on one connection. A heartbeat was sent before it arrived, which bounds the clock from below, and a PONG
  * was sent after its PING, which bounds it from above. The tightest bounds are kept, so a slow heartbeat changes nothing.
  */
-import { CLOCK_TOLERANCE_MS, type ClockReading, type ClockVerdict } from './cluster-time.js';
+import { CLOCK_TOLERANCE_MS, type ClockReading, type ClockVerdict } from './cluster-time.ts';
 
 export class PeerClock {
   /** The bounds on the peer's wall time minus the local monotonic time. */

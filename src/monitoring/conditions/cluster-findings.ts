@@ -1,15 +1,15 @@
 /** The conditions of the other members and of the whole cluster, as one node's status shows them. */
-import { reasonIn } from '../../base/network-errors.js';
-import type { ReportedStatus } from '../../base/node-status.js';
-import { describePendingChanges } from '../../membership/changes/move-progress.js';
-import { STORED_ACCEPTORS_LEVEL } from '../../membership/config/feature-level.js';
-import { DOWN_STATES } from '../broken-links.js';
-import { targetReplicas } from '../cluster-health.js';
-import { conditionOf } from '../member-condition.js';
-import { describeMember, type MemberCondition } from '../member-words.js';
-import { count, duration, isNumber, type NodeReport, numberOf, text } from '../status-fields.js';
-import { type ConditionName, type Finding, finding } from './kinds.js';
-import { RESUME, rebalanceAdvice } from './rebalance-advice.js';
+import { reasonIn } from '../../base/network-errors.ts';
+import type { ReportedStatus } from '../../base/node-status.ts';
+import { describePendingChanges } from '../../membership/changes/move-progress.ts';
+import { STORED_ACCEPTORS_LEVEL } from '../../membership/config/feature-level.ts';
+import { DOWN_STATES } from '../broken-links.ts';
+import { targetReplicas } from '../cluster-health.ts';
+import { conditionOf } from '../member-condition.ts';
+import { describeMember, type MemberCondition } from '../member-words.ts';
+import { count, duration, isNumber, type NodeReport, numberOf, text } from '../status-fields.ts';
+import { type ConditionName, type Finding, finding } from './kinds.ts';
+import { RESUME, rebalanceAdvice } from './rebalance-advice.ts';
 
 /** The offset from the cluster time at which a member's clock needs attention. */
 const CLOCK_OFFSET_WARNING_MS = 1000;

@@ -1,11 +1,11 @@
 /** Follows the conditions in this node's own status: knows how long each has held, and logs its start and its end as events. */
-import { formatDuration } from '../../base/duration.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import { plural } from '../../base/quantity.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import { ownFindings } from './conditions.js';
-import { type Finding, KINDS, lineOf } from './kinds.js';
+import { formatDuration } from '../../base/duration.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import { plural } from '../../base/quantity.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import { ownFindings } from './conditions.ts';
+import { type Finding, KINDS, lineOf } from './kinds.ts';
 
 /** A condition becomes an event at the second check that finds it, so one that passes at once leaves none. */
 const CHECK_MS = 5000;

@@ -1,16 +1,16 @@
 /** Derives the one list of a cluster's conditions from its members' statuses, which may be of any release. */
-import { CONDITION_SEVERITIES, type Condition } from '../../base/condition.js';
-import type { ReportedStatus } from '../../base/node-status.js';
-import { brokenLinks } from '../broken-links.js';
-import type { Availability } from '../failure-tolerance.js';
-import { reportedCondition } from '../member-condition.js';
-import { byName, type NodeReport, numberOf, text } from '../status-fields.js';
-import { absenceFinding, clusterFindings } from './cluster-findings.js';
-import { CONDITION_NAMES, type ConditionName, type Finding, KINDS, lineOf } from './kinds.js';
-import { nodeFindings } from './node-findings.js';
-import { linkFindings, requestFindings } from './request-findings.js';
-import { roomFindings } from './room-findings.js';
-import { setupFindings } from './setup-findings.js';
+import { CONDITION_SEVERITIES, type Condition } from '../../base/condition.ts';
+import type { ReportedStatus } from '../../base/node-status.ts';
+import { brokenLinks } from '../broken-links.ts';
+import type { Availability } from '../failure-tolerance.ts';
+import { reportedCondition } from '../member-condition.ts';
+import { byName, type NodeReport, numberOf, text } from '../status-fields.ts';
+import { absenceFinding, clusterFindings } from './cluster-findings.ts';
+import { CONDITION_NAMES, type ConditionName, type Finding, KINDS, lineOf } from './kinds.ts';
+import { nodeFindings } from './node-findings.ts';
+import { linkFindings, requestFindings } from './request-findings.ts';
+import { roomFindings } from './room-findings.ts';
+import { setupFindings } from './setup-findings.ts';
 
 export interface Viewpoint {
   /** The node whose view comes first, and whose conditions need no name. Default: the first; null for none. */

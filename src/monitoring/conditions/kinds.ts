@@ -1,6 +1,6 @@
 /** Every condition that a cluster can have. Within a severity, this is the order in which they are shown. */
-import type { EventKind } from '../../base/cluster-event.js';
-import type { ConditionSeverity } from '../../base/condition.js';
+import type { EventKind } from '../../base/cluster-event.ts';
+import type { ConditionSeverity } from '../../base/condition.ts';
 
 export interface Kind {
   readonly severity: ConditionSeverity;

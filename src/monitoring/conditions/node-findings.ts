@@ -1,12 +1,12 @@
 /** The conditions of a node's state, process and data, from its own status. */
-import { waitingLine } from '../../base/join-waits.js';
-import type { ReportedPart, ReportedStatus } from '../../base/node-status.js';
-import { formatCount, plural } from '../../base/quantity.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { brokenLinkReason } from '../broken-links.js';
-import { recoveryLine } from '../progress-text.js';
-import { bytes, duration, isNumber, numberOf, text } from '../status-fields.js';
-import { type Finding, finding } from './kinds.js';
+import { waitingLine } from '../../base/join-waits.ts';
+import type { ReportedPart, ReportedStatus } from '../../base/node-status.ts';
+import { formatCount, plural } from '../../base/quantity.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { brokenLinkReason } from '../broken-links.ts';
+import { recoveryLine } from '../progress-text.ts';
+import { bytes, duration, isNumber, numberOf, text } from '../status-fields.ts';
+import { type Finding, finding } from './kinds.ts';
 
 /** The local health score at which to warn. A brief burst of work is enough to reach 2. */
 const HEALTH_WARNING = 3;

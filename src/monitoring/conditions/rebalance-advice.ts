@@ -1,5 +1,5 @@
 /** A paused rebalance does not end by itself, so no advice may be just to wait for it. */
-import type { ReportedStatus } from '../../base/node-status.js';
+import type { ReportedStatus } from '../../base/node-status.ts';
 
 export const RESUME = 'run "kvcli cluster resume"';
 

@@ -1,9 +1,9 @@
 /** The conditions that only several statuses show together: which requests fail, and which links are broken. */
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { type BrokenLink, brokenLinkGroups, type LinkReason } from '../broken-links.js';
-import type { Availability, Shortfall } from '../failure-tolerance.js';
-import { byName, type NodeReport } from '../status-fields.js';
-import { type Finding, finding } from './kinds.js';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import { type BrokenLink, brokenLinkGroups, type LinkReason } from '../broken-links.ts';
+import type { Availability, Shortfall } from '../failure-tolerance.ts';
+import { byName, type NodeReport } from '../status-fields.ts';
+import { type Finding, finding } from './kinds.ts';
 
 const LINK_ADVICE: Readonly<Record<LinkReason, string>> = {
   network: 'they are running, so repair the network between them',

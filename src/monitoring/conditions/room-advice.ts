@@ -1,10 +1,10 @@
 /** Says what holds a node's memory or disk during an outage, and what gives it room (`src/docs/outages.md`). */
-import type { BacklogOutlook, ReportedStatus } from '../../base/node-status.js';
-import { plural } from '../../base/quantity.js';
-import { DOWN_STATES } from '../broken-links.js';
-import { bytes, isNumber, numberOf, text } from '../status-fields.js';
-import { type Finding, finding } from './kinds.js';
-import { RESUME, rebalanceAdvice } from './rebalance-advice.js';
+import type { BacklogOutlook, ReportedStatus } from '../../base/node-status.ts';
+import { plural } from '../../base/quantity.ts';
+import { DOWN_STATES } from '../broken-links.ts';
+import { bytes, isNumber, numberOf, text } from '../status-fields.ts';
+import { type Finding, finding } from './kinds.ts';
+import { RESUME, rebalanceAdvice } from './rebalance-advice.ts';
 
 const OUTLOOKS: ReadonlyMap<unknown, string> = new Map(
   Object.entries({

@@ -1,9 +1,9 @@
 /** The conditions of a node's disk, memory and eviction. */
-import type { ReportedStatus } from '../../base/node-status.js';
-import { keysUse, memoryUse } from '../memory-status.js';
-import { bytes, isNumber, numberOf } from '../status-fields.js';
-import { type Finding, finding } from './kinds.js';
-import { backlogFindings, roomAdvice } from './room-advice.js';
+import type { ReportedStatus } from '../../base/node-status.ts';
+import { keysUse, memoryUse } from '../memory-status.ts';
+import { bytes, isNumber, numberOf } from '../status-fields.ts';
+import { type Finding, finding } from './kinds.ts';
+import { backlogFindings, roomAdvice } from './room-advice.ts';
 
 export function roomFindings(status: ReportedStatus): Finding[] {
   return [

@@ -1,9 +1,9 @@
 /** The conditions of a node's credentials, address, certificates and `--bootstrap`. */
-import type { ReportedPart, ReportedStatus } from '../../base/node-status.js';
-import { plural } from '../../base/quantity.js';
-import { isWildcard } from '../../ports/network.js';
-import { duration, isNumber, numberOf } from '../status-fields.js';
-import { type Finding, finding } from './kinds.js';
+import type { ReportedPart, ReportedStatus } from '../../base/node-status.ts';
+import { plural } from '../../base/quantity.ts';
+import { isWildcard } from '../../ports/network.ts';
+import { duration, isNumber, numberOf } from '../status-fields.ts';
+import { type Finding, finding } from './kinds.ts';
 
 export function setupFindings(status: ReportedStatus): Finding[] {
   const { security, address, tls } = status;

@@ -1,5 +1,5 @@
 /** Describes the administrative actions that belong in the history: those that change users, settings, members or much data. */
-import type { LogFields } from '../../ports/log.js';
+import type { LogFields } from '../../ports/log.ts';
 
 /** By the audit log's `action`. A user's rules stay out, because the history needs a lesser permission than ACL LIST. */
 const DEEDS = new Map<unknown, (fields: LogFields) => string | undefined>([

@@ -2,13 +2,13 @@
  * One node's events, kept in memory and saved to a file beside its store. The file does not depend on the storage engine, because the
  * engine's failures are among the events. A save that fails, as on a full disk, is repeated later.
  */
-import { type EventKind, SEVERITIES } from '../../base/cluster-event.js';
-import { messageOf } from '../../base/errors.js';
-import { showJson } from '../../base/terminal-text.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import type { TextFile } from '../../ports/text-file.js';
-import * as s from '../../wire/schema.js';
+import { type EventKind, SEVERITIES } from '../../base/cluster-event.ts';
+import { messageOf } from '../../base/errors.ts';
+import { showJson } from '../../base/terminal-text.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { TextFile } from '../../ports/text-file.ts';
+import * as s from '../../wire/schema.ts';
 
 export const EVENTS_FILE = 'events.jsonl';
 export const HISTORY_MAX = 500;

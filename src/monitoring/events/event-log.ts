@@ -2,10 +2,10 @@
  * A log that also copies events to the node's history, whatever its level: lines with the field `event`, errors, and administrative
  * actions. So the log and the history cannot tell different stories.
  */
-import type { Severity } from '../../base/cluster-event.js';
-import type { Log, LogFields, LogLevel } from '../../ports/log.js';
-import { describeAction } from './admin-actions.js';
-import type { EventHistory } from './event-history.js';
+import type { Severity } from '../../base/cluster-event.ts';
+import type { Log, LogFields, LogLevel } from '../../ports/log.ts';
+import { describeAction } from './admin-actions.ts';
+import type { EventHistory } from './event-history.ts';
 
 /** How a log line names the node that writes it. */
 export const THIS_NODE = 'this node';

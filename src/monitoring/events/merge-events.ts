@@ -9,9 +9,9 @@ import {
   type EventKind,
   type EventsReport,
   type EventsRequest,
-} from '../../base/cluster-event.js';
-import { formatCount } from '../../base/quantity.js';
-import type { RecordedEvent } from './event-history.js';
+} from '../../base/cluster-event.ts';
+import { formatCount } from '../../base/quantity.ts';
+import type { RecordedEvent } from './event-history.ts';
 
 /** Members see these as they happen. They learn of the others from the configuration, and so possibly only when they return. */
 const OBSERVED: ReadonlySet<string> = new Set<EventKind>(['stop', 'down', 'up']);

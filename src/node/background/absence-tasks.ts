@@ -1,12 +1,12 @@
 /** Builds the two sides of a long outage: excusing an absent member, and this node's own return. */
-import { Excusal } from '../../replication/absence/excusal.js';
-import { MemberReturn } from '../../replication/absence/member-return.js';
-import { MinorityWrites } from '../../replication/absence/minority-writes.js';
-import type { Capacity } from '../../replication/absence/waiting-cost.js';
-import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
-import type { NodeOptions } from '../options.js';
-import type { FailureDetection } from './failure-detection.js';
+import { Excusal } from '../../replication/absence/excusal.ts';
+import { MemberReturn } from '../../replication/absence/member-return.ts';
+import { MinorityWrites } from '../../replication/absence/minority-writes.ts';
+import type { Capacity } from '../../replication/absence/waiting-cost.ts';
+import type { AntiEntropy } from '../../replication/anti-entropy/schedule.ts';
+import type { NodeParts, NodePorts } from '../node-parts.ts';
+import type { NodeOptions } from '../options.ts';
+import type { FailureDetection } from './failure-detection.ts';
 
 export interface AbsenceTasks {
   readonly excusal: Excusal;

@@ -2,13 +2,13 @@
  * Keeps the configured address of this node's identity with the right process. After a restart at a different address
  * the node records the new one, unless another process with its identity runs at the configured one. Then it gives way.
  */
-import { Locator, type Sighting } from '../../links/locate.js';
-import { memberNamed } from '../../membership/config/cluster-config.js';
-import { relocate } from '../../membership/config/config-changes.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { NodeParts } from '../node-parts.js';
-import type { BackgroundTask } from './background-task.js';
+import { Locator, type Sighting } from '../../links/locate.ts';
+import { memberNamed } from '../../membership/config/cluster-config.ts';
+import { relocate } from '../../membership/config/config-changes.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 export interface AddressUpdateOptions
   extends Pick<NodeParts, 'clock' | 'state' | 'agreement' | 'peers' | 'links' | 'history'> {

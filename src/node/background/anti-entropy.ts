@@ -3,12 +3,12 @@
 import {
   AntiEntropyHandlers,
   type AntiEntropyHandlersOptions,
-} from '../../replication/anti-entropy/handlers.js';
-import { RecordApplier } from '../../replication/anti-entropy/record-applier.js';
-import { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
-import type { Slot } from '../../ring/slot.js';
-import { TreeBuilder } from '../../storage/trees/tree-builder.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
+} from '../../replication/anti-entropy/handlers.ts';
+import { RecordApplier } from '../../replication/anti-entropy/record-applier.ts';
+import { AntiEntropy } from '../../replication/anti-entropy/schedule.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { TreeBuilder } from '../../storage/trees/tree-builder.ts';
+import type { NodeParts, NodePorts } from '../node-parts.ts';
 
 export interface AntiEntropyParts {
   readonly antiEntropy: AntiEntropy;

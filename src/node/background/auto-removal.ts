@@ -2,13 +2,13 @@
  * Force-removes a member that has been dead for the configured time, so that its slots are re-replicated without an
  * operator. Off by default, because a machine under maintenance comes back with its data.
  */
-import type { Admission } from '../../membership/changes/admission.js';
-import { isUnfinished } from '../../membership/changes/rebalancing.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import type { Clock } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { BackgroundTask } from './background-task.js';
+import type { Admission } from '../../membership/changes/admission.ts';
+import { isUnfinished } from '../../membership/changes/rebalancing.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 export interface AutoRemovalOptions {
   /** This node's name. */

@@ -1,15 +1,15 @@
 /** Logs what each new configuration changes, as events. Every member does, and uses the same words. */
-import type { EventKind } from '../../base/cluster-event.js';
-import { formatDuration } from '../../base/duration.js';
-import { isUnfinished } from '../../membership/changes/rebalancing.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { isExcused } from '../../membership/config/absence.js';
-import { type ClusterConfig, type Member, memberNamed } from '../../membership/config/cluster-config.js';
-import { storedLevelOf } from '../../membership/config/feature-level.js';
-import { THIS_NODE } from '../../monitoring/events/event-log.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import type { BackgroundTask } from './background-task.js';
+import type { EventKind } from '../../base/cluster-event.ts';
+import { formatDuration } from '../../base/duration.ts';
+import { isUnfinished } from '../../membership/changes/rebalancing.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import { isExcused } from '../../membership/config/absence.ts';
+import { type ClusterConfig, type Member, memberNamed } from '../../membership/config/cluster-config.ts';
+import { storedLevelOf } from '../../membership/config/feature-level.ts';
+import { THIS_NODE } from '../../monitoring/events/event-log.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 export interface ConfigEventsOptions {
   readonly name: string;

@@ -3,17 +3,17 @@
  * and provides the member states for the status and for `outage-events.ts`.
  */
 
-import { DETECTION_COUNTERS, newCounters } from '../../base/counters.js';
-import type { PeerLink } from '../../links/peer-link.js';
-import type { Peers } from '../../links/peers.js';
-import { FailureDetector, type MemberChange } from '../../membership/swim/failure-detector.js';
-import { StoredIncarnation } from '../../membership/swim/incarnation.js';
-import { type Claim, INCARNATION_MAX, type MemberState } from '../../membership/swim/member-claim.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import { INCARNATION_KEY } from '../../storage/keyspace.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
-import type { BackgroundTask } from './background-task.js';
+import { DETECTION_COUNTERS, newCounters } from '../../base/counters.ts';
+import type { PeerLink } from '../../links/peer-link.ts';
+import type { Peers } from '../../links/peers.ts';
+import { FailureDetector, type MemberChange } from '../../membership/swim/failure-detector.ts';
+import { StoredIncarnation } from '../../membership/swim/incarnation.ts';
+import { type Claim, INCARNATION_MAX, type MemberState } from '../../membership/swim/member-claim.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import { INCARNATION_KEY } from '../../storage/keyspace.ts';
+import type { NodeParts, NodePorts } from '../node-parts.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 /** The detector's view of one member. */
 export interface MemberView {

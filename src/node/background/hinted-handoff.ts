@@ -1,9 +1,9 @@
 /** The background task for hinted handoff: delivers this node's hints, and receives those of its peers. */
-import { HintCredit } from '../../replication/hints/hint-credit.js';
-import { HintDrainer } from '../../replication/hints/hint-drainer.js';
-import { HintReceiver } from '../../replication/hints/hint-receiver.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
-import type { BackgroundTask } from './background-task.js';
+import { HintCredit } from '../../replication/hints/hint-credit.ts';
+import { HintDrainer } from '../../replication/hints/hint-drainer.ts';
+import { HintReceiver } from '../../replication/hints/hint-receiver.ts';
+import type { NodeParts, NodePorts } from '../node-parts.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 export interface HintedHandoff extends BackgroundTask {
   /** Handles HINTS_OFFER and HINT. */

@@ -5,13 +5,13 @@
  *
  * A node that kept its address never searches: the members that moved find it.
  */
-import { Locator } from '../../links/locate.js';
-import { memberNamed } from '../../membership/config/cluster-config.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { Address } from '../../ports/network.js';
-import type { NodeParts } from '../node-parts.js';
-import type { BackgroundTask } from './background-task.js';
+import { Locator } from '../../links/locate.ts';
+import { memberNamed } from '../../membership/config/cluster-config.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Address } from '../../ports/network.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 export interface MemberSearchOptions extends Pick<NodeParts, 'clock' | 'state' | 'peers' | 'links'> {
   readonly log: Log;

@@ -3,20 +3,20 @@
  * tells its peers, so that they do not report a failure. The notice changes only their words, never their behavior.
  */
 
-import { formatDuration } from '../../base/duration.js';
-import { reasonIn } from '../../base/network-errors.js';
-import type { MemberStatus, NodeStatus } from '../../base/node-status.js';
-import type { PeerLink } from '../../links/peer-link.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
-import { RECURRENCE_MS, recurrenceOf } from '../../monitoring/recurrence.js';
-import type { Log } from '../../ports/log.js';
-import { hasAllQuorums } from '../../service/cluster/own-reach.js';
-import { handle, peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { NodeParts } from '../node-parts.js';
-import type { BackgroundTask } from './background-task.js';
-import type { FailureDetection } from './failure-detection.js';
+import { formatDuration } from '../../base/duration.ts';
+import { reasonIn } from '../../base/network-errors.ts';
+import type { MemberStatus, NodeStatus } from '../../base/node-status.ts';
+import type { PeerLink } from '../../links/peer-link.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.ts';
+import { RECURRENCE_MS, recurrenceOf } from '../../monitoring/recurrence.ts';
+import type { Log } from '../../ports/log.ts';
+import { hasAllQuorums } from '../../service/cluster/own-reach.ts';
+import { handle, peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { BackgroundTask } from './background-task.ts';
+import type { FailureDetection } from './failure-detection.ts';
 
 const CAUSE_LENGTH_MAX = 200;
 /** A node that has just started, or resumed after a freeze, is expected to lack its quorums for this long. */

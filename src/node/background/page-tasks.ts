@@ -1,12 +1,12 @@
 /** The background task for pages on a replica: serves and keeps them for peers, copies missing ones, and repairs lost ones. */
-import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
-import { PageServer } from '../../replication/pages/page-server.js';
-import { TreeRepair } from '../../replication/pages/tree-repair.js';
-import { SlotVerifier } from '../../replication/recovery/slot-verifier.js';
-import { TreeLeases } from '../../replication/transfers/tree-leases.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
-import type { BackgroundTask } from './background-task.js';
+import type { AntiEntropy } from '../../replication/anti-entropy/schedule.ts';
+import { PageServer } from '../../replication/pages/page-server.ts';
+import { TreeRepair } from '../../replication/pages/tree-repair.ts';
+import { SlotVerifier } from '../../replication/recovery/slot-verifier.ts';
+import { TreeLeases } from '../../replication/transfers/tree-leases.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { NodeParts, NodePorts } from '../node-parts.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 export interface PageTasks extends BackgroundTask {
   readonly server: PageServer;

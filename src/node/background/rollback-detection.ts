@@ -5,23 +5,23 @@
  * While records are being written, the node logs one step a second (about 50 bytes) and then reports it to its witnesses: its machine,
  * and every live peer. Each handshake carries the last step that the sender remembers of the receiver.
  */
-import type { PeerLink } from '../../links/peer-link.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
+import type { PeerLink } from '../../links/peer-link.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
 import {
   logPosition,
   REMEMBER,
   ROLLBACK_MESSAGE,
   UNSYNCED_STEPS,
-} from '../../replication/recovery/log-history.js';
-import type { ReplicaRecovery } from '../../replication/recovery/replica-recovery.js';
-import type { CommitListener, CommitWriter } from '../../storage/commit/group-committer.js';
-import { HISTORY_KEY } from '../../storage/keyspace.js';
-import type { Body } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
-import { notePosition } from '../startup/last-run.js';
-import type { BackgroundTask } from './background-task.js';
+} from '../../replication/recovery/log-history.ts';
+import type { ReplicaRecovery } from '../../replication/recovery/replica-recovery.ts';
+import type { CommitListener, CommitWriter } from '../../storage/commit/group-committer.ts';
+import { HISTORY_KEY } from '../../storage/keyspace.ts';
+import type { Body } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import type { NodeParts, NodePorts } from '../node-parts.ts';
+import { notePosition } from '../startup/last-run.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 const STEP_MS = 1000;
 const TIMEOUT_MS = 5000;

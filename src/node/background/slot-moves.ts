@@ -3,22 +3,22 @@
  * leads it.
  */
 
-import type { MoveStatus } from '../../base/node-status.js';
-import { isUnfinished, Rebalancing } from '../../membership/changes/rebalancing.js';
-import type { Member } from '../../membership/config/cluster-config.js';
-import { currentLayout, nextLayout } from '../../membership/config/config-changes.js';
-import { isSameLayout } from '../../membership/config/layout.js';
-import { PARTS, partsOf } from '../../membership/config/move.js';
-import { SlotOwners } from '../../membership/config/slot-owners.js';
-import { MOVE_PROGRESS } from '../../membership/rpcs.js';
-import { COPY } from '../../replication/anti-entropy/exchange.js';
-import type { ExchangeTask } from '../../replication/anti-entropy/exchange-task.js';
-import { SlotIntake } from '../../replication/moving/slot-intake.js';
-import { SlotPurge } from '../../replication/moving/slot-purge.js';
-import type { SlotVerifier } from '../../replication/recovery/slot-verifier.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { NodeParts, NodePorts } from '../node-parts.js';
-import type { BackgroundTask } from './background-task.js';
+import type { MoveStatus } from '../../base/node-status.ts';
+import { isUnfinished, Rebalancing } from '../../membership/changes/rebalancing.ts';
+import type { Member } from '../../membership/config/cluster-config.ts';
+import { currentLayout, nextLayout } from '../../membership/config/config-changes.ts';
+import { isSameLayout } from '../../membership/config/layout.ts';
+import { PARTS, partsOf } from '../../membership/config/move.ts';
+import { SlotOwners } from '../../membership/config/slot-owners.ts';
+import { MOVE_PROGRESS } from '../../membership/rpcs.ts';
+import { COPY } from '../../replication/anti-entropy/exchange.ts';
+import type { ExchangeTask } from '../../replication/anti-entropy/exchange-task.ts';
+import { SlotIntake } from '../../replication/moving/slot-intake.ts';
+import { SlotPurge } from '../../replication/moving/slot-purge.ts';
+import type { SlotVerifier } from '../../replication/recovery/slot-verifier.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { NodeParts, NodePorts } from '../node-parts.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 export class SlotMoves implements BackgroundTask {
   readonly handlers = [handle(MOVE_PROGRESS, (request) => this.onProgress(request))];

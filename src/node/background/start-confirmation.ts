@@ -5,10 +5,10 @@
  * A peer that cannot be reached is not waited for, because a cluster must return from an outage with a node missing. If it is a
  * witness, its handshake starts the recovery later.
  */
-import type { PeerLink } from '../../links/peer-link.js';
-import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
-import type { NodeParts } from '../node-parts.js';
-import type { BackgroundTask } from './background-task.js';
+import type { PeerLink } from '../../links/peer-link.ts';
+import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 /** A connection with TLS and a login takes about half of these. */
 const HANDSHAKE_ROUND_TRIPS = 10;

@@ -5,18 +5,18 @@
  *
  * A tick costs one step per transaction, and nothing while the index is empty.
  */
-import { latin1Bytes } from '../../base/bytes.js';
-import { REPLICAS_MAX } from '../../base/limits.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { hashedKey } from '../../ring/key-ref.js';
-import type { Slot } from '../../ring/slot.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import type { ProvisionalGroup } from '../../storage/trees/provisional-index.js';
-import { isProvisional } from '../../version/record.js';
-import type { NodeParts } from '../node-parts.js';
-import type { BackgroundTask } from './background-task.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { REPLICAS_MAX } from '../../base/limits.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { hashedKey } from '../../ring/key-ref.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import type { ProvisionalGroup } from '../../storage/trees/provisional-index.ts';
+import { isProvisional } from '../../version/record.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 /** An ordinary transaction replaces its records well within this time. One that is still at work is asked about this often. */
 export const OVERDUE_MS = 1000;

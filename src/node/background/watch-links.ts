@@ -1,14 +1,14 @@
 /** Connects both sides of the watch protocol to the peer links (`src/docs/watch.md`). */
 
-import type { PeerLink } from '../../links/peer-link.js';
-import type { WatchMember } from '../../replication/watch/channel.js';
-import { Notifier } from '../../replication/watch/notifier.js';
-import { Subscriptions } from '../../replication/watch/subscriptions.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { callLocally } from '../../wire/peer-rpc.js';
-import type { NodeParts } from '../node-parts.js';
-import type { NodeOptions } from '../options.js';
-import type { BackgroundTask } from './background-task.js';
+import type { PeerLink } from '../../links/peer-link.ts';
+import type { WatchMember } from '../../replication/watch/channel.ts';
+import { Notifier } from '../../replication/watch/notifier.ts';
+import { Subscriptions } from '../../replication/watch/subscriptions.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { callLocally } from '../../wire/peer-rpc.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { NodeOptions } from '../options.ts';
+import type { BackgroundTask } from './background-task.ts';
 
 /** Several times the tick at which a replica answers an idle poll. */
 const TIMEOUT_MS = 3000;

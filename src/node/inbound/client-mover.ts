@@ -1,8 +1,8 @@
 /** Moves a node's Redis clients when their master changes: with events for those that listen, and by closing connections. */
 
-import type { Client } from '../../gateway/redis/clients/client.js';
-import { Failover, needsCommonMaster } from '../../gateway/redis/clients/failover.js';
-import type { RedisHost } from '../../gateway/redis/host.js';
+import type { Client } from '../../gateway/redis/clients/client.ts';
+import { Failover, needsCommonMaster } from '../../gateway/redis/clients/failover.ts';
+import type { RedisHost } from '../../gateway/redis/host.ts';
 
 /** A new connection gets this long, so that it can ask for the master or the node's state, and its client does not reconnect in a loop. */
 const NEW_CONNECTION_MS = 1000;

@@ -1,26 +1,26 @@
 /** Accepts inbound connections from clients and peers, and passes them to the gateways. */
 
-import { ClientScheduler } from '../../gateway/client-scheduler.js';
-import { ConnectionLimit } from '../../gateway/connection-limit.js';
-import type { HttpHost } from '../../gateway/http/context.js';
-import { InboundConnection } from '../../gateway/inbound-connection.js';
-import { Clients } from '../../gateway/redis/clients/clients.js';
-import { ClusterClients } from '../../gateway/redis/clients/cluster-clients.js';
-import type { RedisHost } from '../../gateway/redis/host.js';
-import { PrefixScans } from '../../gateway/redis/prefix-scans.js';
-import type { Scripts } from '../../gateway/redis/scripts/scripts.js';
-import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.js';
-import { Statistics } from '../../gateway/redis/statistics/statistics.js';
-import { StallGuard } from '../../gateway/stall-guard.js';
-import type { Connection, ConnectionHandler } from '../../ports/network.js';
-import { pause } from '../../ports/pause.js';
-import { randomId } from '../../ports/random-id.js';
-import { CommonMaster } from '../../service/routing/common-master.js';
-import type { Service } from '../../service/service.js';
-import type { Flusher } from '../../wire/outbox.js';
-import type { RunningPorts } from '../node-parts.js';
-import { ClientMover } from './client-mover.js';
-import { MembershipFrames, type MembershipFramesOptions } from './membership-frames.js';
+import { ClientScheduler } from '../../gateway/client-scheduler.ts';
+import { ConnectionLimit } from '../../gateway/connection-limit.ts';
+import type { HttpHost } from '../../gateway/http/context.ts';
+import { InboundConnection } from '../../gateway/inbound-connection.ts';
+import { Clients } from '../../gateway/redis/clients/clients.ts';
+import { ClusterClients } from '../../gateway/redis/clients/cluster-clients.ts';
+import type { RedisHost } from '../../gateway/redis/host.ts';
+import { PrefixScans } from '../../gateway/redis/prefix-scans.ts';
+import type { Scripts } from '../../gateway/redis/scripts/scripts.ts';
+import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.ts';
+import { Statistics } from '../../gateway/redis/statistics/statistics.ts';
+import { StallGuard } from '../../gateway/stall-guard.ts';
+import type { Connection, ConnectionHandler } from '../../ports/network.ts';
+import { pause } from '../../ports/pause.ts';
+import { randomId } from '../../ports/random-id.ts';
+import { CommonMaster } from '../../service/routing/common-master.ts';
+import type { Service } from '../../service/service.ts';
+import type { Flusher } from '../../wire/outbox.ts';
+import type { RunningPorts } from '../node-parts.ts';
+import { ClientMover } from './client-mover.ts';
+import { MembershipFrames, type MembershipFramesOptions } from './membership-frames.ts';
 
 /** The length of Redis's run id, in hex digits. */
 const RUN_ID_DIGITS = 40;

@@ -3,17 +3,17 @@
  * FORM, and the peer login before each.
  */
 
-import { definite } from '../../base/errors.js';
-import { FRAME_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { bodyOf } from '../../gateway/native/requests.js';
-import type { NativeSession } from '../../gateway/native/session.js';
-import { clientFeatures, linkFeatures } from '../../links/features.js';
-import { JOIN } from '../../membership/rpcs.js';
-import type { Service } from '../../service/service.js';
-import { type Body, decodeBody, mapField, writeBody } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { type CLIENT_WELCOME, PEER_HELLO } from '../../wire/handshake-messages.js';
-import { httpField } from '../../wire/http-field.js';
+import { definite } from '../../base/errors.ts';
+import { FRAME_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { bodyOf } from '../../gateway/native/requests.ts';
+import type { NativeSession } from '../../gateway/native/session.ts';
+import { clientFeatures, linkFeatures } from '../../links/features.ts';
+import { JOIN } from '../../membership/rpcs.ts';
+import type { Service } from '../../service/service.ts';
+import { type Body, decodeBody, mapField, writeBody } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { type CLIENT_WELCOME, PEER_HELLO } from '../../wire/handshake-messages.ts';
+import { httpField } from '../../wire/http-field.ts';
 import {
   FORM,
   HELLO,
@@ -22,12 +22,12 @@ import {
   PROTOCOL_VERSION,
   typeName,
   WELCOME,
-} from '../../wire/message-type.js';
-import { readRequest } from '../../wire/peer-rpc.js';
-import { type Infer, parse } from '../../wire/schema.js';
-import type { NodeParts } from '../node-parts.js';
-import type { NodeOptions } from '../options.js';
-import { PeerLogins } from './peer-logins.js';
+} from '../../wire/message-type.ts';
+import { readRequest } from '../../wire/peer-rpc.ts';
+import { type Infer, parse } from '../../wire/schema.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { NodeOptions } from '../options.ts';
+import { PeerLogins } from './peer-logins.ts';
 
 export interface MembershipFramesOptions {
   readonly options: NodeOptions;

@@ -2,15 +2,15 @@
  * The acceptor's side of a peer login, and the check that a peer's HELLO or JOIN is the one that was proved. The
  * dialler proves the secret first, so a stranger who connects receives nothing to test guesses against.
  */
-import { definite, type ErrorCode } from '../../base/errors.js';
-import type { NativeSession } from '../../gateway/native/session.js';
-import type { PeerAuth } from '../../links/peer-auth.js';
-import { nameProblem } from '../../membership/config/cluster-config.js';
-import type { DenialLog } from '../../service/access/denial-log.js';
-import { type Body, frameBody, writeBody } from '../../wire/body.js';
-import type { Frame } from '../../wire/frame.js';
-import { HELLO, RESULT, typeName } from '../../wire/message-type.js';
-import { parseChallenge, parseProofs, type Transcript } from '../../wire/peer-login-messages.js';
+import { definite, type ErrorCode } from '../../base/errors.ts';
+import type { NativeSession } from '../../gateway/native/session.ts';
+import type { PeerAuth } from '../../links/peer-auth.ts';
+import { nameProblem } from '../../membership/config/cluster-config.ts';
+import type { DenialLog } from '../../service/access/denial-log.ts';
+import { type Body, frameBody, writeBody } from '../../wire/body.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { HELLO, RESULT, typeName } from '../../wire/message-type.ts';
+import { parseChallenge, parseProofs, type Transcript } from '../../wire/peer-login-messages.ts';
 
 interface Login {
   readonly transcript: Transcript;

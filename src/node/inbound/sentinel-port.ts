@@ -1,7 +1,7 @@
 /** Opens the optional port on which a node is only a sentinel. It shares the main port's TLS, logins and connection limit. */
-import { isWildcard, type Listener, type Network, splitAddress } from '../../ports/network.js';
-import type { NodeOptions } from '../options.js';
-import type { Inbound } from './inbound.js';
+import { isWildcard, type Listener, type Network, splitAddress } from '../../ports/network.ts';
+import type { NodeOptions } from '../options.ts';
+import type { Inbound } from './inbound.ts';
 
 type Addresses = Pick<NodeOptions, 'listen' | 'advertise' | 'sentinelListen' | 'sentinelAdvertise'>;
 

@@ -1,9 +1,9 @@
 /** A new node's member entry, what it contributes to the first configuration of a cluster, and whether it may start one alone. */
-import type { Member } from '../../membership/config/cluster-config.js';
-import { FLOOR_LEVEL, ownSupport, willingLevel } from '../../membership/config/feature-level.js';
-import type { Identity } from '../../membership/identity.js';
-import type { Founder } from '../../membership/startup/founders.js';
-import type { NodeOptions } from '../options.js';
+import type { Member } from '../../membership/config/cluster-config.ts';
+import { FLOOR_LEVEL, ownSupport, willingLevel } from '../../membership/config/feature-level.ts';
+import type { Identity } from '../../membership/identity.ts';
+import type { Founder } from '../../membership/startup/founders.ts';
+import type { NodeOptions } from '../options.ts';
 
 /** @param address the advertised address. */
 export function ownMember({ weight, zone }: NodeOptions, { name, id }: Identity, address: string): Member {

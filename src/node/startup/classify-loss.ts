@@ -6,11 +6,11 @@
  * batch, which was never acknowledged, and that is no loss. Anything more is damage, and damage can strike writes of any age.
  * In the other modes, a tear or an unproved end of the log is a *lost tail*.
  */
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { LostSlots } from '../../replication/recovery/recovery-quorum.js';
-import { ALL_SLOTS } from '../../ring/slot.js';
-import type { LostCommits } from '../../storage/commit/group-committer.js';
-import { combineLosses, LOST_EVERYTHING, LOST_TAIL } from './loss-marker.js';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { LostSlots } from '../../replication/recovery/recovery-quorum.ts';
+import { ALL_SLOTS } from '../../ring/slot.ts';
+import type { LostCommits } from '../../storage/commit/group-committer.ts';
+import { combineLosses, LOST_EVERYTHING, LOST_TAIL } from './loss-marker.ts';
 
 /** What is known of the run that wrote the end of the log, from outside the engine's files. */
 export interface RunEvidence {

@@ -2,9 +2,9 @@
  * Waits at startup until the hybrid clock can issue versions, based on the majority's time if the peers are reachable.
  */
 
-import type { CheckedClock } from '../../membership/time/checked-clock.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import { CLOCK_LEAP_MS } from '../../version/version.js';
+import type { CheckedClock } from '../../membership/time/checked-clock.ts';
+import type { HybridClock } from '../../version/hybrid-clock.ts';
+import { CLOCK_LEAP_MS } from '../../version/version.ts';
 
 /** The polling interval. The node does not serve until the clock is ready. */
 const CHECK_MS = 5;

@@ -2,11 +2,11 @@
  * The durable record that this data directory lost its identity to another process. Without it, a supervisor would
  * restart the loser until it found the winner stopped, and it would then take the winner's place.
  */
-import { definite } from '../../base/errors.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import { DUPLICATE_KEY } from '../../storage/keyspace.js';
-import type { Storage } from '../../storage/storage.js';
-import { decodeBody, encodeBody, stringField } from '../../wire/body.js';
+import { definite } from '../../base/errors.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import { DUPLICATE_KEY } from '../../storage/keyspace.ts';
+import type { Storage } from '../../storage/storage.ts';
+import { decodeBody, encodeBody, stringField } from '../../wire/body.ts';
 
 const ADVICE =
   'to run copies as a separate cluster, use --fork-cluster NAME; ' +

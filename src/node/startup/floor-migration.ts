@@ -5,20 +5,20 @@
  * the release that wrote the directory can neither open it again nor run beside it. Each step is idempotent, and a start that
  * crashed repeats them all.
  */
-import { definite } from '../../base/errors.js';
-import type { OneShotPorts } from '../../links/request-once.js';
-import { memberNamed } from '../../membership/config/cluster-config.js';
+import { definite } from '../../base/errors.ts';
+import type { OneShotPorts } from '../../links/request-once.ts';
+import { memberNamed } from '../../membership/config/cluster-config.ts';
 import {
   FLOOR_LEVEL,
   isBelowFloor,
   storedLevelOf,
   WITNESS_LEVEL,
-} from '../../membership/config/feature-level.js';
-import { FULL_GRANT } from '../../replication/recovery/recovering-slots.js';
-import { UNSYNCED_KEY } from '../../storage/keyspace.js';
-import type { NodeParts } from '../node-parts.js';
-import type { NodeOptions } from '../options.js';
-import { ringAt, type StoredMembership } from './startup-checks.js';
+} from '../../membership/config/feature-level.ts';
+import { FULL_GRANT } from '../../replication/recovery/recovering-slots.ts';
+import { UNSYNCED_KEY } from '../../storage/keyspace.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { NodeOptions } from '../options.ts';
+import { ringAt, type StoredMembership } from './startup-checks.ts';
 
 /**
  * The caller writes the guard afterwards.

@@ -1,16 +1,16 @@
 /** `--fork-cluster`: turns a copy of a data directory into a member of a fork, before the node uses the network. */
-import { definite } from '../../base/errors.js';
+import { definite } from '../../base/errors.ts';
 import {
   type ClusterConfig,
   effectiveReplicas,
   parseConfig,
-} from '../../membership/config/cluster-config.js';
-import { forkName, forkOf } from '../../membership/config/fork.js';
-import { readState, type StateStorage, writeState } from '../../membership/identity.js';
-import type { Storage } from '../../storage/storage.js';
-import { mapField } from '../../wire/body.js';
-import type { NodePorts } from '../node-parts.js';
-import { disownLastRun } from './last-run.js';
+} from '../../membership/config/cluster-config.ts';
+import { forkName, forkOf } from '../../membership/config/fork.ts';
+import { readState, type StateStorage, writeState } from '../../membership/identity.ts';
+import type { Storage } from '../../storage/storage.ts';
+import { mapField } from '../../wire/body.ts';
+import type { NodePorts } from '../node-parts.ts';
+import { disownLastRun } from './last-run.ts';
 
 /**
  * The configuration to fork; undefined if it belongs to this fork already.

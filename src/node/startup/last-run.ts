@@ -15,10 +15,10 @@
  * - A rollback to an earlier copy. The machine's position note, the commit counter of an fsynced run or the operator reveals it.
  */
 
-import type { CommitCounters } from '../../ports/commit-counters.js';
-import type { Log } from '../../ports/log.js';
-import type { PositionNote } from '../../ports/position-note.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { CommitCounters } from '../../ports/commit-counters.ts';
+import type { Log } from '../../ports/log.ts';
+import type { PositionNote } from '../../ports/position-note.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
 import {
   ANY_STEPS,
   LogHistory,
@@ -26,17 +26,17 @@ import {
   ROLLBACK_MESSAGE,
   UNSYNCED_STEPS,
   witnessedPosition,
-} from '../../replication/recovery/log-history.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { lastStamp } from '../../storage/commit/commit-stamp.js';
-import type { FsyncPolicy } from '../../storage/commit/group-committer.js';
-import type { Generation } from '../../storage/generation.js';
-import { HISTORY_KEY, IDENTITY_KEY, LOSS_KEY, RUN_KEY } from '../../storage/keyspace.js';
-import { readMetadata } from '../../storage/read-metadata.js';
-import type { Storage } from '../../storage/storage.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import { classifyLoss, type RunEvidence } from './classify-loss.js';
+} from '../../replication/recovery/log-history.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { lastStamp } from '../../storage/commit/commit-stamp.ts';
+import type { FsyncPolicy } from '../../storage/commit/group-committer.ts';
+import type { Generation } from '../../storage/generation.ts';
+import { HISTORY_KEY, IDENTITY_KEY, LOSS_KEY, RUN_KEY } from '../../storage/keyspace.ts';
+import { readMetadata } from '../../storage/read-metadata.ts';
+import type { Storage } from '../../storage/storage.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import { classifyLoss, type RunEvidence } from './classify-loss.ts';
 import {
   combineLosses,
   encodeLoss,
@@ -44,7 +44,7 @@ import {
   LOST_TAIL,
   storedLoss,
   storeLosses,
-} from './loss-marker.js';
+} from './loss-marker.ts';
 
 const text = s.lenient(s.string);
 const RUN_MARKER = s.map({ bootId: text, fsync: text, runId: text, isCounted: s.flag });

@@ -5,12 +5,12 @@
  *
  * It holds one bit per slot, or nothing for all slots. For a full loss, one more byte follows the bits.
  */
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import { lossInRecovery } from '../../replication/recovery/recovering-slots.js';
-import type { Loss, LostSlots } from '../../replication/recovery/recovery-quorum.js';
-import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
-import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
-import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import { lossInRecovery } from '../../replication/recovery/recovering-slots.ts';
+import type { Loss, LostSlots } from '../../replication/recovery/recovery-quorum.ts';
+import { NonVotingSlots } from '../../replication/replica/non-voting-slots.ts';
+import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.ts';
+import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.ts';
 
 const BITMAP_BYTES = SLOT_COUNT / 8;
 

@@ -1,13 +1,13 @@
 /** Logs a node's start as an event, and before it how the last run ended, if that was not a completed shutdown. */
-import { formatDuration } from '../../base/duration.js';
-import { SOFTWARE } from '../../base/software.js';
-import type { RecordedEvent } from '../../monitoring/events/event-history.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import { CLOCK_KEY, IDENTITY_KEY } from '../../storage/keyspace.js';
-import { timeToWallMs } from '../../version/version.js';
-import { readBound } from '../metadata.js';
-import { endOfLastRun, type RunPorts } from './last-run.js';
+import { formatDuration } from '../../base/duration.ts';
+import { SOFTWARE } from '../../base/software.ts';
+import type { RecordedEvent } from '../../monitoring/events/event-history.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import { CLOCK_KEY, IDENTITY_KEY } from '../../storage/keyspace.ts';
+import { timeToWallMs } from '../../version/version.ts';
+import { readBound } from '../metadata.ts';
+import { endOfLastRun, type RunPorts } from './last-run.ts';
 
 const ENDS = {
   kill: 'this node found that it had crashed: its last process died or was killed, without a reboot',

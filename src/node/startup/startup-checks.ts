@@ -2,17 +2,17 @@
  * Startup checks before a node listens: that it is not a duplicate of a running node, that `--join` does not name a
  * different cluster, and that its address is reachable. Nodes that do not respond never block the start.
  */
-import { definite } from '../../base/errors.js';
-import { type OneShotPorts, type OneShotRequest, requestOnce } from '../../links/request-once.js';
-import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/config/cluster-config.js';
-import { type Address, isWildcard } from '../../ports/network.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { Storage } from '../../storage/storage.js';
-import { type Body, stringField } from '../../wire/body.js';
-import { RING } from '../../wire/message-type.js';
-import type { NodeOptions } from '../options.js';
-import { clearDuplicateMark, duplicateProblem, markDuplicate, requireUnmarked } from './duplicate-mark.js';
-import { pendingLoss } from './loss-marker.js';
+import { definite } from '../../base/errors.ts';
+import { type OneShotPorts, type OneShotRequest, requestOnce } from '../../links/request-once.ts';
+import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/config/cluster-config.ts';
+import { type Address, isWildcard } from '../../ports/network.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { Storage } from '../../storage/storage.ts';
+import { type Body, stringField } from '../../wire/body.ts';
+import { RING } from '../../wire/message-type.ts';
+import type { NodeOptions } from '../options.ts';
+import { clearDuplicateMark, duplicateProblem, markDuplicate, requireUnmarked } from './duplicate-mark.ts';
+import { pendingLoss } from './loss-marker.ts';
 
 export interface StoredMembership {
   readonly options: NodeOptions;

@@ -1,9 +1,9 @@
 /** Checks the `redis-behavior` of the stored configuration, before the node raises its guard or listens. */
-import { REDIS_BEHAVIOR_CHECKS } from '../../base/redis-version.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { FLOOR_LEVEL } from '../../membership/config/feature-level.js';
-import { requireRedisBehavior } from '../../membership/config/redis-behavior.js';
-import type { Log } from '../../ports/log.js';
+import { REDIS_BEHAVIOR_CHECKS } from '../../base/redis-version.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import { FLOOR_LEVEL } from '../../membership/config/feature-level.ts';
+import { requireRedisBehavior } from '../../membership/config/redis-behavior.ts';
+import type { Log } from '../../ports/log.ts';
 
 /** @throws KvError `JOIN_REFUSED` */
 export function checkStoredBehavior({ config, guardedLevel }: ClusterState, log: Log): void {

@@ -2,18 +2,18 @@
  * The refusals of a start that tell the operator to run the earlier release again, for a store that must first be converted.
  * The node makes them too, but by then that release may be unable to open the directory.
  */
-import { PeerAuth } from '../../links/peer-auth.js';
-import { ClusterState } from '../../membership/cluster-state.js';
-import { requireRedisBehavior } from '../../membership/config/redis-behavior.js';
-import { loadIdentity } from '../../membership/identity.js';
-import { NO_CREDENTIALS } from '../../ports/credentials.js';
-import { randomId } from '../../ports/random-id.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import { Flusher } from '../../wire/outbox.js';
-import { metaStorage } from '../metadata.js';
-import type { NodePorts } from '../node-parts.js';
-import type { NodeOptions } from '../options.js';
-import { requireNoOlderMember } from './floor-migration.js';
+import { PeerAuth } from '../../links/peer-auth.ts';
+import { ClusterState } from '../../membership/cluster-state.ts';
+import { requireRedisBehavior } from '../../membership/config/redis-behavior.ts';
+import { loadIdentity } from '../../membership/identity.ts';
+import { NO_CREDENTIALS } from '../../ports/credentials.ts';
+import { randomId } from '../../ports/random-id.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import { Flusher } from '../../wire/outbox.ts';
+import { metaStorage } from '../metadata.ts';
+import type { NodePorts } from '../node-parts.ts';
+import type { NodeOptions } from '../options.ts';
+import { requireNoOlderMember } from './floor-migration.ts';
 
 /**
  * Only reads the store.

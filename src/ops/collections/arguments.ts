@@ -1,7 +1,7 @@
 /** Parses the arguments that several commands share, by Redis's rules. Each function throws a KvError with Redis's text. */
-import { upperCase } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import { NOT_AN_INTEGER, parseRounded } from '../fields.js';
+import { upperCase } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import { NOT_AN_INTEGER, parseRounded } from '../fields.ts';
 
 /** The ranks [from, to). */
 export type Ranks = readonly [from: number, to: number];

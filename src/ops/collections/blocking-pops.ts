@@ -1,12 +1,12 @@
 /** The blocking pops and moves. Each `run` is the form for MULTI and scripts, which replies with nil instead of waiting. */
-import { badArgument, parseMultiPop } from './arguments.js';
-import { type CollectionDefinition, inGroup } from './command.js';
-import { type End, elementsAt, endOf, move, popElements, push } from './lists.js';
-import { NIL_ARRAY, type Reply } from './reply.js';
-import { score, scoredPair } from './scores.js';
-import { membersAt, popMembers } from './sorted-sets.js';
-import type { Source, Undo } from './wait.js';
-import type { Workspace } from './workspace.js';
+import { badArgument, parseMultiPop } from './arguments.ts';
+import { type CollectionDefinition, inGroup } from './command.ts';
+import { type End, elementsAt, endOf, move, popElements, push } from './lists.ts';
+import { NIL_ARRAY, type Reply } from './reply.ts';
+import { score, scoredPair } from './scores.ts';
+import { membersAt, popMembers } from './sorted-sets.ts';
+import type { Source, Undo } from './wait.ts';
+import type { Workspace } from './workspace.ts';
 
 type PopType = 'list' | 'zset';
 type Behaviour = Omit<CollectionDefinition, 'name' | 'syntax' | 'since' | 'summary'>;

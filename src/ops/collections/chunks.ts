@@ -1,6 +1,6 @@
 /** Divides a search that may end early, so that an early end costs little, and a late one needs few rounds of loading. */
-import type { Editor } from '../../collections/editor.js';
-import type { Ranks } from './arguments.js';
+import type { Editor } from '../../collections/editor.ts';
+import type { Ranks } from './arguments.ts';
 
 export const FIRST_CHUNK_BYTES = 256;
 export const CHUNK_GROWTH = 8;

@@ -4,12 +4,12 @@
  * or of Redis 8 for later commands.
  */
 
-import { assert } from '../../base/errors.js';
-import type { KeyPositions } from '../../collections/key-positions.js';
-import { parseSyntax, type KeyPositions as SyntaxPositions } from '../syntax.js';
-import type { Reply } from './reply.js';
-import type { Wait } from './wait.js';
-import type { Workspace } from './workspace.js';
+import { assert } from '../../base/errors.ts';
+import type { KeyPositions } from '../../collections/key-positions.ts';
+import { parseSyntax, type KeyPositions as SyntaxPositions } from '../syntax.ts';
+import type { Reply } from './reply.ts';
+import type { Wait } from './wait.ts';
+import type { Workspace } from './workspace.ts';
 
 export type CollectionGroup = 'hash' | 'set' | 'sorted-set' | 'list' | 'stream' | 'geo';
 

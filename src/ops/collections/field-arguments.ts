@@ -1,7 +1,7 @@
 /** Parses `FIELDS numfields field …` and the options around it. The errors and their order are those of Redis 8. */
-import { FIELD_DEADLINE_MS_MAX } from '../../base/limits.js';
-import type { ExpiryCondition } from '../expiry.js';
-import { atLeast, badArgument, integer, keyword, wrongArity } from './arguments.js';
+import { FIELD_DEADLINE_MS_MAX } from '../../base/limits.ts';
+import type { ExpiryCondition } from '../expiry.ts';
+import { atLeast, badArgument, integer, keyword, wrongArity } from './arguments.ts';
 
 export interface TimeUnit {
   readonly ms: number;

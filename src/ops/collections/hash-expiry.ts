@@ -1,6 +1,6 @@
 /** The commands on the TTLs of hash fields. None of them expires a field: their callers apply `../field-expiry.ts` first. */
-import { type ExpiryCondition, holdsForExpiry } from '../expiry.js';
-import { type CollectionDefinition, inGroup } from './command.js';
+import { type ExpiryCondition, holdsForExpiry } from '../expiry.ts';
+import { type CollectionDefinition, inGroup } from './command.ts';
 import {
   parseAccessOptions,
   parseExpireOptions,
@@ -8,9 +8,9 @@ import {
   parseTime,
   TIME_UNITS,
   type TimeUnit,
-} from './field-arguments.js';
-import type { Reply } from './reply.js';
-import type { Workspace } from './workspace.js';
+} from './field-arguments.ts';
+import type { Reply } from './reply.ts';
+import type { Workspace } from './workspace.ts';
 
 const FIELDS = '<fields: FIELDS numfields:integer field [field ...]>';
 const TIMES = 'EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds';

@@ -1,13 +1,13 @@
 /** The commands on hashes. */
-import { addDecimals, formatDecimal, parseDecimal } from '../decimal.js';
-import { isInt64, NOT_AN_INTEGER, parseInt64 } from '../fields.js';
-import { badArgument, wrongArity } from './arguments.js';
-import { inGroup } from './command.js';
-import { type RankedRows, rangeReply } from './long-replies.js';
-import { OK, pairsReply, type Reply } from './reply.js';
-import { parseSample, sampleFields } from './sampling.js';
-import { SCAN_SYNTAX, scan } from './scanning.js';
-import type { Workspace } from './workspace.js';
+import { addDecimals, formatDecimal, parseDecimal } from '../decimal.ts';
+import { isInt64, NOT_AN_INTEGER, parseInt64 } from '../fields.ts';
+import { badArgument, wrongArity } from './arguments.ts';
+import { inGroup } from './command.ts';
+import { type RankedRows, rangeReply } from './long-replies.ts';
+import { OK, pairsReply, type Reply } from './reply.ts';
+import { parseSample, sampleFields } from './sampling.ts';
+import { SCAN_SYNTAX, scan } from './scanning.ts';
+import type { Workspace } from './workspace.ts';
 
 const PAIRS: RankedRows<'hash'> = {
   type: 'hash',

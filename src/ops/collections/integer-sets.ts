@@ -2,9 +2,9 @@
  * Redis keeps a small set of integers as a sorted array, so its replies list them in numeric order. That order follows from the members,
  * which are stored by their bytes like any others.
  */
-import { spend } from '../../base/work-meter.js';
-import type { SetEditor } from '../../collections/editors.js';
-import { parseInt64 } from '../fields.js';
+import { spend } from '../../base/work-meter.ts';
+import type { SetEditor } from '../../collections/editors.ts';
+import { parseInt64 } from '../fields.ts';
 
 /** Redis's default for `set-max-intset-entries`. */
 export const INTEGER_SET_MAX = 512;

@@ -1,9 +1,9 @@
 /** LPOS. */
-import { atLeast, badArgument, keyword, negatable, type Ranks, syntaxError } from './arguments.js';
-import { CHUNK_BYTES_MAX, CHUNK_GROWTH, FIRST_CHUNK_BYTES } from './chunks.js';
-import { searchReply } from './long-replies.js';
-import type { Reply } from './reply.js';
-import type { Workspace } from './workspace.js';
+import { atLeast, badArgument, keyword, negatable, type Ranks, syntaxError } from './arguments.ts';
+import { CHUNK_BYTES_MAX, CHUNK_GROWTH, FIRST_CHUNK_BYTES } from './chunks.ts';
+import { searchReply } from './long-replies.ts';
+import type { Reply } from './reply.ts';
+import type { Workspace } from './workspace.ts';
 
 const RANK_IS_ZERO =
   "RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";

@@ -1,6 +1,6 @@
 /** The commands on lists. The left end is the head, at index 0. */
-import { holdScratch } from '../../base/scratch-memory.js';
-import type { ListEditor } from '../../collections/editors.js';
+import { holdScratch } from '../../base/scratch-memory.ts';
+import type { ListEditor } from '../../collections/editors.ts';
 import {
   badArgument,
   integer,
@@ -12,13 +12,13 @@ import {
   ranksWithin,
   syntaxError,
   wrongArity,
-} from './arguments.js';
-import { CHUNK_BYTES_MAX, growingChunks } from './chunks.js';
-import { inGroup } from './command.js';
-import { findPositions } from './list-positions.js';
-import { poppedReply, type RankedRows, rangeReply } from './long-replies.js';
-import { NIL_ARRAY, OK, type Reply } from './reply.js';
-import type { Workspace } from './workspace.js';
+} from './arguments.ts';
+import { CHUNK_BYTES_MAX, growingChunks } from './chunks.ts';
+import { inGroup } from './command.ts';
+import { findPositions } from './list-positions.ts';
+import { poppedReply, type RankedRows, rangeReply } from './long-replies.ts';
+import { NIL_ARRAY, OK, type Reply } from './reply.ts';
+import type { Workspace } from './workspace.ts';
 
 export type End = 'LEFT' | 'RIGHT';
 

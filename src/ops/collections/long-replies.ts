@@ -2,11 +2,11 @@
  * Replies that grow with their collection. If the caller can stream, a long one is made in *pieces*: the command's run replies nothing
  * and leaves a continuation, which makes the next piece from the same state and leaves another. A piece ends between two rows.
  */
-import type { CollectionType } from '../../collections/collection.js';
-import type { EditorOf } from '../../collections/editors.js';
-import type { Ranks } from './arguments.js';
-import { inSequence, NOTHING, type Reply, SHAPES, type Shape } from './reply.js';
-import type { Workspace } from './workspace.js';
+import type { CollectionType } from '../../collections/collection.ts';
+import type { EditorOf } from '../../collections/editors.ts';
+import type { Ranks } from './arguments.ts';
+import { inSequence, NOTHING, type Reply, SHAPES, type Shape } from './reply.ts';
+import type { Workspace } from './workspace.ts';
 
 /** A piece reads about this many bytes of leaves. */
 export const PIECE_BYTES_DEFAULT = 256 * 1024;

@@ -3,22 +3,22 @@
  * collection. Gateways get them from `service/execution/collections.ts`, and never take them from a client as they are.
  */
 
-import { latin1 } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { COLLECTION_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.js';
-import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import { Collection, isPaged } from '../../collections/collection.js';
-import { arrayField, bytesField, integerField } from '../../wire/body.js';
-import { EXPIRE } from '../expiry.js';
-import { expiryField, requireInteger, requireValueSize } from '../fields.js';
-import { SET, type SetArgs, setValue } from '../keys.js';
-import type { Done, OperationType } from '../operation-type.js';
-import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.js';
-import { COLLECTION_COMMANDS } from './all.js';
-import { wrongArity } from './arguments.js';
-import type { CollectionCommand } from './command.js';
-import { encodeReply, REPLY_BYTES_MAX } from './reply.js';
-import { type Continuation, type RunSettings, Workspace } from './workspace.js';
+import { latin1 } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { COLLECTION_BYTES_MAX, VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.ts';
+import { Collection, isPaged } from '../../collections/collection.ts';
+import { arrayField, bytesField, integerField } from '../../wire/body.ts';
+import { EXPIRE } from '../expiry.ts';
+import { expiryField, requireInteger, requireValueSize } from '../fields.ts';
+import { SET, type SetArgs, setValue } from '../keys.ts';
+import type { Done, OperationType } from '../operation-type.ts';
+import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.ts';
+import { COLLECTION_COMMANDS } from './all.ts';
+import { wrongArity } from './arguments.ts';
+import type { CollectionCommand } from './command.ts';
+import { encodeReply, REPLY_BYTES_MAX } from './reply.ts';
+import { type Continuation, type RunSettings, Workspace } from './workspace.ts';
 
 export type CommandArgs = RunSettings & {
   /** The name of a command whose only key is its first argument. */

@@ -1,12 +1,12 @@
 /** The reply of a command on collections, and its encoding in RESP2 or RESP3. */
 
-import { copyOfRange } from '../../base/bytes.js';
-import { errorFor } from '../../base/errors.js';
-import { holdScratch, isScratchCounted, releaseScratch } from '../../base/scratch-memory.js';
-import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import { decimalLength } from '../../wire/resp/decimal.js';
-import { HeldBytes } from '../../wire/resp/held-bytes.js';
-import { ReplyWriter } from '../../wire/resp/reply-writer.js';
+import { copyOfRange } from '../../base/bytes.ts';
+import { errorFor } from '../../base/errors.ts';
+import { holdScratch, isScratchCounted, releaseScratch } from '../../base/scratch-memory.ts';
+import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.ts';
+import { decimalLength } from '../../wire/resp/decimal.ts';
+import { HeldBytes } from '../../wire/resp/held-bytes.ts';
+import { ReplyWriter } from '../../wire/resp/reply-writer.ts';
 
 /** A string is a bulk string in Latin-1, a number or a bigint is an integer, and undefined is nil. */
 export type Reply = string | number | bigint | undefined | readonly Reply[] | ((reply: ReplyWriter) => void);

@@ -1,13 +1,13 @@
 /** Chooses elements at random, for SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. */
-import { definite } from '../../base/errors.js';
-import { holdScratch, STRING_BYTES } from '../../base/scratch-memory.js';
-import type { SeededRandom } from '../../base/seeded-random.js';
-import { spend } from '../../base/work-meter.js';
-import type { Editor } from '../../collections/editor.js';
-import type { HashEditor } from '../../collections/editors.js';
-import { bytesOf } from '../../collections/strings.js';
-import { badArgument, keyword, negatable, syntaxError } from './arguments.js';
-import { growingChunks } from './chunks.js';
+import { definite } from '../../base/errors.ts';
+import { holdScratch, STRING_BYTES } from '../../base/scratch-memory.ts';
+import type { SeededRandom } from '../../base/seeded-random.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { Editor } from '../../collections/editor.ts';
+import type { HashEditor } from '../../collections/editors.ts';
+import { bytesOf } from '../../collections/strings.ts';
+import { badArgument, keyword, negatable, syntaxError } from './arguments.ts';
+import { growingChunks } from './chunks.ts';
 
 /** The most elements that a negative count may ask for. */
 const REPEATS_MAX = 1_000_000;

@@ -6,15 +6,15 @@
  * gateway translates the textual cursors of such a scan to numbers and back (`service/execution/scan-handles.ts`).
  */
 
-import { definite, errorFor } from '../../base/errors.js';
-import { Glob } from '../../base/glob.js';
-import { WHOLE_SCAN_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../base/limits.js';
-import { spend } from '../../base/work-meter.js';
-import type { NamedEditor } from '../../collections/editor.js';
-import { separatorBetween } from '../../collections/tree/shape.js';
-import { badArgument, integer, keyword, type Ranks, syntaxError } from './arguments.js';
-import type { Reply } from './reply.js';
-import type { Workspace } from './workspace.js';
+import { definite, errorFor } from '../../base/errors.ts';
+import { Glob } from '../../base/glob.ts';
+import { WHOLE_SCAN_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../base/limits.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { NamedEditor } from '../../collections/editor.ts';
+import { separatorBetween } from '../../collections/tree/shape.ts';
+import { badArgument, integer, keyword, type Ranks, syntaxError } from './arguments.ts';
+import type { Reply } from './reply.ts';
+import type { Workspace } from './workspace.ts';
 
 export const SCAN_SYNTAX = 'key cursor [MATCH pattern] [COUNT count]';
 

@@ -1,8 +1,8 @@
 /** The scores of sorted sets, as arguments and in replies. */
-import type { Scored } from '../../collections/editors.js';
-import { badArgument } from './arguments.js';
-import type { RankedRows } from './long-replies.js';
-import { doubleReply, type Pair, pairsReply, type Reply } from './reply.js';
+import type { Scored } from '../../collections/editors.ts';
+import { badArgument } from './arguments.ts';
+import type { RankedRows } from './long-replies.ts';
+import { doubleReply, type Pair, pairsReply, type Reply } from './reply.ts';
 
 const DECIMAL = /^[+-]?(\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^[+-]?(0x[\da-f]+)$/i;

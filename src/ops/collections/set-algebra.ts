@@ -3,10 +3,10 @@
  * order, so they need little memory of their own. A member of a plain set has the score 1.
  */
 
-import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import type { SetEditor, SortedSetEditor } from '../../collections/editors.js';
-import { scoreIn } from '../../collections/score-key.js';
-import { growingChunks } from './chunks.js';
+import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.ts';
+import type { SetEditor, SortedSetEditor } from '../../collections/editors.ts';
+import { scoreIn } from '../../collections/score-key.ts';
+import { growingChunks } from './chunks.ts';
 
 export type Members = SetEditor | SortedSetEditor;
 

@@ -1,8 +1,8 @@
 /** The commands on sets. */
 
-import { EntryRun } from '../../collections/bulk.js';
-import { Collection } from '../../collections/collection.js';
-import { SetEditor } from '../../collections/editors.js';
+import { EntryRun } from '../../collections/bulk.ts';
+import { Collection } from '../../collections/collection.ts';
+import { SetEditor } from '../../collections/editors.ts';
 import {
   atLeast,
   badArgument,
@@ -11,15 +11,15 @@ import {
   negatable,
   popCount,
   syntaxError,
-} from './arguments.js';
-import { inGroup } from './command.js';
-import { INTEGER_SET_MAX, inRedisOrder, membersOfSmallSet } from './integer-sets.js';
-import { type RankedRows, rangeReply } from './long-replies.js';
-import { inSequence, type Reply, SHAPES, setReply } from './reply.js';
-import { sample } from './sampling.js';
-import { SCAN_SYNTAX, scan } from './scanning.js';
-import { difference, distinct, intersection, intersectionSize, union } from './set-algebra.js';
-import type { Workspace } from './workspace.js';
+} from './arguments.ts';
+import { inGroup } from './command.ts';
+import { INTEGER_SET_MAX, inRedisOrder, membersOfSmallSet } from './integer-sets.ts';
+import { type RankedRows, rangeReply } from './long-replies.ts';
+import { inSequence, type Reply, SHAPES, setReply } from './reply.ts';
+import { sample } from './sampling.ts';
+import { SCAN_SYNTAX, scan } from './scanning.ts';
+import { difference, distinct, intersection, intersectionSize, union } from './set-algebra.ts';
+import type { Workspace } from './workspace.ts';
 
 const MEMBERS: RankedRows<'set'> = {
   type: 'set',

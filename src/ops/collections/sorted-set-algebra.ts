@@ -1,12 +1,12 @@
 /** Unions, intersections and differences of sorted sets. A plain set counts as a sorted set whose scores are all 1. */
 
-import { Sorter } from '../../collections/bulk.js';
-import { sortedSetOf } from '../../collections/editors.js';
-import { SCORE_BYTES, scoreIn, scoreKey } from '../../collections/score-key.js';
-import { badArgument, cardinalityLimit, integer, keyword, syntaxError } from './arguments.js';
-import { inGroup } from './command.js';
-import { inSequence, type Reply, SHAPES } from './reply.js';
-import { score, scoredPair } from './scores.js';
+import { Sorter } from '../../collections/bulk.ts';
+import { sortedSetOf } from '../../collections/editors.ts';
+import { SCORE_BYTES, scoreIn, scoreKey } from '../../collections/score-key.ts';
+import { badArgument, cardinalityLimit, integer, keyword, syntaxError } from './arguments.ts';
+import { inGroup } from './command.ts';
+import { inSequence, type Reply, SHAPES } from './reply.ts';
+import { score, scoredPair } from './scores.ts';
 import {
   type Aggregate,
   difference,
@@ -15,8 +15,8 @@ import {
   type Members,
   SUM,
   union,
-} from './set-algebra.js';
-import type { Workspace } from './workspace.js';
+} from './set-algebra.ts';
+import type { Workspace } from './workspace.ts';
 
 interface Source {
   readonly set: Members;

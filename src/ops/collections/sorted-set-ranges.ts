@@ -1,12 +1,12 @@
 /** The commands on a range of a sorted set: by rank, by score, or by member if all scores are equal. */
-import { AFTER_ALL } from '../../collections/editor.js';
-import type { SortedSetEditor } from '../../collections/editors.js';
-import { badArgument, integer, keyword, type Ranks, ranksWithin, syntaxError } from './arguments.js';
-import { inGroup } from './command.js';
-import { rangeReply } from './long-replies.js';
-import type { Reply } from './reply.js';
-import { memberRows, parseDouble } from './scores.js';
-import type { Workspace } from './workspace.js';
+import { AFTER_ALL } from '../../collections/editor.ts';
+import type { SortedSetEditor } from '../../collections/editors.ts';
+import { badArgument, integer, keyword, type Ranks, ranksWithin, syntaxError } from './arguments.ts';
+import { inGroup } from './command.ts';
+import { rangeReply } from './long-replies.ts';
+import type { Reply } from './reply.ts';
+import { memberRows, parseDouble } from './scores.ts';
+import type { Workspace } from './workspace.ts';
 
 type By = 'rank' | 'score' | 'member';
 

@@ -1,7 +1,7 @@
 /** The commands on single members of sorted sets, and the pops. */
-import { latin1 } from '../../base/bytes.js';
-import type { Scored, SortedSetEditor } from '../../collections/editors.js';
-import { doubleText } from '../../wire/resp/double-text.js';
+import { latin1 } from '../../base/bytes.ts';
+import type { Scored, SortedSetEditor } from '../../collections/editors.ts';
+import { doubleText } from '../../wire/resp/double-text.ts';
 import {
   badArgument,
   keyword,
@@ -10,14 +10,14 @@ import {
   ranksAtEnd,
   syntaxError,
   wrongArity,
-} from './arguments.js';
-import { type ArgumentAt, inGroup } from './command.js';
-import { poppedReply, rangeReply } from './long-replies.js';
-import { doubleReply, NIL_ARRAY, type Reply } from './reply.js';
-import { parseSample, sample } from './sampling.js';
-import { SCAN_SYNTAX, scan } from './scanning.js';
-import { memberRows, membersReply, score, scoredPair } from './scores.js';
-import type { Workspace } from './workspace.js';
+} from './arguments.ts';
+import { type ArgumentAt, inGroup } from './command.ts';
+import { poppedReply, rangeReply } from './long-replies.ts';
+import { doubleReply, NIL_ARRAY, type Reply } from './reply.ts';
+import { parseSample, sample } from './sampling.ts';
+import { SCAN_SYNTAX, scan } from './scanning.ts';
+import { memberRows, membersReply, score, scoredPair } from './scores.ts';
+import type { Workspace } from './workspace.ts';
 
 const ADD_OPTIONS = ['NX', 'XX', 'GT', 'LT', 'CH', 'INCR'];
 

@@ -1,13 +1,13 @@
 /** SORT's options, order and result. The caller reads the keys that its patterns name. */
-import { holdScratch, STRING_BYTES } from '../../base/scratch-memory.js';
-import { COPIED_BYTES_PER_STEP, spend, spendOnScan } from '../../base/work-meter.js';
-import { EntryRun } from '../../collections/bulk.js';
-import { Collection } from '../../collections/collection.js';
-import { integer, keyword, syntaxError } from './arguments.js';
-import { membersOfSmallSet } from './integer-sets.js';
-import type { Reply } from './reply.js';
-import { score } from './scores.js';
-import type { Workspace } from './workspace.js';
+import { holdScratch, STRING_BYTES } from '../../base/scratch-memory.ts';
+import { COPIED_BYTES_PER_STEP, spend, spendOnScan } from '../../base/work-meter.ts';
+import { EntryRun } from '../../collections/bulk.ts';
+import { Collection } from '../../collections/collection.ts';
+import { integer, keyword, syntaxError } from './arguments.ts';
+import { membersOfSmallSet } from './integer-sets.ts';
+import type { Reply } from './reply.ts';
+import { score } from './scores.ts';
+import type { Workspace } from './workspace.ts';
 
 export interface SortOptions {
   /** A BY pattern without `*` keeps the collection's own order. */

@@ -1,7 +1,7 @@
 /** The arguments, errors and replies that the commands on streams share. */
-import type { KvError } from '../../base/errors.js';
-import { spend } from '../../base/work-meter.js';
-import type { GroupEditor } from '../../collections/stream/group-editor.js';
+import type { KvError } from '../../base/errors.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { GroupEditor } from '../../collections/stream/group-editor.ts';
 import {
   formatId,
   ID_MAX,
@@ -10,11 +10,11 @@ import {
   justAfter,
   parseId,
   type StreamId,
-} from '../../collections/stream/id.js';
-import type { StreamEntry } from '../../collections/stream/layout.js';
-import { badArgument } from './arguments.js';
-import type { Reply } from './reply.js';
-import type { Workspace } from './workspace.js';
+} from '../../collections/stream/id.ts';
+import type { StreamEntry } from '../../collections/stream/layout.ts';
+import { badArgument } from './arguments.ts';
+import type { Reply } from './reply.ts';
+import type { Workspace } from './workspace.ts';
 
 /** The defaults of their definitions. */
 export const STREAM_COMMAND = { since: '5.0.0' } as const;

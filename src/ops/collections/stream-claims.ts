@@ -1,11 +1,11 @@
 /** XCLAIM and XAUTOCLAIM, which give pending entries to another consumer. Both drop those that have left the stream. */
 
-import type { GroupEditor } from '../../collections/stream/group-editor.js';
-import { ID_MIN, type StreamId } from '../../collections/stream/id.js';
-import type { Pending } from '../../collections/stream/layout.js';
-import { atLeast, badArgument, integer, keyword, syntaxError } from './arguments.js';
-import { inGroup } from './command.js';
-import type { Reply } from './reply.js';
+import type { GroupEditor } from '../../collections/stream/group-editor.ts';
+import { ID_MIN, type StreamId } from '../../collections/stream/id.ts';
+import type { Pending } from '../../collections/stream/layout.ts';
+import { atLeast, badArgument, integer, keyword, syntaxError } from './arguments.ts';
+import { inGroup } from './command.ts';
+import type { Reply } from './reply.ts';
 import {
   entryReply,
   idArgument,
@@ -16,9 +16,9 @@ import {
   quoted,
   requireGroup,
   STREAM_COMMAND,
-} from './stream-arguments.js';
-import { recordPoll } from './stream-consumers.js';
-import type { Workspace } from './workspace.js';
+} from './stream-arguments.ts';
+import { recordPoll } from './stream-consumers.ts';
+import type { Workspace } from './workspace.ts';
 
 interface ClaimOptions {
   readonly consumer: string;

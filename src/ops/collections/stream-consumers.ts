@@ -1,7 +1,7 @@
 /** Records when a stream's consumers were last seen, and when they last got an entry. */
-import type { GroupEditor } from '../../collections/stream/group-editor.js';
-import type { Consumer } from '../../collections/stream/layout.js';
-import type { Workspace } from './workspace.js';
+import type { GroupEditor } from '../../collections/stream/group-editor.ts';
+import type { Consumer } from '../../collections/stream/layout.ts';
+import type { Workspace } from './workspace.ts';
 
 /** A consumer that finds nothing is recorded at most this often, because that takes a write. */
 const POLL_INTERVAL_MS = 5000;

@@ -1,20 +1,20 @@
 /** The subcommands of XGROUP. */
 
-import { errorFor } from '../../base/errors.js';
-import type { StreamEditor } from '../../collections/stream/editor.js';
-import type { GroupEditor } from '../../collections/stream/group-editor.js';
-import { badArgument, integer, keyword } from './arguments.js';
-import { inGroup } from './command.js';
-import { OK } from './reply.js';
+import { errorFor } from '../../base/errors.ts';
+import type { StreamEditor } from '../../collections/stream/editor.ts';
+import type { GroupEditor } from '../../collections/stream/group-editor.ts';
+import { badArgument, integer, keyword } from './arguments.ts';
+import { inGroup } from './command.ts';
+import { OK } from './reply.ts';
 import {
   idArgument,
   idOrExtreme,
   noSuchGroup,
   STREAM_COMMAND,
   subcommandSyntaxError,
-} from './stream-arguments.js';
-import { createConsumer } from './stream-consumers.js';
-import type { Workspace } from './workspace.js';
+} from './stream-arguments.ts';
+import { createConsumer } from './stream-consumers.ts';
+import type { Workspace } from './workspace.ts';
 
 const XGROUP = { ...STREAM_COMMAND, access: 'blind', quotesKey: true } as const;
 

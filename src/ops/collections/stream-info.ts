@@ -1,10 +1,10 @@
 /** The subcommands of XINFO. */
 
-import type { StreamEditor } from '../../collections/stream/editor.js';
-import type { GroupEditor } from '../../collections/stream/group-editor.js';
-import { badArgument, integer, keyword } from './arguments.js';
-import { inGroup } from './command.js';
-import { mapReply, type Reply } from './reply.js';
+import type { StreamEditor } from '../../collections/stream/editor.ts';
+import type { GroupEditor } from '../../collections/stream/group-editor.ts';
+import { badArgument, integer, keyword } from './arguments.ts';
+import { inGroup } from './command.ts';
+import { mapReply, type Reply } from './reply.ts';
 import {
   entryReply,
   idleMs,
@@ -12,10 +12,10 @@ import {
   noSuchGroup,
   STREAM_COMMAND,
   subcommandSyntaxError,
-} from './stream-arguments.js';
-import { activeMsOf } from './stream-consumers.js';
-import { Progress } from './stream-progress.js';
-import type { Workspace } from './workspace.js';
+} from './stream-arguments.ts';
+import { activeMsOf } from './stream-consumers.ts';
+import { Progress } from './stream-progress.ts';
+import type { Workspace } from './workspace.ts';
 
 type Fields = Readonly<Record<string, Reply>>;
 

@@ -1,10 +1,10 @@
 /** XACK and XPENDING. */
-import type { GroupEditor, PendingQuery } from '../../collections/stream/group-editor.js';
-import { justAfter } from '../../collections/stream/id.js';
-import { integer, keyword, syntaxError } from './arguments.js';
-import { inGroup } from './command.js';
-import { searchReply } from './long-replies.js';
-import { NIL_ARRAY, type Reply } from './reply.js';
+import type { GroupEditor, PendingQuery } from '../../collections/stream/group-editor.ts';
+import { justAfter } from '../../collections/stream/id.ts';
+import { integer, keyword, syntaxError } from './arguments.ts';
+import { inGroup } from './command.ts';
+import { searchReply } from './long-replies.ts';
+import { NIL_ARRAY, type Reply } from './reply.ts';
 import {
   idArgument,
   idleMs,
@@ -13,8 +13,8 @@ import {
   requireGroup,
   STREAM_COMMAND,
   upperBound,
-} from './stream-arguments.js';
-import type { Workspace } from './workspace.js';
+} from './stream-arguments.ts';
+import type { Workspace } from './workspace.ts';
 
 type Listing = Required<PendingQuery> & { readonly idleMsMin: number };
 

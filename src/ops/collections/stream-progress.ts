@@ -2,9 +2,9 @@
  * The `entries-read` and `lag` of consumer groups. Ranks would always give the lag, but these follow Redis, where a deletion
  * ahead of a group leaves both unknown.
  */
-import type { StreamEditor } from '../../collections/stream/editor.js';
-import { ID_MIN, type StreamId } from '../../collections/stream/id.js';
-import type { GroupPosition } from '../../collections/stream/layout.js';
+import type { StreamEditor } from '../../collections/stream/editor.ts';
+import { ID_MIN, type StreamId } from '../../collections/stream/id.ts';
+import type { GroupPosition } from '../../collections/stream/layout.ts';
 
 /** Valid while the stream's entries do not change. */
 export class Progress {

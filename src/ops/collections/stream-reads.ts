@@ -1,17 +1,17 @@
 /** XREAD and XREADGROUP. A read that finds nothing writes only its consumer's time, and that seldom (`stream-consumers.ts`). */
 
-import type { StreamEditor } from '../../collections/stream/editor.js';
-import type { GroupEditor } from '../../collections/stream/group-editor.js';
-import { formatId, ID_MIN, justAfter, type StreamId } from '../../collections/stream/id.js';
-import type { GroupPosition } from '../../collections/stream/layout.js';
-import { badArgument, integer, keyword, syntaxError } from './arguments.js';
-import { inGroup } from './command.js';
-import { keyedReply, NIL_ARRAY, type Pair, type Reply } from './reply.js';
-import { entryReply, idArgument, idReply, requireGroup, STREAM_COMMAND } from './stream-arguments.js';
-import { recordPoll } from './stream-consumers.js';
-import { Progress } from './stream-progress.js';
-import type { Source, Wait } from './wait.js';
-import type { Workspace } from './workspace.js';
+import type { StreamEditor } from '../../collections/stream/editor.ts';
+import type { GroupEditor } from '../../collections/stream/group-editor.ts';
+import { formatId, ID_MIN, justAfter, type StreamId } from '../../collections/stream/id.ts';
+import type { GroupPosition } from '../../collections/stream/layout.ts';
+import { badArgument, integer, keyword, syntaxError } from './arguments.ts';
+import { inGroup } from './command.ts';
+import { keyedReply, NIL_ARRAY, type Pair, type Reply } from './reply.ts';
+import { entryReply, idArgument, idReply, requireGroup, STREAM_COMMAND } from './stream-arguments.ts';
+import { recordPoll } from './stream-consumers.ts';
+import { Progress } from './stream-progress.ts';
+import type { Source, Wait } from './wait.ts';
+import type { Workspace } from './workspace.ts';
 
 interface StreamRead {
   readonly keys: readonly string[];

@@ -1,8 +1,8 @@
 /** The options of XADD and XTRIM, and the trimming that they ask for. */
-import type { StreamEditor } from '../../collections/stream/editor.js';
-import type { StreamId } from '../../collections/stream/id.js';
-import { badArgument, integer, keyword } from './arguments.js';
-import { idArgument } from './stream-arguments.js';
+import type { StreamEditor } from '../../collections/stream/editor.ts';
+import type { StreamId } from '../../collections/stream/id.ts';
+import { badArgument, integer, keyword } from './arguments.ts';
+import { idArgument } from './stream-arguments.ts';
 
 export const TRIM_SYNTAX = 'trim: <strategy: MAXLEN|MINID> [operator: =|~] threshold [LIMIT count]';
 

@@ -9,11 +9,11 @@ import {
   nextId,
   partsOfId,
   type StreamId,
-} from '../../collections/stream/id.js';
-import { badArgument, integer, keyword, type Ranks, syntaxError, wrongArity } from './arguments.js';
-import { inGroup } from './command.js';
-import { type RankedRows, rangeReply } from './long-replies.js';
-import { NIL_ARRAY, OK, type Reply } from './reply.js';
+} from '../../collections/stream/id.ts';
+import { badArgument, integer, keyword, type Ranks, syntaxError, wrongArity } from './arguments.ts';
+import { inGroup } from './command.ts';
+import { type RankedRows, rangeReply } from './long-replies.ts';
+import { NIL_ARRAY, OK, type Reply } from './reply.ts';
 import {
   entryReply,
   idArgument,
@@ -21,9 +21,9 @@ import {
   lowerBound,
   STREAM_COMMAND,
   upperBound,
-} from './stream-arguments.js';
-import { TRIM_SYNTAX, Trimming } from './stream-trimming.js';
-import type { Workspace } from './workspace.js';
+} from './stream-arguments.ts';
+import { TRIM_SYNTAX, Trimming } from './stream-trimming.ts';
+import type { Workspace } from './workspace.ts';
 
 /** The lowest and the highest id that XADD may choose. */
 type IdChoice = readonly [lowest: StreamId, highest: StreamId];

@@ -1,6 +1,6 @@
 /** What a blocking command waits for. The command itself never waits; `service/blocking/` runs it when it may succeed. */
-import type { CollectionType } from '../../collections/collection.js';
-import type { Workspace } from './workspace.js';
+import type { CollectionType } from '../../collections/collection.ts';
+import type { Workspace } from './workspace.ts';
 
 /** Keys are in Latin-1. */
 export interface Wait {

@@ -1,20 +1,20 @@
 /** The keys of one run of a command. The command edits their collections, and the caller stores the changes if it succeeds. */
 
-import { definite, errorFor, wrongType } from '../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { SeededRandom } from '../../base/seeded-random.js';
+import { definite, errorFor, wrongType } from '../../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { SeededRandom } from '../../base/seeded-random.ts';
 import {
   type Collection,
   type CollectionType,
   isTypedCollection,
   typeOf,
   type ValueType,
-} from '../../collections/collection.js';
-import type { Editor } from '../../collections/editor.js';
-import { EDITORS, type EditorOf, HashEditor } from '../../collections/editors.js';
-import { type EventOnKey, isKeyEvent, type KeyEvent } from '../key-events.js';
-import { ABSENT, type KeyState } from '../key-view.js';
-import { NOTHING, type Reply } from './reply.js';
+} from '../../collections/collection.ts';
+import type { Editor } from '../../collections/editor.ts';
+import { EDITORS, type EditorOf, HashEditor } from '../../collections/editors.ts';
+import { type EventOnKey, isKeyEvent, type KeyEvent } from '../key-events.ts';
+import { ABSENT, type KeyState } from '../key-view.ts';
+import { NOTHING, type Reply } from './reply.ts';
 
 /** What a run takes from the node that received the command, so that it gives the same result anywhere. */
 export type RunSettings = {

@@ -1,6 +1,6 @@
 /** The cardinality that a HyperLogLog's registers imply, by Otmar Ertl's estimator, which Redis uses too. */
-import { spendOnScan } from '../../base/work-meter.js';
-import { RANK_MAX, REGISTERS } from './hash.js';
+import { spendOnScan } from '../../base/work-meter.ts';
+import { RANK_MAX, REGISTERS } from './hash.ts';
 
 const ALPHA = 0.5 / Math.LN2;
 const INT64_MAX = 2n ** 63n - 1n;

@@ -1,5 +1,5 @@
 /** Maps an element to its register and rank. The hash is Redis's: MurmurHash64A, here on 32-bit halves, because BigInt is slow. */
-import { spend } from '../../base/work-meter.js';
+import { spend } from '../../base/work-meter.ts';
 
 const INDEX_BITS = 14;
 export const REGISTERS = 2 ** INDEX_BITS;

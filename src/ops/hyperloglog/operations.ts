@@ -1,10 +1,10 @@
 /** The entries of the operation table for one HyperLogLog. */
 
-import { definite } from '../../base/errors.js';
-import { arrayField } from '../../wire/body.js';
-import type { Done, Exists, NoArgs, StringOperation } from '../operation-type.js';
-import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.js';
-import { Sketch } from './sketch.js';
+import { definite } from '../../base/errors.ts';
+import { arrayField } from '../../wire/body.ts';
+import type { Done, Exists, NoArgs, StringOperation } from '../operation-type.ts';
+import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.ts';
+import { Sketch } from './sketch.ts';
 
 /** `done` if it has created the key or raised a register. Otherwise it writes nothing. */
 export const ADD_DISTINCT: StringOperation<

@@ -4,10 +4,10 @@
  * - Dense: six bits for each register, from the low bits of each byte up.
  * - Sparse: runs of equal registers. `00llllll` and `01llllll llllllll` are l + 1 zeros, and `1rrrrrll` is l + 1 times the rank r + 1.
  */
-import { viewOf } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import { spend, spendOnCopy, spendOnScan } from '../../base/work-meter.js';
-import { REGISTERS } from './hash.js';
+import { viewOf } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import { spend, spendOnCopy, spendOnScan } from '../../base/work-meter.ts';
+import { REGISTERS } from './hash.ts';
 
 const RANK_BITS = 6;
 const RANK_MASK = 2 ** RANK_BITS - 1;

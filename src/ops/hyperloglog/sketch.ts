@@ -2,12 +2,12 @@
  * A HyperLogLog in Redis's string format: `HYLL`, the encoding (0 is dense, 1 is sparse), three unused bytes, a cached count as a
  * little-endian `u64` whose top bit marks it as stale, and then the registers.
  */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { spend, spendOnCopy } from '../../base/work-meter.js';
-import { estimate } from './estimate.js';
-import { REGISTERS, registerOf } from './hash.js';
-import { DENSE_BYTES, DenseRegisters, SparseRegisters } from './registers.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { spend, spendOnCopy } from '../../base/work-meter.ts';
+import { estimate } from './estimate.ts';
+import { REGISTERS, registerOf } from './hash.ts';
+import { DENSE_BYTES, DenseRegisters, SparseRegisters } from './registers.ts';
 
 const MAGIC = 'HYLL';
 const ENCODING_AT = 4;

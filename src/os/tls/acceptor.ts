@@ -5,13 +5,13 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
-import { errorFor } from '../../base/errors.js';
-import type { Log } from '../../ports/log.js';
-import type { Refusals } from '../../ports/network.js';
-import { certificateProblem, reasonOf } from './failures.js';
-import { nodeTls, TLS_VERSION_MIN } from './node-tls.js';
-import type { NodePem } from './settings.js';
-import { allowsUsage } from './usage.js';
+import { errorFor } from '../../base/errors.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Refusals } from '../../ports/network.ts';
+import { certificateProblem, reasonOf } from './failures.ts';
+import { nodeTls, TLS_VERSION_MIN } from './node-tls.ts';
+import type { NodePem } from './settings.ts';
+import { allowsUsage } from './usage.ts';
 
 /** The content type of a TLS handshake record. */
 const HANDSHAKE_BYTE = 22;

@@ -1,12 +1,12 @@
 /** Parses a node's certificate, private key and authorities, tries them in a handshake, and explains what fails. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { definite, type KvError } from '../../base/errors.js';
-import { byExpiry, isSignedBy, pathOf } from './certificate-path.js';
-import { reasonOf, UNTRUSTED } from './failures.js';
-import { nodeTls } from './node-tls.js';
-import type { NodePem } from './settings.js';
-import { type TrialResult, trialHandshake } from './trial-handshake.js';
-import { allowsUsage } from './usage.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import { byExpiry, isSignedBy, pathOf } from './certificate-path.ts';
+import { reasonOf, UNTRUSTED } from './failures.ts';
+import { nodeTls } from './node-tls.ts';
+import type { NodePem } from './settings.ts';
+import { type TrialResult, trialHandshake } from './trial-handshake.ts';
+import { allowsUsage } from './usage.ts';
 
 const PEM_CERTIFICATE =
   /-----BEGIN (?:TRUSTED )?CERTIFICATE-----[^-]*(?:-----END (?:TRUSTED )?CERTIFICATE-----)?/g;

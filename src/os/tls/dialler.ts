@@ -1,11 +1,11 @@
 /** The client side of a TLS handshake: verifies the node's chain and host name, and explains failures. */
 import { isIP, type Socket } from 'node:net';
 import type { SecureContext, TLSSocket } from 'node:tls';
-import { normalizePem } from '../../base/pem.js';
-import type { Address } from '../../ports/network.js';
-import { handshakeError } from './failures.js';
-import { nodeTls, TLS_VERSION_MIN } from './node-tls.js';
-import type { ClientTls } from './settings.js';
+import { normalizePem } from '../../base/pem.ts';
+import type { Address } from '../../ports/network.ts';
+import { handshakeError } from './failures.ts';
+import { nodeTls, TLS_VERSION_MIN } from './node-tls.ts';
+import type { ClientTls } from './settings.ts';
 
 export interface HandshakeEvents {
   onSecure(socket: TLSSocket): void;

@@ -1,5 +1,5 @@
 /** Turns the errors of OpenSSL and Node into messages that name the cause and the next step. */
-import { type Address, TlsMismatchError } from '../../ports/network.js';
+import { type Address, TlsMismatchError } from '../../ports/network.ts';
 
 /** The remote side answered the handshake with something other than TLS. */
 export class NotTlsError extends TlsMismatchError {}

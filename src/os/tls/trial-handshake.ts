@@ -1,10 +1,10 @@
 /** A handshake in memory between two nodes with the same files, so that OpenSSL decides whether the files work. */
 import { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { createTlsServer } from './acceptor.js';
-import { reasonOf } from './failures.js';
-import { nodeTls } from './node-tls.js';
-import type { NodePem } from './settings.js';
+import { createTlsServer } from './acceptor.ts';
+import { reasonOf } from './failures.ts';
+import { nodeTls } from './node-tls.ts';
+import type { NodePem } from './settings.ts';
 
 /** Every field is undefined if the files work. The host name is not checked. */
 export interface TrialResult {

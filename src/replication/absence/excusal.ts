@@ -1,18 +1,18 @@
 /** Excuses a member that has held up tombstone GC for long, once waiting is expensive (`src/docs/outages.md`). */
-import type { Agreement } from '../../membership/agreement.js';
-import { isUnfinished } from '../../membership/changes/rebalancing.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { isExcused, isExcusedIn } from '../../membership/config/absence.js';
-import { excuse } from '../../membership/config/absence-changes.js';
-import { holdersOf, type Member, majority, memberNamed } from '../../membership/config/cluster-config.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import { ALL_SLOTS } from '../../ring/slot.js';
-import { COUNTER_LIMIT } from '../../version/version.js';
-import type { Coordinator } from '../coordinator.js';
-import type { Hints } from '../hints/hints.js';
-import { isMoving, type ReplicaPeer } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import { type Backlog, type Capacity, isExpensive } from './waiting-cost.js';
+import type { Agreement } from '../../membership/agreement.ts';
+import { isUnfinished } from '../../membership/changes/rebalancing.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import { isExcused, isExcusedIn } from '../../membership/config/absence.ts';
+import { excuse } from '../../membership/config/absence-changes.ts';
+import { holdersOf, type Member, majority, memberNamed } from '../../membership/config/cluster-config.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import { ALL_SLOTS } from '../../ring/slot.ts';
+import { COUNTER_LIMIT } from '../../version/version.ts';
+import type { Coordinator } from '../coordinator.ts';
+import type { Hints } from '../hints/hints.ts';
+import { isMoving, type ReplicaPeer } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { type Backlog, type Capacity, isExpensive } from './waiting-cost.ts';
 
 export interface ExcusalOptions extends Parts<'clock' | 'log' | 'hasher' | 'trees' | 'gcWatermarks'> {
   readonly state: ClusterState;

@@ -2,18 +2,18 @@
  * Takes this member from its absence mark back to voting (`src/docs/outages.md`). It resyncs a few parts at a time, so that the
  * others keep collecting in the rest. The mark holds all progress.
  */
-import type { NodeStatus } from '../../base/node-status.js';
-import type { Agreement } from '../../membership/agreement.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { type Absence, isBehindIn, partsBehind, SLOTS_LEFT_MAX } from '../../membership/config/absence.js';
-import { advanceReturn, clearAbsence, slotsLeftAfter } from '../../membership/config/absence-changes.js';
-import { hasPart, maskOf, partOf, partsOf } from '../../membership/config/move.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
-import { StopSignal } from '../../scheduling/stop-signal.js';
-import { isReplicaOf, keepsSlot, type Placement } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import { Resync, type ResyncOptions } from './resync.js';
+import type { NodeStatus } from '../../base/node-status.ts';
+import type { Agreement } from '../../membership/agreement.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import { type Absence, isBehindIn, partsBehind, SLOTS_LEFT_MAX } from '../../membership/config/absence.ts';
+import { advanceReturn, clearAbsence, slotsLeftAfter } from '../../membership/config/absence-changes.ts';
+import { hasPart, maskOf, partOf, partsOf } from '../../membership/config/move.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import { ALL_SLOTS, type Slot } from '../../ring/slot.ts';
+import { StopSignal } from '../../scheduling/stop-signal.ts';
+import { isReplicaOf, keepsSlot, type Placement } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { Resync, type ResyncOptions } from './resync.ts';
 
 export interface MemberReturnOptions extends ResyncOptions, Parts<'committer' | 'trees' | 'space'> {
   readonly state: ClusterState;

@@ -2,15 +2,15 @@
  * Saves the writes that only a minority may have acknowledged, before a resync drops them (`src/docs/outages.md`). The file has the
  * format of `kvcli export`.
  */
-import { databaseField, userKey } from '../../base/databases.js';
-import { definite, messageOf } from '../../base/errors.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { showJson } from '../../base/terminal-text.js';
-import { jsonBytes } from '../../base/text-bytes.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import type { LineFile } from '../../ports/line-file.js';
-import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
+import { databaseField, userKey } from '../../base/databases.ts';
+import { definite, messageOf } from '../../base/errors.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { showJson } from '../../base/terminal-text.ts';
+import { jsonBytes } from '../../base/text-bytes.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import type { LineFile } from '../../ports/line-file.ts';
+import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
 import {
   hasExpiry,
   isExpired,
@@ -19,11 +19,11 @@ import {
   recordExpiryMs,
   recordValue,
   recordVersion,
-} from '../../version/record.js';
-import { isSameVersion, mayBeMinority, versionNode } from '../../version/version.js';
-import { readWork } from '../anti-entropy/exchange-task.js';
-import type { KeyVersion } from '../anti-entropy/packed.js';
-import type { Parts } from '../replica/local-parts.js';
+} from '../../version/record.ts';
+import { isSameVersion, mayBeMinority, versionNode } from '../../version/version.ts';
+import { readWork } from '../anti-entropy/exchange-task.ts';
+import type { KeyVersion } from '../anti-entropy/packed.ts';
+import type { Parts } from '../replica/local-parts.ts';
 
 export const MINORITY_WRITES_FILE = 'minority-writes.jsonl';
 

@@ -2,20 +2,20 @@
  * Makes slots in which this member is behind fit to vote: copies each from one other owner, and drops the records whose tombstones
  * were collected meanwhile (`src/docs/outages.md`). `member-return.ts` chooses the slots.
  */
-import { nearestFirst } from '../../base/distance.js';
-import { assert } from '../../base/errors.js';
-import { type Absence, behindSinceOf, isBehindIn } from '../../membership/config/absence.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Slot } from '../../ring/slot.js';
-import type { Exclusion } from '../../storage/due/slot-watermarks.js';
-import type { Generation } from '../../storage/generation.js';
-import { COPY, causeOfFailure } from '../anti-entropy/exchange.js';
-import type { ResyncOptions as ExchangeRules } from '../anti-entropy/key-comparison.js';
-import type { AntiEntropy } from '../anti-entropy/schedule.js';
-import type { Coordinator } from '../coordinator.js';
-import { holders, isBehind, type RemotePeer, type ReplicaPeer } from '../peer.js';
-import { type RecoveryReports, requestReports } from '../recovery/recovery-reports.js';
-import type { Parts } from '../replica/local-parts.js';
+import { nearestFirst } from '../../base/distance.ts';
+import { assert } from '../../base/errors.ts';
+import { type Absence, behindSinceOf, isBehindIn } from '../../membership/config/absence.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Slot } from '../../ring/slot.ts';
+import type { Exclusion } from '../../storage/due/slot-watermarks.ts';
+import type { Generation } from '../../storage/generation.ts';
+import { COPY, causeOfFailure } from '../anti-entropy/exchange.ts';
+import type { ResyncOptions as ExchangeRules } from '../anti-entropy/key-comparison.ts';
+import type { AntiEntropy } from '../anti-entropy/schedule.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { holders, isBehind, type RemotePeer, type ReplicaPeer } from '../peer.ts';
+import { type RecoveryReports, requestReports } from '../recovery/recovery-reports.ts';
+import type { Parts } from '../replica/local-parts.ts';
 
 export interface ResyncOptions
   extends Parts<'clock' | 'log' | 'storage' | 'gcWatermarks' | 'unsynced' | 'votes'> {

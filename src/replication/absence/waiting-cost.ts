@@ -1,6 +1,6 @@
 /** What it costs a node to wait for an absent member, and whether that is too much. */
-import { KEY_BYTES } from '../../base/memory-plan.js';
-import { HINT_MEMORY_BYTES } from '../../storage/hints/hint-store.js';
+import { KEY_BYTES } from '../../base/memory-plan.ts';
+import { HINT_MEMORY_BYTES } from '../../storage/hints/hint-store.ts';
 
 /** What the node keeps only for the member. */
 export interface Backlog {

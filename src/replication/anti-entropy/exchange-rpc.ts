@@ -2,20 +2,20 @@
  * Sends the peer RPCs of one anti-entropy exchange. Adds the epoch, the task and the peer's report to each request, and
  * counts the bytes transferred.
  */
-import type { KvError } from '../../base/errors.js';
-import type { Slot } from '../../ring/slot.js';
-import type { StopSignal } from '../../scheduling/stop-signal.js';
-import type { Generation } from '../../storage/generation.js';
-import type { Resource } from '../../storage/space/space.js';
-import type { Storage } from '../../storage/storage.js';
-import type { Body } from '../../wire/body.js';
-import { malformedResult, type PeerRpc, type ReplyOf, type RpcPeer } from '../../wire/peer-rpc.js';
-import type { Schema } from '../../wire/schema.js';
-import type { ExchangeTask } from './exchange-task.js';
-import { RPC_TIMEOUT_MS } from './limits.js';
-import type { KeyedRecord } from './packed.js';
-import { RECORDS_PUSH } from './rpcs.js';
-import type { SourceReports } from './vouching.js';
+import type { KvError } from '../../base/errors.ts';
+import type { Slot } from '../../ring/slot.ts';
+import type { StopSignal } from '../../scheduling/stop-signal.ts';
+import type { Generation } from '../../storage/generation.ts';
+import type { Resource } from '../../storage/space/space.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { Body } from '../../wire/body.ts';
+import { malformedResult, type PeerRpc, type ReplyOf, type RpcPeer } from '../../wire/peer-rpc.ts';
+import type { Schema } from '../../wire/schema.ts';
+import type { ExchangeTask } from './exchange-task.ts';
+import { RPC_TIMEOUT_MS } from './limits.ts';
+import type { KeyedRecord } from './packed.ts';
+import { RECORDS_PUSH } from './rpcs.ts';
+import type { SourceReports } from './vouching.ts';
 
 /** The link to the other replica. */
 export interface ExchangePeer extends RpcPeer {

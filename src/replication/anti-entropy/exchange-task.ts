@@ -1,5 +1,5 @@
 /** The background task that an exchange serves. Both sides schedule their share of the work under its name. */
-import type { TaskName, Work } from '../../scheduling/scheduler.js';
+import type { TaskName, Work } from '../../scheduling/scheduler.ts';
 
 export const EXCHANGE_TASKS = ['antiEntropy', 'rebuild', 'move'] as const satisfies readonly TaskName[];
 

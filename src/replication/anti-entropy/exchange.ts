@@ -12,25 +12,25 @@
  * The peer's lack of a key means nothing unless the caller passes `vouched`. Only then can an exchange remove records, or return a report
  * other than `lost`.
  */
-import { assert, definite } from '../../base/errors.js';
-import { BLOCKED_BY_CORRUPTION } from '../../base/node-status.js';
-import type { Clock } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Slot } from '../../ring/slot.js';
-import type { Commits } from '../../storage/commit/group-committer.js';
-import { noSpaceMessage, type Space } from '../../storage/space/space.js';
-import { GROUP_COUNT, type SlotTrees } from '../../storage/trees/slot-trees.js';
-import { type ExchangePeer, ExchangeRpc, type ExchangeRpcPorts } from './exchange-rpc.js';
-import type { ExchangeTask } from './exchange-task.js';
-import { type ExchangeDirection, KeyComparison, type ResyncOptions } from './key-comparison.js';
-import type { LeafKeysPorts } from './leaf-keys.js';
-import type { SlotLeaves } from './packed.js';
-import { RecordMover, type RecordMoverPorts } from './record-mover.js';
-import { type Comparison, type LeafDifference, TreeComparison } from './tree-comparison.js';
-import { LOST_SLOT, type SlotReport, SourceReports } from './vouching.js';
+import { assert, definite } from '../../base/errors.ts';
+import { BLOCKED_BY_CORRUPTION } from '../../base/node-status.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Slot } from '../../ring/slot.ts';
+import type { Commits } from '../../storage/commit/group-committer.ts';
+import { noSpaceMessage, type Space } from '../../storage/space/space.ts';
+import { GROUP_COUNT, type SlotTrees } from '../../storage/trees/slot-trees.ts';
+import { type ExchangePeer, ExchangeRpc, type ExchangeRpcPorts } from './exchange-rpc.ts';
+import type { ExchangeTask } from './exchange-task.ts';
+import { type ExchangeDirection, KeyComparison, type ResyncOptions } from './key-comparison.ts';
+import type { LeafKeysPorts } from './leaf-keys.ts';
+import type { SlotLeaves } from './packed.ts';
+import { RecordMover, type RecordMoverPorts } from './record-mover.ts';
+import { type Comparison, type LeafDifference, TreeComparison } from './tree-comparison.ts';
+import { LOST_SLOT, type SlotReport, SourceReports } from './vouching.ts';
 
-export type { ExchangePeer } from './exchange-rpc.js';
-export type { ExchangeDirection } from './key-comparison.js';
+export type { ExchangePeer } from './exchange-rpc.ts';
+export type { ExchangeDirection } from './key-comparison.ts';
 
 export interface ExchangePorts extends LeafKeysPorts, RecordMoverPorts, ExchangeRpcPorts {
   readonly trees: SlotTrees;

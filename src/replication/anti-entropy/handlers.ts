@@ -7,26 +7,26 @@
  * string from the peer is validated, and every record is checked against its checksum.
  */
 
-import { equalBytes } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import type { Random } from '../../ports/random.js';
-import type { Slot } from '../../ring/slot.js';
-import { withDeadline } from '../../scheduling/deadline.js';
-import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import { type SlotTrees, TREE_HASH_BYTES } from '../../storage/trees/slot-trees.js';
-import { checkRecord } from '../../version/record.js';
-import { requireEpochReached } from '../../wire/epoch.js';
-import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import { type Placement, requireUnmarked } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import { type ExchangeTask, readWork } from './exchange-task.js';
-import { type LeafKeys, type LeafKeysPorts, LeafListing } from './leaf-keys.js';
-import { PAGE_MS, RECORDS_BYTES_MAX } from './limits.js';
-import { OpenListings } from './open-listings.js';
-import { bitsOf, type KeyedRecord, packLeaves } from './packed.js';
-import type { RecordApplier } from './record-applier.js';
-import { RECORDS, RECORDS_PUSH, TREE_DIGEST, TREE_KEYS, TREE_LEAVES } from './rpcs.js';
-import { type SlotReport, type VouchRequest, vouchFor } from './vouching.js';
+import { equalBytes } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { Random } from '../../ports/random.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { withDeadline } from '../../scheduling/deadline.ts';
+import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { type SlotTrees, TREE_HASH_BYTES } from '../../storage/trees/slot-trees.ts';
+import { checkRecord } from '../../version/record.ts';
+import { requireEpochReached } from '../../wire/epoch.ts';
+import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import { type Placement, requireUnmarked } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { type ExchangeTask, readWork } from './exchange-task.ts';
+import { type LeafKeys, type LeafKeysPorts, LeafListing } from './leaf-keys.ts';
+import { PAGE_MS, RECORDS_BYTES_MAX } from './limits.ts';
+import { OpenListings } from './open-listings.ts';
+import { bitsOf, type KeyedRecord, packLeaves } from './packed.ts';
+import type { RecordApplier } from './record-applier.ts';
+import { RECORDS, RECORDS_PUSH, TREE_DIGEST, TREE_KEYS, TREE_LEAVES } from './rpcs.ts';
+import { type SlotReport, type VouchRequest, vouchFor } from './vouching.ts';
 
 export interface AntiEntropyHandlersOptions
   extends LeafKeysPorts,

@@ -9,17 +9,17 @@
  * A listing omits the entries that its replica cannot read. In a slot with such an entry, all other records are still
  * transferred, but the lack of a key proves nothing.
  */
-import { compareBytes } from '../../base/bytes.js';
-import type { Slot } from '../../ring/slot.js';
-import { idOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import { compareVersions } from '../../version/version.js';
-import type { ReplyOf } from '../../wire/peer-rpc.js';
-import type { ExchangeRpc } from './exchange-rpc.js';
-import { type LeafKeysPorts, LeafListing } from './leaf-keys.js';
-import type { KeyVersion, SlotLeaves } from './packed.js';
-import type { RecordApplier } from './record-applier.js';
-import type { RecordMover } from './record-mover.js';
-import { TREE_KEYS } from './rpcs.js';
+import { compareBytes } from '../../base/bytes.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { idOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { compareVersions } from '../../version/version.ts';
+import type { ReplyOf } from '../../wire/peer-rpc.ts';
+import type { ExchangeRpc } from './exchange-rpc.ts';
+import { type LeafKeysPorts, LeafListing } from './leaf-keys.ts';
+import type { KeyVersion, SlotLeaves } from './packed.ts';
+import type { RecordApplier } from './record-applier.ts';
+import type { RecordMover } from './record-mover.ts';
+import { TREE_KEYS } from './rpcs.ts';
 
 /** The direction of record transfers: from the peer, to the peer, or both. */
 export type ExchangeDirection = 'pull' | 'push' | 'both';

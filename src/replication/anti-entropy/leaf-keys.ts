@@ -3,17 +3,17 @@
  * open between pages, so it reads one snapshot.
  */
 
-import { compareBytes, copyBytes } from '../../base/bytes.js';
-import type { EngineEntry, EngineIterator, EngineRange } from '../../ports/storage-engine.js';
-import type { Slot } from '../../ring/slot.js';
-import { type Deadline, LATE, NO_DEADLINE } from '../../scheduling/deadline.js';
-import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import { leafOf, leafOfTag } from '../../storage/trees/slot-trees.js';
-import { checkRecord, recordNode, recordTime } from '../../version/record.js';
-import type { Parts } from '../replica/local-parts.js';
-import type { ExchangeTask } from './exchange-task.js';
-import { KEYS_BYTES_MAX, KEYS_MAX, RECORDS_BYTES_MAX, STEP_BYTES } from './limits.js';
-import type { KeyedRecord, KeyVersion, SlotLeaves } from './packed.js';
+import { compareBytes, copyBytes } from '../../base/bytes.ts';
+import type { EngineEntry, EngineIterator, EngineRange } from '../../ports/storage-engine.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { type Deadline, LATE, NO_DEADLINE } from '../../scheduling/deadline.ts';
+import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.ts';
+import { leafOf, leafOfTag } from '../../storage/trees/slot-trees.ts';
+import { checkRecord, recordNode, recordTime } from '../../version/record.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import type { ExchangeTask } from './exchange-task.ts';
+import { KEYS_BYTES_MAX, KEYS_MAX, RECORDS_BYTES_MAX, STEP_BYTES } from './limits.ts';
+import type { KeyedRecord, KeyVersion, SlotLeaves } from './packed.ts';
 
 export interface LeafKeysPorts extends Parts<'store' | 'hasher' | 'scheduler' | 'isSound'> {
   /** Default: {@link KEYS_MAX}. */

@@ -2,11 +2,11 @@
  * Keeps a responder's key listings open between two pages, each under a cursor number. A listing reads a snapshot, so
  * only the exchange that began it may continue it. Losing one costs only time: the next page starts a new listing.
  */
-import { equalBytes } from '../../base/bytes.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import type { LeafListing } from './leaf-keys.js';
-import { RPC_TIMEOUT_MS } from './limits.js';
+import { equalBytes } from '../../base/bytes.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import type { LeafListing } from './leaf-keys.ts';
+import { RPC_TIMEOUT_MS } from './limits.ts';
 
 /** The request for a listing's next page. */
 export interface NextPage {

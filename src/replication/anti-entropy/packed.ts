@@ -3,11 +3,11 @@
  * content, so the fields are byte strings. Decoders never throw: they return `undefined` for malformed input. The
  * layouts are in `wire/PEERS.md`.
  */
-import { compareBytes, readU64, viewOf, writeU64 } from '../../base/bytes.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { SLOT_BYTES } from '../../storage/keyspace.js';
-import { GROUP_COUNT } from '../../storage/trees/slot-trees.js';
+import { compareBytes, readU64, viewOf, writeU64 } from '../../base/bytes.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { SLOT_BYTES } from '../../storage/keyspace.ts';
+import { GROUP_COUNT } from '../../storage/trees/slot-trees.ts';
 
 /** A slot and a bit mask of its 8 leaf groups. Bit 0 is the first group. */
 export interface SlotGroups {

@@ -3,18 +3,18 @@
  * turn of the scheduler, so that client requests are not delayed.
  */
 
-import { KeyRef } from '../../ring/key-ref.js';
-import type { Slot } from '../../ring/slot.js';
-import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import { holdsRoot, isRecordShape, recordTime } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import type { Delivery, PagedRecord, PagedRecords } from '../pages/paged-records.js';
-import type { Parts } from '../replica/local-parts.js';
-import { Outcomes } from '../replica/outcomes.js';
-import { hasArrivedIntact } from '../replica/record-check.js';
-import type { ExchangeTask } from './exchange-task.js';
-import { STEP_BYTES } from './limits.js';
-import type { KeyedRecord, KeyVersion } from './packed.js';
+import { KeyRef } from '../../ring/key-ref.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { holdsRoot, isRecordShape, recordTime } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import type { Delivery, PagedRecord, PagedRecords } from '../pages/paged-records.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { Outcomes } from '../replica/outcomes.ts';
+import { hasArrivedIntact } from '../replica/record-check.ts';
+import type { ExchangeTask } from './exchange-task.ts';
+import { STEP_BYTES } from './limits.ts';
+import type { KeyedRecord, KeyVersion } from './packed.ts';
 
 export interface RecordApplierOptions
   extends Parts<'committer' | 'scheduler' | 'hasher' | 'hybridClock' | 'replica' | 'trees'> {

@@ -1,16 +1,16 @@
 /** Transfers the records that an exchange found to differ: fetches some from the peer and pushes others to it. */
 
-import { KvError } from '../../base/errors.js';
-import type { Slot } from '../../ring/slot.js';
-import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import { checkRecord, isTombstone } from '../../version/record.js';
-import type { Parts } from '../replica/local-parts.js';
-import type { ExchangeRpc } from './exchange-rpc.js';
-import { readWork } from './exchange-task.js';
-import { RECORDS_BYTES_MAX } from './limits.js';
-import { type KeyedRecord, type KeyVersion, keyedRecordBytes } from './packed.js';
-import type { RecordApplier } from './record-applier.js';
-import { RECORDS, RECORDS_PUSH } from './rpcs.js';
+import { KvError } from '../../base/errors.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { checkRecord, isTombstone } from '../../version/record.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import type { ExchangeRpc } from './exchange-rpc.ts';
+import { readWork } from './exchange-task.ts';
+import { RECORDS_BYTES_MAX } from './limits.ts';
+import { type KeyedRecord, type KeyVersion, keyedRecordBytes } from './packed.ts';
+import type { RecordApplier } from './record-applier.ts';
+import { RECORDS, RECORDS_PUSH } from './rpcs.ts';
 
 export interface RecordMoverPorts extends Parts<'store' | 'hasher' | 'isSound' | 'scheduler'> {
   readonly applier: RecordApplier;

@@ -1,12 +1,12 @@
 /** The peer RPCs of an anti-entropy exchange. Lists travel as the byte strings of `packed.ts`. */
 
-import { TREE_HASH_BYTES } from '../../storage/trees/slot-trees.js';
-import { senderEpoch } from '../../wire/epoch.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { positionSchema } from '../slot-schemas.js';
-import { EXCHANGE_TASKS } from './exchange-task.js';
-import { KEYS_MAX, SLOTS_MAX } from './limits.js';
+import { TREE_HASH_BYTES } from '../../storage/trees/slot-trees.ts';
+import { senderEpoch } from '../../wire/epoch.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { positionSchema } from '../slot-schemas.ts';
+import { EXCHANGE_TASKS } from './exchange-task.ts';
+import { KEYS_MAX, SLOTS_MAX } from './limits.ts';
 import {
   packCounts,
   packGroups,
@@ -24,8 +24,8 @@ import {
   unpackRecords,
   unpackSlots,
   unpackVersions,
-} from './packed.js';
-import { vouchFields } from './vouching.js';
+} from './packed.ts';
+import { vouchFields } from './vouching.ts';
 
 function packed<T>(
   unpack: (bytes: Uint8Array) => readonly T[] | undefined,

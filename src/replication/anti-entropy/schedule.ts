@@ -10,23 +10,23 @@
  * round starts during another exchange, while storage has failed or while the event loop is lagging.
  */
 
-import { ANTI_ENTROPY_COUNTERS, newCounters } from '../../base/counters.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import type { Random } from '../../ports/random.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { StopSignal } from '../../scheduling/stop-signal.js';
-import type { TreeBuilder } from '../../storage/trees/tree-builder.js';
-import type { Coordinator } from '../coordinator.js';
-import { hasSelf, type Placement } from '../peer.js';
+import { ANTI_ENTROPY_COUNTERS, newCounters } from '../../base/counters.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Random } from '../../ports/random.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { StopSignal } from '../../scheduling/stop-signal.ts';
+import type { TreeBuilder } from '../../storage/trees/tree-builder.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { hasSelf, type Placement } from '../peer.ts';
 import {
   type ExchangeOptions,
   type ExchangePeer,
   type ExchangePorts,
   type ExchangeResult,
   exchange,
-} from './exchange.js';
+} from './exchange.ts';
 
 /** The time between rounds, with ±25 % jitter. */
 export const INTERVAL_MS = 5000;

@@ -5,22 +5,22 @@
  * writes. The two sides are sampled at different moments, so a concurrent write can appear as a difference, which the
  * key comparison then dismisses.
  */
-import { viewOf } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import type { Slot } from '../../ring/slot.js';
-import type { Commits } from '../../storage/commit/group-committer.js';
+import { viewOf } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { Slot } from '../../ring/slot.ts';
+import type { Commits } from '../../storage/commit/group-committer.ts';
 import {
   GROUP_COUNT,
   LEAF_COUNT,
   LEAVES_PER_GROUP,
   type SlotTrees,
   TREE_HASH_BYTES,
-} from '../../storage/trees/slot-trees.js';
-import type { PeerRpc } from '../../wire/peer-rpc.js';
-import type { ExchangeRpc } from './exchange-rpc.js';
-import { SLOTS_MAX } from './limits.js';
-import { bitsOf, type SlotGroups, type SlotLeaves } from './packed.js';
-import { TREE_DIGEST, TREE_LEAVES } from './rpcs.js';
+} from '../../storage/trees/slot-trees.ts';
+import type { PeerRpc } from '../../wire/peer-rpc.ts';
+import type { ExchangeRpc } from './exchange-rpc.ts';
+import { SLOTS_MAX } from './limits.ts';
+import { bitsOf, type SlotGroups, type SlotLeaves } from './packed.ts';
+import { TREE_DIGEST, TREE_LEAVES } from './rpcs.ts';
 
 export interface Comparison<Difference> {
   readonly equal: readonly Slot[];

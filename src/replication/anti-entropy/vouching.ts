@@ -5,11 +5,11 @@
  * operator's release, and would then list fewer keys. So each request repeats the report, and the source refuses it unless the report
  * still holds.
  */
-import { assert, definite } from '../../base/errors.js';
-import type { Slot } from '../../ring/slot.js';
-import { VOUCHED } from '../../wire/previous-release.js';
-import * as s from '../../wire/schema.js';
-import { slotSchema } from '../slot-schemas.js';
+import { assert, definite } from '../../base/errors.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { VOUCHED } from '../../wire/previous-release.ts';
+import * as s from '../../wire/schema.ts';
+import { slotSchema } from '../slot-schemas.ts';
 
 /** The replica is intact, may lack the end of its log, or may lack anything. */
 export type RecoveryReport = 'sure' | 'weak' | 'lost';

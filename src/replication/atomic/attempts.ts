@@ -2,10 +2,10 @@
  * The attempts of one batch: when the next may start, and whether their conflicts mark the key as *contended*. Operations on
  * such a key are forwarded to one node. Reused with the pooled proposer.
  */
-import { COUNTER_LIMIT, type Version } from '../../version/version.js';
-import type { Request, RequestContext } from '../coordinator/request.js';
-import type { AtomicBatch } from './batch.js';
-import type { FastPath } from './fast-path.js';
+import { COUNTER_LIMIT, type Version } from '../../version/version.ts';
+import type { Request, RequestContext } from '../coordinator/request.ts';
+import type { AtomicBatch } from './batch.ts';
+import type { FastPath } from './fast-path.ts';
 
 /** Attempts that are retried without backoff. */
 const IMMEDIATE_RETRIES = 3;

@@ -5,14 +5,14 @@
  * A load serves many operations. Once one has failed, only the first operation's pages are loaded at a time, so that an
  * operation whose pages are lost or too many fails alone.
  */
-import type { KvError } from '../../base/errors.js';
-import { type PageSource, PagesMissing } from '../../collections/tree/page-source.js';
-import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
-import type { RequestContext } from '../coordinator/request.js';
-import { type PageScope, PagesGone } from '../pages/page-scope.js';
-import type { VoidRun } from './batch.js';
+import type { KvError } from '../../base/errors.ts';
+import { type PageSource, PagesMissing } from '../../collections/tree/page-source.ts';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { compareVersions, NO_VERSION, type Version } from '../../version/version.ts';
+import type { RequestContext } from '../coordinator/request.ts';
+import { type PageScope, PagesGone } from '../pages/page-scope.ts';
+import type { VoidRun } from './batch.ts';
 
 /** Run the batch again, find a new base first, or fail the first operation that missed pages with this error. */
 export type LoadOutcome = 'run' | 'prepare' | KvError;

@@ -5,8 +5,8 @@
  * A batch counts with the size of its record; until that is known, with the size of recent records. Like a congestion window, the limit
  * grows while batches are fast, shrinks while they are slow, and starts over after an idle period.
  */
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
-import type { RoundTrips } from '../round-trips.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.ts';
+import type { RoundTrips } from '../round-trips.ts';
 
 const MIB = 1024 * 1024;
 const LIMIT_MIN = 2 * MIB;

@@ -3,30 +3,30 @@
  * own reply. Operations with request ids are checked against the record's receipts, and leave receipts of their own.
  */
 
-import { copyBytes } from '../../base/bytes.js';
-import { type ErrorCode, KvError } from '../../base/errors.js';
-import { isPaged } from '../../collections/collection.js';
-import { PagesMissing } from '../../collections/tree/page-source.js';
-import { areFieldsDue, nextFieldMs } from '../../ops/field-expiry.js';
-import type { KeyEvent } from '../../ops/key-events.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { type ErrorCode, KvError } from '../../base/errors.ts';
+import { isPaged } from '../../collections/collection.ts';
+import { PagesMissing } from '../../collections/tree/page-source.ts';
+import { areFieldsDue, nextFieldMs } from '../../ops/field-expiry.ts';
+import type { KeyEvent } from '../../ops/key-events.ts';
 import {
   type FoundKey,
   fillsProposal,
   type KeyState,
   KeyView,
   provisionalBytes,
-} from '../../ops/key-view.js';
-import { NODE_TERMS } from '../../scheduling/request-terms.js';
-import { POSTPONED, type Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
-import { exceedsBound, TOO_LATE } from '../../version/time-bound.js';
-import { isSameVersion, type Version } from '../../version/version.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import type { RequestId } from '../../wire/request-id.js';
-import type { Responder } from '../peer.js';
-import { FieldExpiry } from './due-fields.js';
-import { type AtomicOperation, GAVE_UP } from './operation.js';
-import { FAILED, REPLIED, REPLY_DROPPED, type Receipt } from './receipts/receipt-codec.js';
-import type { ReceiptTable } from './receipts/receipt-table.js';
+} from '../../ops/key-view.ts';
+import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { POSTPONED, type Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.ts';
+import { exceedsBound, TOO_LATE } from '../../version/time-bound.ts';
+import { isSameVersion, type Version } from '../../version/version.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import type { RequestId } from '../../wire/request-id.ts';
+import type { Responder } from '../peer.ts';
+import { FieldExpiry } from './due-fields.ts';
+import { type AtomicOperation, GAVE_UP } from './operation.ts';
+import { FAILED, REPLIED, REPLY_DROPPED, type Receipt } from './receipts/receipt-codec.ts';
+import type { ReceiptTable } from './receipts/receipt-table.ts';
 
 export interface WaitingOperation {
   readonly operation: AtomicOperation;

@@ -1,8 +1,8 @@
 /** Decides a proposal that is *crossing*: it was in flight, and not committed, when its key's replica set changed. */
-import type { Slot } from '../../ring/slot.js';
-import type { AcceptRound } from '../coordinator/accept-round.js';
-import type { RequestContext } from '../coordinator/request.js';
-import { holders } from '../peer.js';
+import type { Slot } from '../../ring/slot.ts';
+import type { AcceptRound } from '../coordinator/accept-round.ts';
+import type { RequestContext } from '../coordinator/request.ts';
+import { holders } from '../peer.ts';
 
 /**
  * Outstanding replies get a short time to arrive. If a current or previous owner has accepted the proposal, repair can deliver

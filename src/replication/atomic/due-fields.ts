@@ -3,11 +3,11 @@
  * such operation commits it, even one that fails or does nothing.
  */
 
-import { expireFields, NO_PURGE } from '../../ops/field-expiry.js';
-import type { KeyEvent } from '../../ops/key-events.js';
-import type { KeyState } from '../../ops/key-view.js';
-import { NODE_TERMS } from '../../scheduling/request-terms.js';
-import type { AtomicOperation } from './operation.js';
+import { expireFields, NO_PURGE } from '../../ops/field-expiry.ts';
+import type { KeyEvent } from '../../ops/key-events.ts';
+import type { KeyState } from '../../ops/key-view.ts';
+import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import type { AtomicOperation } from './operation.ts';
 
 /** A few fields are purged at once, which spares their hash a second version. The sweep purges the rest. */
 const PURGE = { fields: 32, bytes: 64 * 1024 };

@@ -6,12 +6,12 @@
  * majority accepts it, its base was therefore the newest. A replica that holds something higher rejects it like any write. Bases
  * are kept in memory only and used once, so no two records share a version.
  */
-import type { KeyState } from '../../ops/key-view.js';
-import type { Clock } from '../../ports/clock.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Version } from '../../version/version.js';
-import { CHAIN_MS_MAX, isInChain, isSameChain, nextInChain } from '../../version/version.js';
-import { KeyEntry, RecentKeys } from '../recent-keys.js';
+import type { KeyState } from '../../ops/key-view.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Version } from '../../version/version.ts';
+import { CHAIN_MS_MAX, isInChain, isSameChain, nextInChain } from '../../version/version.ts';
+import { KeyEntry, RecentKeys } from '../recent-keys.ts';
 
 /** The least recently changed key is evicted first. */
 const KEYS_MAX = 100_000;

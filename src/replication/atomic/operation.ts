@@ -3,12 +3,12 @@
  * outcome.
  */
 
-import { type ErrorCode, errorFor, hasReason, KvError } from '../../base/errors.js';
-import type { FoundKey, KeyState } from '../../ops/key-view.js';
-import type { RequestTerms } from '../../scheduling/request-terms.js';
-import type { GiveUp } from '../../scheduling/work-budget.js';
-import type { Version } from '../../version/version.js';
-import type { RequestId } from '../../wire/request-id.js';
+import { type ErrorCode, errorFor, hasReason, KvError } from '../../base/errors.ts';
+import type { FoundKey, KeyState } from '../../ops/key-view.ts';
+import type { RequestTerms } from '../../scheduling/request-terms.ts';
+import type { GiveUp } from '../../scheduling/work-budget.ts';
+import type { Version } from '../../version/version.ts';
+import type { RequestId } from '../../wire/request-id.ts';
 
 export interface AtomicOperation {
   readonly terms: RequestTerms;

@@ -2,15 +2,15 @@
  * The prepare round of an atomic operation: asks the replicas to promise a ballot and to return their record. If the newest record,
  * the *base*, is not committed, the round runs again and carries it. {@link PromiseQuorum} decides.
  */
-import { copyBetween } from '../../base/bytes.js';
-import { type ErrorCode, unreachable } from '../../base/errors.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { expiredForm, isExpired, recordVersion } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.js';
-import { writePromiseRelease, writeReplicaPromise } from '../../wire/replica-messages.js';
-import type { Objections } from '../coordinator/objections.js';
-import { OwnRecord } from '../coordinator/own-record.js';
+import { copyBetween } from '../../base/bytes.ts';
+import { type ErrorCode, unreachable } from '../../base/errors.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { expiredForm, isExpired, recordVersion } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.ts';
+import { writePromiseRelease, writeReplicaPromise } from '../../wire/replica-messages.ts';
+import type { Objections } from '../coordinator/objections.ts';
+import { OwnRecord } from '../coordinator/own-record.ts';
 import {
   countState,
   DECLINED,
@@ -19,16 +19,16 @@ import {
   IDLE,
   PENDING,
   REFUSED,
-} from '../coordinator/replica-states.js';
+} from '../coordinator/replica-states.ts';
 import {
   awaitsPages,
   isIntact,
   type Request,
   type RequestContext,
   resetArray,
-} from '../coordinator/request.js';
-import type { Reply } from '../reply.js';
-import { COMPUTE, type PromiseDecision, PromiseQuorum } from './promise-quorum.js';
+} from '../coordinator/request.ts';
+import type { Reply } from '../reply.ts';
+import { COMPUTE, type PromiseDecision, PromiseQuorum } from './promise-quorum.ts';
 
 /** A smaller record is cheaper to return than to look up twice. */
 const NAMED_RECORD_BYTES_MIN = 512;

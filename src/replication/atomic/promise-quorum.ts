@@ -3,7 +3,7 @@
  * differ, the base is written back first: a majority must have recorded it, so that its writer never concludes that it
  * did not take effect.
  */
-import { isAbove, isSameVersion, NO_VERSION, type Version } from '../../version/version.js';
+import { isAbove, isSameVersion, NO_VERSION, type Version } from '../../version/version.ts';
 
 /** More replies are needed. */
 export const WAIT = 0;

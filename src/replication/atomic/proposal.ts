@@ -2,27 +2,27 @@
  * The contents of a proposal: the inputs on which a batch runs, and the record that is built from its result. It sends
  * nothing. Reused with the pooled proposer.
  */
-import { assert } from '../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { SCANNED_BYTES_PER_STEP, spendAfterwards } from '../../base/work-meter.js';
-import { type Collection, isCollection } from '../../collections/collection.js';
-import { pageString } from '../../collections/paged-string.js';
-import type { NamedPage } from '../../collections/tree/page-source.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { type FoundKey, foundIn, type KeyState, stringToPage } from '../../ops/key-view.js';
-import { Ticket } from '../../scheduling/work-budget.js';
-import type { RecordBytes } from '../../version/record-ref.js';
-import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
-import { CarriedPages } from '../coordinator/carried-pages.js';
-import { flushVersion } from '../coordinator/flush-fences.js';
-import type { OwnRecord } from '../coordinator/own-record.js';
-import type { Request, RequestContext } from '../coordinator/request.js';
-import { growthOf, hasShortage, noRoomError } from '../coordinator/room.js';
-import { hasSelf } from '../peer.js';
-import type { AtomicBatch, Step, StepPages } from './batch.js';
-import { BatchPages } from './batch-pages.js';
-import type { FastPath, FastPathBase } from './fast-path.js';
-import { ReceiptTable } from './receipts/receipt-table.js';
+import { assert } from '../../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { SCANNED_BYTES_PER_STEP, spendAfterwards } from '../../base/work-meter.ts';
+import { type Collection, isCollection } from '../../collections/collection.ts';
+import { pageString } from '../../collections/paged-string.ts';
+import type { NamedPage } from '../../collections/tree/page-source.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { type FoundKey, foundIn, type KeyState, stringToPage } from '../../ops/key-view.ts';
+import { Ticket } from '../../scheduling/work-budget.ts';
+import type { RecordBytes } from '../../version/record-ref.ts';
+import { compareVersions, NO_VERSION, type Version } from '../../version/version.ts';
+import { CarriedPages } from '../coordinator/carried-pages.ts';
+import { flushVersion } from '../coordinator/flush-fences.ts';
+import type { OwnRecord } from '../coordinator/own-record.ts';
+import type { Request, RequestContext } from '../coordinator/request.ts';
+import { growthOf, hasShortage, noRoomError } from '../coordinator/room.ts';
+import { hasSelf } from '../peer.ts';
+import type { AtomicBatch, Step, StepPages } from './batch.ts';
+import { BatchPages } from './batch-pages.ts';
+import type { FastPath, FastPathBase } from './fast-path.ts';
+import { ReceiptTable } from './receipts/receipt-table.ts';
 
 /**
  * The inputs as if the flush had already deleted the base. Such a run must write its result, even if it changes nothing.

@@ -26,28 +26,28 @@
  * The main path comes first below; then void runs (`batch-pages.ts`), lost attempts ({@link Attempts}), slot moves ({@link decideCrossing}) and timeouts.
  * The batch deduplicates requests by the record's receipts.
  */
-import { latin1 } from '../../base/bytes.js';
-import type { ErrorCode } from '../../base/errors.js';
-import { majority, quorumOf } from '../../membership/config/cluster-config.js';
-import { onKey } from '../../ops/key-events.js';
-import type { KeyState } from '../../ops/key-view.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Version } from '../../version/version.js';
-import { AcceptRound, type FirstRound } from '../coordinator/accept-round.js';
-import type { FlushFences } from '../coordinator/flush-fences.js';
-import { Objections } from '../coordinator/objections.js';
-import { Request, type RequestContext } from '../coordinator/request.js';
-import { DONE, FAILED, RESEND, WAIT } from '../coordinator/write-quorum.js';
-import { isMoving } from '../peer.js';
-import type { Reply } from '../reply.js';
-import { Attempts } from './attempts.js';
-import { type AtomicBatch, type Step, VoidRun } from './batch.js';
-import type { LoadOutcome } from './batch-pages.js';
-import { decideCrossing } from './crossing.js';
-import type { FastPath } from './fast-path.js';
-import { PrepareRound } from './prepare-round.js';
-import { COMPUTE, REJECTED, WRITE_BACK } from './promise-quorum.js';
-import { afterFlush, Proposal } from './proposal.js';
+import { latin1 } from '../../base/bytes.ts';
+import type { ErrorCode } from '../../base/errors.ts';
+import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
+import { onKey } from '../../ops/key-events.ts';
+import type { KeyState } from '../../ops/key-view.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Version } from '../../version/version.ts';
+import { AcceptRound, type FirstRound } from '../coordinator/accept-round.ts';
+import type { FlushFences } from '../coordinator/flush-fences.ts';
+import { Objections } from '../coordinator/objections.ts';
+import { Request, type RequestContext } from '../coordinator/request.ts';
+import { DONE, FAILED, RESEND, WAIT } from '../coordinator/write-quorum.ts';
+import { isMoving } from '../peer.ts';
+import type { Reply } from '../reply.ts';
+import { Attempts } from './attempts.ts';
+import { type AtomicBatch, type Step, VoidRun } from './batch.ts';
+import type { LoadOutcome } from './batch-pages.ts';
+import { decideCrossing } from './crossing.ts';
+import type { FastPath } from './fast-path.ts';
+import { PrepareRound } from './prepare-round.ts';
+import { COMPUTE, REJECTED, WRITE_BACK } from './promise-quorum.ts';
+import { afterFlush, Proposal } from './proposal.ts';
 
 /** How long a committed proposal waits for the acceptances that a W above a majority adds. */
 const EXTRA_WAIT_MS_MAX = 250;

@@ -5,15 +5,15 @@
  * Keys take turns to start a batch, as far as the {@link BatchWindow} allows. An operation without an explicit timeout
  * keeps waiting for its turn as long as other batches succeed, or its key waits for the work budget.
  */
-import { stoppingError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { Ticket, type WorkBudget } from '../../scheduling/work-budget.js';
-import { KeyEntry, RecentKeys } from '../recent-keys.js';
-import { RoundTrips } from '../round-trips.js';
-import { AtomicBatch, type BatchOwner, OVERDUE, type WaitingOperation } from './batch.js';
-import { BatchWindow } from './batch-window.js';
-import type { AtomicOperation } from './operation.js';
+import { stoppingError } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { Ticket, type WorkBudget } from '../../scheduling/work-budget.ts';
+import { KeyEntry, RecentKeys } from '../recent-keys.ts';
+import { RoundTrips } from '../round-trips.ts';
+import { AtomicBatch, type BatchOwner, OVERDUE, type WaitingOperation } from './batch.ts';
+import { BatchWindow } from './batch-window.ts';
+import type { AtomicOperation } from './operation.ts';
 
 /** Most operations in one batch. */
 const BATCH_MAX = 1000;

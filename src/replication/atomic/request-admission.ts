@@ -1,6 +1,6 @@
 /** Decides whether a coordinator can accept an atomic operation's request id. */
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import type { AtomicOperation } from './operation.js';
+import type { HybridClock } from '../../version/hybrid-clock.ts';
+import type { AtomicOperation } from './operation.ts';
 
 const STAMP_AHEAD = "the request's stamp is ahead of this node's clock; try again";
 

@@ -5,22 +5,22 @@
  * Only members that replied before the first BACKUP_RESUME was sent can count, because only their holds overlap.
  */
 
-import { definite } from '../../base/errors.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { crashOnAssertion, messageOrCrash } from '../../ports/fatal-assertion.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import type { RpcMembers } from '../../wire/peer-rpc.js';
-import type { Coordinator } from '../coordinator.js';
-import type { Placement, ReplicaPeer } from '../peer.js';
+import { definite } from '../../base/errors.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { crashOnAssertion, messageOrCrash } from '../../ports/fatal-assertion.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import type { RpcMembers } from '../../wire/peer-rpc.ts';
+import type { Coordinator } from '../coordinator.ts';
+import type { Placement, ReplicaPeer } from '../peer.ts';
 import {
   ATTEMPT_MS_MAX,
   ATTEMPT_ROUND_TRIPS,
   HOLD_MS_MAX,
   SPARE_WAIT_MS,
   SPARE_WAIT_ROUND_TRIPS,
-} from './limits.js';
-import { BACKUP_HOLD, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.js';
+} from './limits.ts';
+import { BACKUP_HOLD, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.ts';
 
 /** The cluster's members by name, including this node. */
 export interface BackupMembers extends RpcMembers {

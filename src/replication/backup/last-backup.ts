@@ -1,11 +1,11 @@
 /** The time of the last completed backup, which each member stores for monitoring. */
 
-import { u64At, viewOf, writeU64 } from '../../base/bytes.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { CommitWriter } from '../../storage/commit/group-committer.js';
-import { LAST_BACKUP_KEY } from '../../storage/keyspace.js';
-import { readMetadata } from '../../storage/read-metadata.js';
-import type { Storage } from '../../storage/storage.js';
+import { u64At, viewOf, writeU64 } from '../../base/bytes.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { CommitWriter } from '../../storage/commit/group-committer.ts';
+import { LAST_BACKUP_KEY } from '../../storage/keyspace.ts';
+import { readMetadata } from '../../storage/read-metadata.ts';
+import type { Storage } from '../../storage/storage.ts';
 
 export class LastBackup {
   /** Milliseconds since 1970, by the clock of that backup's initiator. */

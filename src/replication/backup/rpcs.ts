@@ -1,7 +1,7 @@
 /** The peer RPCs with which the initiator of a backup manages the members' views. */
-import { senderEpoch } from '../../wire/epoch.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import { senderEpoch } from '../../wire/epoch.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
 
 const backup = s.described('the request names no backup', s.string);
 const MALFORMED_REPLY = 'sent a malformed reply';

@@ -3,16 +3,16 @@
  * but a scan rereads the end of its last run. So the view buffers the entries from the start of that run on.
  * System keys can also be looked up out of order.
  */
-import { compareBytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import type { EngineEntry, EngineIterator } from '../../ports/storage-engine.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import type { Deadline } from '../../scheduling/deadline.js';
-import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import type { SystemSnapshot } from '../../storage/records/system-snapshot.js';
-import { headerOf } from '../../version/record.js';
+import { compareBytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import type { EngineEntry, EngineIterator } from '../../ports/storage-engine.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import type { Deadline } from '../../scheduling/deadline.ts';
+import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import type { SystemSnapshot } from '../../storage/records/system-snapshot.ts';
+import { headerOf } from '../../version/record.ts';
 import {
   type RecordCheck,
   type RunIterator,
@@ -20,7 +20,7 @@ import {
   type ScanRangeResult,
   scanRange,
   slotsInRun,
-} from '../replica/scan-range.js';
+} from '../replica/scan-range.ts';
 
 export class View {
   readonly #snapshot: EngineIterator;

@@ -6,25 +6,25 @@
  * replica that holds its commits neither changes its storage nor acknowledges anything new.
  */
 
-import { definite, stoppingError } from '../../base/errors.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import type { Timer } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Deadline } from '../../scheduling/deadline.js';
-import type { Generation } from '../../storage/generation.js';
-import { SLOT_BYTES } from '../../storage/keyspace.js';
-import type { PageStore } from '../../storage/pages/page-store.js';
-import { SystemSnapshot } from '../../storage/records/system-snapshot.js';
-import type { Resource, SpaceLevel } from '../../storage/space/space.js';
-import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { LocalParts, Parts } from '../replica/local-parts.js';
-import type { ScanRangeRequest, ScanRangeResult } from '../replica/scan-range.js';
-import type { RoundTrips } from '../round-trips.js';
-import type { LastBackup } from './last-backup.js';
-import { BACKUPS_MAX, HOLD_MS_MAX, HOLD_ROUND_TRIPS, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.js';
-import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.js';
-import { noView, View } from './view.js';
+import { definite, stoppingError } from '../../base/errors.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import type { Timer } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Deadline } from '../../scheduling/deadline.ts';
+import type { Generation } from '../../storage/generation.ts';
+import { SLOT_BYTES } from '../../storage/keyspace.ts';
+import type { PageStore } from '../../storage/pages/page-store.ts';
+import { SystemSnapshot } from '../../storage/records/system-snapshot.ts';
+import type { Resource, SpaceLevel } from '../../storage/space/space.ts';
+import { epochMismatch, requireEpoch } from '../../wire/epoch.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { LocalParts, Parts } from '../replica/local-parts.ts';
+import type { ScanRangeRequest, ScanRangeResult } from '../replica/scan-range.ts';
+import type { RoundTrips } from '../round-trips.ts';
+import type { LastBackup } from './last-backup.ts';
+import { BACKUPS_MAX, HOLD_MS_MAX, HOLD_ROUND_TRIPS, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.ts';
+import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.ts';
+import { noView, View } from './view.ts';
 
 export interface BackupViewsOptions
   extends Omit<LocalParts, 'replica' | 'gcWatermarks' | 'trees' | 'dueIndex'>,

@@ -6,21 +6,21 @@
  * A round is reused with its pooled request, and allocates nothing while all replicas accept.
  */
 
-import { assert, unreachable } from '../../base/errors.js';
-import { FLOAT_ZERO } from '../../base/float-zero.js';
-import { slotOf } from '../../ring/slot.js';
-import { recordNode } from '../../version/record.js';
-import { isInChain } from '../../version/version.js';
-import { writeReplicaApply } from '../../wire/replica-messages.js';
-import { isBehind, type ReplicaPeer } from '../peer.js';
-import type { Reply } from '../reply.js';
-import type { CarriedPages } from './carried-pages.js';
-import type { Objections } from './objections.js';
-import { OwnRecord } from './own-record.js';
-import { ReplacedRecord } from './replaced-record.js';
-import { BLOCKED, DECLINED, DEFERRED, GRANTED, IDLE, NON_VOTING, PASSED, PENDING } from './replica-states.js';
-import { awaitsPages, type Request, type RequestContext, resetArray } from './request.js';
-import { UNKNOWN, WAIT, type WriteDecision, WriteQuorum } from './write-quorum.js';
+import { assert, unreachable } from '../../base/errors.ts';
+import { FLOAT_ZERO } from '../../base/float-zero.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { recordNode } from '../../version/record.ts';
+import { isInChain } from '../../version/version.ts';
+import { writeReplicaApply } from '../../wire/replica-messages.ts';
+import { isBehind, type ReplicaPeer } from '../peer.ts';
+import type { Reply } from '../reply.ts';
+import type { CarriedPages } from './carried-pages.ts';
+import type { Objections } from './objections.ts';
+import { OwnRecord } from './own-record.ts';
+import { ReplacedRecord } from './replaced-record.ts';
+import { BLOCKED, DECLINED, DEFERRED, GRANTED, IDLE, NON_VOTING, PASSED, PENDING } from './replica-states.ts';
+import { awaitsPages, type Request, type RequestContext, resetArray } from './request.ts';
+import { UNKNOWN, WAIT, type WriteDecision, WriteQuorum } from './write-quorum.ts';
 
 /** How long the previous replicas have to reply after the key's replica set changes. */
 const CROSSING_MS_MAX = 50;

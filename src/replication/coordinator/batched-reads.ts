@@ -7,24 +7,24 @@
  * an individual request. Keys on which the replicas recently differed skip the batch.
  */
 
-import { quorumOf } from '../../membership/config/cluster-config.js';
-import type { Clock } from '../../ports/clock.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { isProvisional, isTombstone } from '../../version/record.js';
-import type { RecordBytes } from '../../version/record-ref.js';
-import { SHORT_KEY_BYTES } from '../../wire/comparison-messages.js';
-import type { Frame } from '../../wire/frame.js';
-import { LOOKED_UP_BYTES_MAX } from '../../wire/lookup-messages.js';
-import type { Flusher } from '../../wire/outbox.js';
-import type { ReplicaPeer, Responder } from '../peer.js';
-import type { HeldVersions } from '../replica/held-versions.js';
-import { Comparison } from './comparison.js';
-import { hedgeDelayMs, isBetterToAsk, observeLatency } from './latency.js';
-import { Lookup, RemoteReadPool } from './lookup.js';
-import type { BatchListener, ReadBatch } from './read-batch.js';
-import type { RequestContext } from './request.js';
-import type { InFlight } from './request-table.js';
+import { quorumOf } from '../../membership/config/cluster-config.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { isProvisional, isTombstone } from '../../version/record.ts';
+import type { RecordBytes } from '../../version/record-ref.ts';
+import { SHORT_KEY_BYTES } from '../../wire/comparison-messages.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { LOOKED_UP_BYTES_MAX } from '../../wire/lookup-messages.ts';
+import type { Flusher } from '../../wire/outbox.ts';
+import type { ReplicaPeer, Responder } from '../peer.ts';
+import type { HeldVersions } from '../replica/held-versions.ts';
+import { Comparison } from './comparison.ts';
+import { hedgeDelayMs, isBetterToAsk, observeLatency } from './latency.ts';
+import { Lookup, RemoteReadPool } from './lookup.ts';
+import type { BatchListener, ReadBatch } from './read-batch.ts';
+import type { RequestContext } from './request.ts';
+import type { InFlight } from './request-table.ts';
 
 /** With more replicas, two are not a majority. */
 const REPLICAS_MAX = 3;

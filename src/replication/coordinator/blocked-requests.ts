@@ -5,15 +5,15 @@
  * A read that found due fields in a hash starts again too, once it has had their expiry committed (`src/docs/field-ttls.md`).
  */
 
-import { copyBytes } from '../../base/bytes.js';
-import { asKvError, definite, type ErrorCode, type KvError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { RequestTerms } from '../../scheduling/request-terms.js';
-import { recordValue } from '../../version/record.js';
-import type { RecordBytes } from '../../version/record-ref.js';
-import type { AtomicOperation } from '../atomic/operation.js';
-import type { Responder } from '../peer.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { asKvError, definite, type ErrorCode, type KvError } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { RequestTerms } from '../../scheduling/request-terms.ts';
+import { recordValue } from '../../version/record.ts';
+import type { RecordBytes } from '../../version/record-ref.ts';
+import type { AtomicOperation } from '../atomic/operation.ts';
+import type { Responder } from '../peer.ts';
 
 /** A read quorum: the default R, or a majority if that is more. */
 export const AT_LEAST_MAJORITY = -1;

@@ -1,9 +1,9 @@
 /** The new pages of a proposal. They precede its record on each link, so a replica that holds the base can accept it at once. */
-import type { NamedPage } from '../../collections/tree/page-source.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { writeReplicaPages } from '../../wire/page-messages.js';
-import type { ReplicaPeer } from '../peer.js';
-import type { RequestContext } from './request.js';
+import type { NamedPage } from '../../collections/tree/page-source.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { writeReplicaPages } from '../../wire/page-messages.ts';
+import type { ReplicaPeer } from '../peer.ts';
+import type { RequestContext } from './request.ts';
 
 /** A record is resent at every sweep. Its pages, which the replica has probably kept, follow at no more than this rate. */
 const RESENT_BYTES_PER_MS = 4096;

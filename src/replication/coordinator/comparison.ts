@@ -6,11 +6,11 @@
  * A read that asks for the GC watermark may also list its key as absent. The other replica must then have the same watermark.
  */
 
-import type { Clock } from '../../ports/clock.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { isProvisional, isTombstone, needsExpiry, recordNode, recordTime } from '../../version/record.js';
-import { type RecordBytes, RecordRef } from '../../version/record-ref.js';
-import { isSharedVersion } from '../../version/version.js';
+import type { Clock } from '../../ports/clock.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { isProvisional, isTombstone, needsExpiry, recordNode, recordTime } from '../../version/record.ts';
+import { type RecordBytes, RecordRef } from '../../version/record-ref.ts';
+import { isSharedVersion } from '../../version/version.ts';
 import {
   COMPARED_MAX,
   isComparedShape,
@@ -19,13 +19,13 @@ import {
   SHORT_KEY_BYTES,
   VersionList,
   writeReplicaCompare,
-} from '../../wire/comparison-messages.js';
-import type { Frame } from '../../wire/frame.js';
-import { COMPARED } from '../../wire/message-type.js';
-import type { Responder } from '../peer.js';
-import { type HeldVersions, listedKey } from '../replica/held-versions.js';
-import { mayCopyNow } from './large-reads.js';
-import { type BatchListener, ReadBatch } from './read-batch.js';
+} from '../../wire/comparison-messages.ts';
+import type { Frame } from '../../wire/frame.ts';
+import { COMPARED } from '../../wire/message-type.ts';
+import type { Responder } from '../peer.ts';
+import { type HeldVersions, listedKey } from '../replica/held-versions.ts';
+import { mayCopyNow } from './large-reads.ts';
+import { type BatchListener, ReadBatch } from './read-batch.ts';
 
 const NO_RECORD: RecordBytes = new RecordRef();
 

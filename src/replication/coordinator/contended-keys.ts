@@ -1,8 +1,8 @@
 /** Keys on which this node repeatedly conflicts with other coordinators. Occasional conflicts are cheaper to retry than to avoid. */
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Clock } from '../../ports/clock.js';
-import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
-import { RoundTrips } from '../round-trips.js';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { type KeyRef, keyNumber } from '../../ring/key-ref.ts';
+import { RoundTrips } from '../round-trips.ts';
 
 const CONTENDED_MS = 10_000;
 /** Detecting the contention again takes about ten. */

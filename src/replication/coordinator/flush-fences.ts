@@ -5,13 +5,13 @@
  * The node's proposers consult the fences, and so does its acceptor, for the sake of proposers that have not heard of a flush. The
  * acceptor *guards* a fence as long as it names the fence in every promise that could pass it.
  */
-import { databaseOf } from '../../base/databases.js';
-import { FLOAT_ZERO } from '../../base/float-zero.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import type { Clock } from '../../ports/clock.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { FLUSH_NODE, type Version } from '../../version/version.js';
-import type { RoundTrips } from '../round-trips.js';
+import { databaseOf } from '../../base/databases.ts';
+import { FLOAT_ZERO } from '../../base/float-zero.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { FLUSH_NODE, type Version } from '../../version/version.ts';
+import type { RoundTrips } from '../round-trips.ts';
 
 /** Half the default timeout, so that the held operations still succeed if the flush has failed. */
 const HOLD_MS = 1000;

@@ -5,10 +5,10 @@
  * The local replica knows a record's size. Otherwise the client's previous record predicts it, and a read that receives a larger one
  * either reserves the difference or discards the record and waits.
  */
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { MemoryAccount } from '../../scheduling/memory/account.js';
-import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
-import type { Responder } from '../peer.js';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { MemoryAccount } from '../../scheduling/memory/account.ts';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.ts';
+import type { Responder } from '../peer.ts';
 
 /** A slow disk or network. */
 const LOADED_BYTES_PER_MS = 25_000;

@@ -1,6 +1,6 @@
 /** Tracks the read latency of replicas, which decides the order in which they are asked and when a read is hedged. */
-import { isFarther } from '../../base/distance.js';
-import type { ReplicaPeer } from '../peer.js';
+import { isFarther } from '../../base/distance.ts';
+import type { ReplicaPeer } from '../peer.ts';
 
 /** Weight of a new observation in the smoothed latency. */
 const SMOOTHING = 0.1;

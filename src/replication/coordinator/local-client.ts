@@ -1,8 +1,8 @@
 /** Delivers the local replica's replies to the coordinator, as a peer link does for remote replicas. */
 
-import type { ReplicaPeer } from '../peer.js';
-import { ReplicaClient } from '../replica/replica-client.js';
-import type { Reply } from '../reply.js';
+import type { ReplicaPeer } from '../peer.ts';
+import { ReplicaClient } from '../replica/replica-client.ts';
+import type { Reply } from '../reply.ts';
 
 interface ReplyReceiver {
   isInFlight(id: number): boolean;

@@ -2,9 +2,9 @@
  * The batched reads of a coordinator that is no replica. Each read is in the batches of two replicas: one sends its record, and the other
  * its version. The read succeeds if they agree, and otherwise falls back to an individual request, with the rest of its timeout.
  */
-import { copyBetween, readU64 } from '../../base/bytes.js';
-import { FLOAT_ZERO } from '../../base/float-zero.js';
-import { KeyRef } from '../../ring/key-ref.js';
+import { copyBetween, readU64 } from '../../base/bytes.ts';
+import { FLOAT_ZERO } from '../../base/float-zero.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
 import {
   checkRecord,
   isProvisional,
@@ -12,11 +12,11 @@ import {
   needsExpiry,
   recordNodeIn,
   recordTimeIn,
-} from '../../version/record.js';
-import { type RecordBytes, RecordRef } from '../../version/record-ref.js';
-import { VERSION_BYTES } from '../../version/version.js';
-import { COMPARED_MAX } from '../../wire/comparison-messages.js';
-import type { Frame } from '../../wire/frame.js';
+} from '../../version/record.ts';
+import { type RecordBytes, RecordRef } from '../../version/record-ref.ts';
+import { VERSION_BYTES } from '../../version/version.ts';
+import { COMPARED_MAX } from '../../wire/comparison-messages.ts';
+import type { Frame } from '../../wire/frame.ts';
 import {
   AnswerList,
   INCONCLUSIVE,
@@ -24,12 +24,12 @@ import {
   NOT_IN_MEMORY,
   readLookedUp,
   writeReplicaLookup,
-} from '../../wire/lookup-messages.js';
-import { LOOKED_UP } from '../../wire/message-type.js';
-import type { Responder } from '../peer.js';
-import { OwnRecord } from './own-record.js';
-import { type BatchListener, ReadBatch } from './read-batch.js';
-import type { RequestContext } from './request.js';
+} from '../../wire/lookup-messages.ts';
+import { LOOKED_UP } from '../../wire/message-type.ts';
+import type { Responder } from '../peer.ts';
+import { OwnRecord } from './own-record.ts';
+import { type BatchListener, ReadBatch } from './read-batch.ts';
+import type { RequestContext } from './request.ts';
 
 const POOL_MAX = 1024;
 const ABSENT: RecordBytes = new RecordRef();

@@ -1,8 +1,8 @@
 /** Collects the rejections that decide how a write or a proposal retries, or which error it reports. */
 
-import type { ErrorCode } from '../../base/errors.js';
-import { FLOAT_ZERO } from '../../base/float-zero.js';
-import type { Reply } from '../reply.js';
+import type { ErrorCode } from '../../base/errors.ts';
+import { FLOAT_ZERO } from '../../base/float-zero.ts';
+import type { Reply } from '../reply.ts';
 
 /** The conflicts and errors that replicas have reported to a request, over all its rounds. */
 export class Objections {

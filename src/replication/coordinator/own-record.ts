@@ -1,17 +1,17 @@
 /** A request's own copy of a record, in a buffer that is reused with the pooled request. */
 
-import { type ByteSlice, copyRange, viewOf } from '../../base/bytes.js';
-import { recycleMemory, takeMemory } from '../../base/spare-memory.js';
-import { isCollection } from '../../collections/collection.js';
-import type { KeyState } from '../../ops/key-view.js';
+import { type ByteSlice, copyRange, viewOf } from '../../base/bytes.ts';
+import { recycleMemory, takeMemory } from '../../base/spare-memory.ts';
+import { isCollection } from '../../collections/collection.ts';
+import type { KeyState } from '../../ops/key-view.ts';
 import {
   flagAsCollection,
   recordBytes,
   sealRecordAs,
   type TransactionFields,
   writeHeader,
-} from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
+} from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
 
 const BYTES_FIRST = 256;
 /** A larger buffer is freed on release. */

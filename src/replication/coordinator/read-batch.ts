@@ -1,9 +1,9 @@
 /** What the two kinds of batched read have in common: one message to one replica, whose reads fall back if anything is unusual. */
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { RecordBytes } from '../../version/record-ref.js';
-import type { Frame } from '../../wire/frame.js';
-import type { Placement, ReplicaPeer, Responder } from '../peer.js';
-import type { InFlight } from './request-table.js';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { RecordBytes } from '../../version/record-ref.ts';
+import type { Frame } from '../../wire/frame.ts';
+import type { Placement, ReplicaPeer, Responder } from '../peer.ts';
+import type { InFlight } from './request-table.ts';
 
 /** Receives the outcomes of the reads. */
 export interface BatchListener {

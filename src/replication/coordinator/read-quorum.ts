@@ -8,8 +8,8 @@
  * write-back only where needed). With R below a majority, the newest of R responses is returned without waiting for a
  * write-back.
  */
-import { assert } from '../../base/errors.js';
-import { compareVersions } from '../../version/version.js';
+import { assert } from '../../base/errors.ts';
+import { compareVersions } from '../../version/version.ts';
 
 /** More responses are needed. */
 export const WAIT = 0;

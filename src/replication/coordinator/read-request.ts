@@ -4,9 +4,9 @@
  * makes the decisions; this class sends the messages.
  */
 
-import { assert, unreachable } from '../../base/errors.js';
-import { majority, quorumOf } from '../../membership/config/cluster-config.js';
-import type { KeyRef } from '../../ring/key-ref.js';
+import { assert, unreachable } from '../../base/errors.ts';
+import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
 import {
   expiredForm,
   hasDueFields,
@@ -16,25 +16,25 @@ import {
   isTombstone,
   recordNode,
   recordTime,
-} from '../../version/record.js';
-import type { RecordRef } from '../../version/record-ref.js';
-import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
+} from '../../version/record.ts';
+import type { RecordRef } from '../../version/record-ref.ts';
+import { compareVersions, EXPIRED_BIT } from '../../version/version.ts';
 import {
   FLAG_IF_INTACT,
   FLAG_VERSION_ONLY,
   FLAG_WITH_WATERMARK,
   FLAG_WITHOUT_VOTE,
-} from '../../wire/message-type.js';
-import { writeReplicaApply, writeReplicaRead } from '../../wire/replica-messages.js';
-import { hasSelf, holders, type ReplicaPeer, type Responder } from '../peer.js';
-import type { Reply } from '../reply.js';
-import { AT_LEAST_MAJORITY } from './blocked-requests.js';
-import { ReadMemory } from './large-reads.js';
-import { hedgeDelayMs, isBetterToAsk, observeLatency, observeNonVoting } from './latency.js';
-import { OwnRecord } from './own-record.js';
-import { FETCH, RESPOND, ReadQuorum, WAIT, WRITE_BACK } from './read-quorum.js';
-import { awaitsPages, isIntact, Request, resetArray } from './request.js';
-import type { OperationCounts } from './request-meter.js';
+} from '../../wire/message-type.ts';
+import { writeReplicaApply, writeReplicaRead } from '../../wire/replica-messages.ts';
+import { hasSelf, holders, type ReplicaPeer, type Responder } from '../peer.ts';
+import type { Reply } from '../reply.ts';
+import { AT_LEAST_MAJORITY } from './blocked-requests.ts';
+import { ReadMemory } from './large-reads.ts';
+import { hedgeDelayMs, isBetterToAsk, observeLatency, observeNonVoting } from './latency.ts';
+import { OwnRecord } from './own-record.ts';
+import { FETCH, RESPOND, ReadQuorum, WAIT, WRITE_BACK } from './read-quorum.ts';
+import { awaitsPages, isIntact, Request, resetArray } from './request.ts';
+import type { OperationCounts } from './request-meter.ts';
 
 // The state of each replica.
 const IDLE = 0;

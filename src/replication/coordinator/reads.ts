@@ -2,16 +2,16 @@
  * Admits the coordinator's reads and starts them: in a batch ({@link BatchedReads}) if possible, otherwise as a pooled
  * {@link ReadRequest}. A large read that has waited for memory starts again here.
  */
-import type { KvError } from '../../base/errors.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { type MemoryBudget, overdueError } from '../../scheduling/memory/budget.js';
-import type { Responder } from '../peer.js';
-import { type AdmissionControl, isNeverShed } from './admission/admission-control.js';
-import type { LoadLimit } from './admission/load-limit.js';
-import { BatchedReads, type BatchedReadsOptions } from './batched-reads.js';
-import type { WaitingRead } from './large-reads.js';
-import { type ReadPurpose, ReadRequest } from './read-request.js';
-import { POOL_MAX, type RequestContext, refuse } from './request.js';
+import type { KvError } from '../../base/errors.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { type MemoryBudget, overdueError } from '../../scheduling/memory/budget.ts';
+import type { Responder } from '../peer.ts';
+import { type AdmissionControl, isNeverShed } from './admission/admission-control.ts';
+import type { LoadLimit } from './admission/load-limit.ts';
+import { BatchedReads, type BatchedReadsOptions } from './batched-reads.ts';
+import type { WaitingRead } from './large-reads.ts';
+import { type ReadPurpose, ReadRequest } from './read-request.ts';
+import { POOL_MAX, type RequestContext, refuse } from './request.ts';
 
 interface ReadsOptions extends Omit<BatchedReadsOptions, 'onSuccess' | 'readIndividually'> {
   readonly admission: AdmissionControl;

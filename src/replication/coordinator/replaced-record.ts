@@ -2,8 +2,8 @@
  * Decides whether a delete removed a value. Each accepting replica reports the record that it replaced, and the newest one counts: a
  * lagging replica may still hold a value that was deleted, overwritten or expired. A majority includes the last committed record.
  */
-import { compareVersions } from '../../version/version.js';
-import type { Reply } from '../reply.js';
+import { compareVersions } from '../../version/version.ts';
+import type { Reply } from '../reply.ts';
 
 export class ReplacedRecord {
   /** The newest replaced record had a value. */

@@ -1,10 +1,10 @@
 /** Request outcomes and latencies since the node started. Latency runs from a request's arrival to its response. */
-import type { ErrorCode } from '../../base/errors.js';
-import { Histogram } from '../../base/histogram.js';
-import { type Operation, ORIGINS, type Origin } from '../../base/origin.js';
-import type { Clock } from '../../ports/clock.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Responder } from '../peer.js';
+import type { ErrorCode } from '../../base/errors.ts';
+import { Histogram } from '../../base/histogram.ts';
+import { type Operation, ORIGINS, type Origin } from '../../base/origin.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Responder } from '../peer.ts';
 
 /**
  * The counts of one operation type, indexed by origin. A request refused at admission counts as an error, without a

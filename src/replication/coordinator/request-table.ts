@@ -5,9 +5,9 @@
  * Generations wrap around, so a freed entry is reused only after many others. An id then recurs after 16 million
  * requests at the earliest, which takes minutes, while replies are at most seconds late.
  */
-import { assert } from '../../base/errors.js';
-import type { ReplicaPeer } from '../peer.js';
-import type { Reply } from '../reply.js';
+import { assert } from '../../base/errors.ts';
+import type { ReplicaPeer } from '../peer.ts';
+import type { Reply } from '../reply.ts';
 
 /** A request that waits for replies. The table sets `index` and `id`. */
 export interface InFlight {

@@ -5,37 +5,37 @@
  * no promise, closure or timer.
  */
 
-import type { RequestCounters } from '../../base/counters.js';
-import { showStoredKey } from '../../base/databases.js';
-import type { ErrorCode, KvError } from '../../base/errors.js';
-import { FLOAT_ZERO } from '../../base/float-zero.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { FROM_NODE } from '../../base/origin.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import type { EventSink } from '../../ops/key-events.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import { checkRecord, holdsRoot } from '../../version/record.js';
-import type { RecordRef } from '../../version/record-ref.js';
-import { COUNTER_LIMIT } from '../../version/version.js';
-import type { ReplicaPrefix } from '../../wire/replica-messages.js';
-import type { Hints } from '../hints/hints.js';
-import type { PageLoader } from '../pages/page-loader.js';
-import { isMoving, type Placement, type ReplicaPeer, type Responder } from '../peer.js';
-import type { Replica } from '../replica/replica.js';
-import type { ReplicaClient } from '../replica/replica-client.js';
-import type { Reply } from '../reply.js';
-import type { RoundTrips } from '../round-trips.js';
-import type { BlockedRequests } from './blocked-requests.js';
-import type { ContendedKeys } from './contended-keys.js';
-import type { WaitingRead } from './large-reads.js';
-import type { OperationCounts, RequestMeter } from './request-meter.js';
-import type { InFlight } from './request-table.js';
+import type { RequestCounters } from '../../base/counters.ts';
+import { showStoredKey } from '../../base/databases.ts';
+import type { ErrorCode, KvError } from '../../base/errors.ts';
+import { FLOAT_ZERO } from '../../base/float-zero.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { FROM_NODE } from '../../base/origin.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import type { EventSink } from '../../ops/key-events.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import type { HybridClock } from '../../version/hybrid-clock.ts';
+import { checkRecord, holdsRoot } from '../../version/record.ts';
+import type { RecordRef } from '../../version/record-ref.ts';
+import { COUNTER_LIMIT } from '../../version/version.ts';
+import type { ReplicaPrefix } from '../../wire/replica-messages.ts';
+import type { Hints } from '../hints/hints.ts';
+import type { PageLoader } from '../pages/page-loader.ts';
+import { isMoving, type Placement, type ReplicaPeer, type Responder } from '../peer.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { ReplicaClient } from '../replica/replica-client.ts';
+import type { Reply } from '../reply.ts';
+import type { RoundTrips } from '../round-trips.ts';
+import type { BlockedRequests } from './blocked-requests.ts';
+import type { ContendedKeys } from './contended-keys.ts';
+import type { WaitingRead } from './large-reads.ts';
+import type { OperationCounts, RequestMeter } from './request-meter.ts';
+import type { InFlight } from './request-table.ts';
 
 /** The state that all requests of one coordinator share. */
 export interface RequestContext {

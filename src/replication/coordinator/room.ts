@@ -3,15 +3,15 @@
  * before sending anything, which makes NO_SPACE definite. `replica/growth-gate.ts` is the replicas' side.
  */
 
-import { definite, type KvError } from '../../base/errors.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { isPaged, storedBytesOf } from '../../collections/collection.js';
-import { majority, quorumOf } from '../../membership/config/cluster-config.js';
-import type { KeyState } from '../../ops/key-view.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { noSpaceMessage } from '../../storage/space/space.js';
-import type { Placement, ReplicaPeer } from '../peer.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { isPaged, storedBytesOf } from '../../collections/collection.ts';
+import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
+import type { KeyState } from '../../ops/key-view.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { noSpaceMessage } from '../../storage/space/space.ts';
+import type { Placement, ReplicaPeer } from '../peer.ts';
 
 /** What a write adds: a key or pages, which take memory and disk, or only bytes on disk. */
 export type Growth = 'key' | 'bytes';

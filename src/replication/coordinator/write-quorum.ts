@@ -21,8 +21,8 @@
  * The counts describe each replica's latest response, and asking a replica again withdraws that. So they cannot show that
  * the version is nowhere. Only the set of *possible holders* can, which never shrinks.
  */
-import { assert } from '../../base/errors.js';
-import { majority } from '../../membership/config/cluster-config.js';
+import { assert } from '../../base/errors.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
 
 /** Responses that can change the decision are outstanding. */
 export const WAIT = 0;

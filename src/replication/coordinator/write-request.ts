@@ -4,26 +4,26 @@
  * When a replica is down or slow, or the key is contended, the write has two phases: it first queries a majority for their versions.
  * While a replica is short of space, a delete ends after that query if the key has no record.
  */
-import { latin1 } from '../../base/bytes.js';
-import { assert, type ErrorCode, type KvError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { majority, quorumOf } from '../../membership/config/cluster-config.js';
-import { type EventSink, eventsOfWrite, onKey, withExpiry } from '../../ops/key-events.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { hasExpiry, isTombstone } from '../../version/record.js';
-import { exceedsBound, TOO_LATE } from '../../version/time-bound.js';
-import { minorityNode } from '../../version/version.js';
-import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../wire/message-type.js';
-import { writeReplicaRead } from '../../wire/replica-messages.js';
-import { hasSelf, isResponsive, type Responder } from '../peer.js';
-import type { Reply } from '../reply.js';
-import { AcceptRound } from './accept-round.js';
-import { Objections } from './objections.js';
-import { countState, DECLINED, DEFERRED, GRANTED, IDLE, PENDING } from './replica-states.js';
-import { Request, resetArray } from './request.js';
-import type { OperationCounts } from './request-meter.js';
-import { hasShortage, noRoomError } from './room.js';
-import { DONE, FAILED, RESEND, UNKNOWN, WAIT } from './write-quorum.js';
+import { latin1 } from '../../base/bytes.ts';
+import { assert, type ErrorCode, type KvError } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
+import { type EventSink, eventsOfWrite, onKey, withExpiry } from '../../ops/key-events.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { hasExpiry, isTombstone } from '../../version/record.ts';
+import { exceedsBound, TOO_LATE } from '../../version/time-bound.ts';
+import { minorityNode } from '../../version/version.ts';
+import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../wire/message-type.ts';
+import { writeReplicaRead } from '../../wire/replica-messages.ts';
+import { hasSelf, isResponsive, type Responder } from '../peer.ts';
+import type { Reply } from '../reply.ts';
+import { AcceptRound } from './accept-round.ts';
+import { Objections } from './objections.ts';
+import { countState, DECLINED, DEFERRED, GRANTED, IDLE, PENDING } from './replica-states.ts';
+import { Request, resetArray } from './request.ts';
+import type { OperationCounts } from './request-meter.ts';
+import { hasShortage, noRoomError } from './room.ts';
+import { DONE, FAILED, RESEND, UNKNOWN, WAIT } from './write-quorum.ts';
 
 /** After this many superseded versions, the write uses two phases. */
 const ONE_PHASE_ATTEMPTS_MAX = 3;

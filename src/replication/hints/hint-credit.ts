@@ -5,8 +5,8 @@
  * asked recently gets a share of the capacity that the target's own load leaves. This bounds the hints in flight
  * regardless of the backlog, and gives client requests priority.
  */
-import { assert } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
+import { assert } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
 
 /** Unused credit, over all holders. */
 export const CREDIT_TOTAL = 1024;

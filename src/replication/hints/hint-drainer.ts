@@ -2,12 +2,12 @@
  * Schedules hint delivery. Shortly after a target comes back, it runs one session at a time for it (`hint-session.ts`)
  * until no hints are left. It also loads the hints of the previous run, and drops those for former or excused members.
  */
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { Work } from '../../scheduling/scheduler.js';
-import type { HintTarget } from '../../storage/hints/hint-store.js';
-import { HintSession, type HintSessionOptions } from './hint-session.js';
-import type { Hints } from './hints.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Work } from '../../scheduling/scheduler.ts';
+import type { HintTarget } from '../../storage/hints/hint-store.ts';
+import { HintSession, type HintSessionOptions } from './hint-session.ts';
+import type { Hints } from './hints.ts';
 
 /**
  * How long a target must stay up before delivery starts. This gives a restarted node time to start up, and skips

@@ -4,21 +4,21 @@
  * log.
  */
 
-import { definite } from '../../base/errors.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
-import { checkRecord, holdsRoot, isRecordShape } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { requireEpochReached } from '../../wire/epoch.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { PagedRecord, PagedRecords } from '../pages/paged-records.js';
-import { type Placement, requireUnmarked } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import { Outcomes } from '../replica/outcomes.js';
-import type { HintCredit } from './hint-credit.js';
-import { HINT, HINTS_OFFER, type HintEntry } from './rpcs.js';
+import { definite } from '../../base/errors.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { checkRecord, holdsRoot, isRecordShape } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import { requireEpochReached } from '../../wire/epoch.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { PagedRecord, PagedRecords } from '../pages/paged-records.ts';
+import { type Placement, requireUnmarked } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { Outcomes } from '../replica/outcomes.ts';
+import type { HintCredit } from './hint-credit.ts';
+import { HINT, HINTS_OFFER, type HintEntry } from './rpcs.ts';
 
 /** The values of the HINT response, one byte per record. */
 export const HINT_KEPT = 0;

@@ -6,20 +6,20 @@
  * in its log, and the key was not hinted again in the meantime. Any error ends the session and keeps the unconfirmed
  * hints; the drainer then starts a new session.
  */
-import { assert, definite } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import type { Scheduler, Work } from '../../scheduling/scheduler.js';
-import type { HintedKey, HintStore, HintTarget } from '../../storage/hints/hint-store.js';
-import { engineKey } from '../../storage/keyspace.js';
-import { COLD, COMMITTED, CORRUPT, MISSING, type RecordStore } from '../../storage/records/record-store.js';
-import type { Resource } from '../../storage/space/space.js';
-import { checkRecord } from '../../version/record.js';
-import type { PeerRpc, RpcPeer } from '../../wire/peer-rpc.js';
-import type { ReplicaPeer } from '../peer.js';
-import { HINT_DONE } from './hint-receiver.js';
-import { HINT, HINTS_OFFER } from './rpcs.js';
+import { assert, definite } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import type { Scheduler, Work } from '../../scheduling/scheduler.ts';
+import type { HintedKey, HintStore, HintTarget } from '../../storage/hints/hint-store.ts';
+import { engineKey } from '../../storage/keyspace.ts';
+import { COLD, COMMITTED, CORRUPT, MISSING, type RecordStore } from '../../storage/records/record-store.ts';
+import type { Resource } from '../../storage/space/space.ts';
+import { checkRecord } from '../../version/record.ts';
+import type { PeerRpc, RpcPeer } from '../../wire/peer-rpc.ts';
+import type { ReplicaPeer } from '../peer.ts';
+import { HINT_DONE } from './hint-receiver.ts';
+import { HINT, HINTS_OFFER } from './rpcs.ts';
 
 /** Record bytes per message. A single record may exceed this; no message follows it until it is answered. */
 const MESSAGE_BYTES_MAX = 256 * 1024;

@@ -7,13 +7,13 @@
  * the key.
  */
 
-import type { NodeStatus } from '../../base/node-status.js';
-import { isExcused } from '../../membership/config/absence.js';
-import type { Member } from '../../membership/config/cluster-config.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Slot } from '../../ring/slot.js';
-import type { HintStore, HintTarget } from '../../storage/hints/hint-store.js';
-import type { ReplicaPeer } from '../peer.js';
+import type { NodeStatus } from '../../base/node-status.ts';
+import { isExcused } from '../../membership/config/absence.ts';
+import type { Member } from '../../membership/config/cluster-config.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Slot } from '../../ring/slot.ts';
+import type { HintStore, HintTarget } from '../../storage/hints/hint-store.ts';
+import type { ReplicaPeer } from '../peer.ts';
 
 export class Hints {
   readonly store: HintStore;

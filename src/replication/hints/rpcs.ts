@@ -1,9 +1,9 @@
 /** The peer RPCs of hinted handoff, from a hint holder to the target. */
 
-import { VERSION_TIME_MAX } from '../../version/version.js';
-import { senderEpoch } from '../../wire/epoch.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import { VERSION_TIME_MAX } from '../../version/version.ts';
+import { senderEpoch } from '../../wire/epoch.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
 
 /** Records per HINT message. */
 export const HINT_RECORDS_MAX = 256;

@@ -3,8 +3,8 @@
  * is an exponential moving average, so it is smooth but follows a change of the throttle.
  */
 
-import { COPY_COUNTERS, newCounters } from '../../base/counters.js';
-import type { Clock } from '../../ports/clock.js';
+import { COPY_COUNTERS, newCounters } from '../../base/counters.ts';
+import type { Clock } from '../../ports/clock.ts';
 
 /** The time constant of the average: bytes copied this long ago weigh 1/e. */
 const DECAY_MS = 10_000;

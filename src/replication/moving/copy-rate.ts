@@ -2,7 +2,7 @@
  * Throttles slot copying to the average rate that the operator has set. Each batch holds about one second's worth of
  * bytes, and is followed by the pause that the rate requires.
  */
-import type { Clock } from '../../ports/clock.js';
+import type { Clock } from '../../ports/clock.ts';
 
 /** Slots per exchange: one part of a move, whose catch-up then need not wait for the next. */
 const BATCH_SLOTS_MAX = 256;

@@ -1,10 +1,10 @@
 /** Safety checks before dead members are force-removed: the remaining members must hold every acknowledged write. */
-import { errorFor, type KvError } from '../../base/errors.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { MOVE_PROGRESS } from '../../membership/rpcs.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { isBehind, type Placement, type RemotePeer } from '../peer.js';
-import type { ReadonlySlots } from '../replica/non-voting-slots.js';
+import { errorFor, type KvError } from '../../base/errors.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { MOVE_PROGRESS } from '../../membership/rpcs.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import { isBehind, type Placement, type RemotePeer } from '../peer.ts';
+import type { ReadonlySlots } from '../replica/non-voting-slots.ts';
 
 const RPC_TIMEOUT_MS = 1000;
 

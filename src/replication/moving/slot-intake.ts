@@ -21,26 +21,26 @@
  * copied.
  */
 
-import { isFarther, nearestFirst } from '../../base/distance.js';
-import { assert } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { majority, markedHolder } from '../../membership/config/cluster-config.js';
-import { isDead } from '../../membership/config/config-changes.js';
-import { isSameLayout, type Layout } from '../../membership/config/layout.js';
-import { firstSlotOf, hasPart, PARTS, partOf, partsOf } from '../../membership/config/move.js';
-import { mustCatchUp } from '../../membership/config/slot-owners.js';
-import { crashOnAssertion, messageOrCrash } from '../../ports/fatal-assertion.js';
-import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
-import { StopSignal } from '../../scheduling/stop-signal.js';
-import { VOTES_KEY } from '../../storage/keyspace.js';
-import { readMetadata } from '../../storage/read-metadata.js';
-import type { Space } from '../../storage/space/space.js';
-import { countsField, decodeBody, encodeBody } from '../../wire/body.js';
-import { BARRIER_CALLS } from '../../wire/previous-release.js';
-import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.js';
-import type { SlotReport } from '../anti-entropy/vouching.js';
+import { isFarther, nearestFirst } from '../../base/distance.ts';
+import { assert } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import { majority, markedHolder } from '../../membership/config/cluster-config.ts';
+import { isDead } from '../../membership/config/config-changes.ts';
+import { isSameLayout, type Layout } from '../../membership/config/layout.ts';
+import { firstSlotOf, hasPart, PARTS, partOf, partsOf } from '../../membership/config/move.ts';
+import { mustCatchUp } from '../../membership/config/slot-owners.ts';
+import { crashOnAssertion, messageOrCrash } from '../../ports/fatal-assertion.ts';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { ShortageBackoff } from '../../scheduling/shortage-backoff.ts';
+import { StopSignal } from '../../scheduling/stop-signal.ts';
+import { VOTES_KEY } from '../../storage/keyspace.ts';
+import { readMetadata } from '../../storage/read-metadata.ts';
+import type { Space } from '../../storage/space/space.ts';
+import { countsField, decodeBody, encodeBody } from '../../wire/body.ts';
+import { BARRIER_CALLS } from '../../wire/previous-release.ts';
+import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.ts';
+import type { SlotReport } from '../anti-entropy/vouching.ts';
 import {
   hasSelf,
   isBehind,
@@ -48,13 +48,13 @@ import {
   type RemotePeer,
   type ReplicaPeer,
   replicaSets,
-} from '../peer.js';
-import { ASK_AGAIN_MS, RecoveryQuorum, resetsCollected } from '../recovery/recovery-quorum.js';
-import { requestReports } from '../recovery/recovery-reports.js';
-import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
-import type { Parts } from '../replica/local-parts.js';
-import { CopyPace } from './copy-pace.js';
-import { CopyRate } from './copy-rate.js';
+} from '../peer.ts';
+import { ASK_AGAIN_MS, RecoveryQuorum, resetsCollected } from '../recovery/recovery-quorum.ts';
+import { requestReports } from '../recovery/recovery-reports.ts';
+import type { TransferredPromise } from '../replica/acceptor/key-promises.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { CopyPace } from './copy-pace.ts';
+import { CopyRate } from './copy-rate.ts';
 
 export interface SlotIntakeOptions
   extends Parts<'clock' | 'engine' | 'storage' | 'gcWatermarks' | 'promises' | 'trees' | 'votes'> {

@@ -2,15 +2,15 @@
  * Deletes, in the background, the records of slots that have moved to other nodes, once all their new owners vote. If a
  * slot returns to this node first, the remaining records stay, and catch-up removes those that were deleted in between.
  */
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { Generation } from '../../storage/generation.js';
-import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
-import { recordNode, recordTime } from '../../version/record.js';
-import type { Coordinator } from '../coordinator.js';
-import { keepsSlot, type Placement } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import type { Generation } from '../../storage/generation.ts';
+import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.ts';
+import { recordNode, recordTime } from '../../version/record.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { keepsSlot, type Placement } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
 
 export interface SlotPurgeOptions
   extends Parts<

@@ -1,5 +1,5 @@
 /** Bounds the pages that one step or message handles, and the steps that run at once. */
-import type { PageRef } from '../../collections/tree/page-source.js';
+import type { PageRef } from '../../collections/tree/page-source.ts';
 
 export const BATCH_PAGES_MAX = 256;
 const BATCH_BYTES_MAX = 256 * 1024;

@@ -6,23 +6,23 @@
  * compared with its predecessor, and the newest is complete as soon as the first one is. If that chain breaks,
  * as it does while inner pages are missing, a second and shorter copy follows.
  */
-import { copyBytes, equalBytes } from '../../base/bytes.js';
-import { requireKvError } from '../../base/errors.js';
-import { FRAME_BYTES_MAX } from '../../base/limits.js';
-import type { PageRef } from '../../collections/tree/page-source.js';
-import { rootRefs } from '../../collections/tree/refs.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { TaskName } from '../../scheduling/scheduler.js';
-import type { ReplyOf } from '../../wire/peer-rpc.js';
-import { holders, keepsSlot, type Placement, type ReplicaPeer } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import type { TreeCopies } from '../replica/page-gate.js';
-import { hasAddedPages } from '../replica/tree-difference.js';
-import type { PageFetcher } from './fetcher.js';
-import { KeyCopies } from './key-copies.js';
-import { PAGES_PIN, PIN_MS } from './rpcs.js';
-import { PageLost, type TreeCopier, type WalkResult } from './tree-copier.js';
+import { copyBytes, equalBytes } from '../../base/bytes.ts';
+import { requireKvError } from '../../base/errors.ts';
+import { FRAME_BYTES_MAX } from '../../base/limits.ts';
+import type { PageRef } from '../../collections/tree/page-source.ts';
+import { rootRefs } from '../../collections/tree/refs.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { TaskName } from '../../scheduling/scheduler.ts';
+import type { ReplyOf } from '../../wire/peer-rpc.ts';
+import { holders, keepsSlot, type Placement, type ReplicaPeer } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import type { TreeCopies } from '../replica/page-gate.ts';
+import { hasAddedPages } from '../replica/tree-difference.ts';
+import type { PageFetcher } from './fetcher.ts';
+import { KeyCopies } from './key-copies.ts';
+import { PAGES_PIN, PIN_MS } from './rpcs.ts';
+import { PageLost, type TreeCopier, type WalkResult } from './tree-copier.ts';
 
 /** Beyond these, a copy fails at once. Its sender tries again. */
 const KEYS_MAX = 4096;

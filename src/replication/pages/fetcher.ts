@@ -2,18 +2,18 @@
  * Fetches pages from other nodes by name. A name contains the page's checksum, so any node may supply it, with or
  * without a vote. The caller has reserved the memory.
  */
-import { requireKvError } from '../../base/errors.js';
-import type { PageRef } from '../../collections/tree/page-source.js';
-import { checkPage } from '../../collections/tree/refs.js';
-import { within } from '../../ports/pause.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { TaskName } from '../../scheduling/scheduler.js';
-import { hasSelf, type Placement, type RemotePeer, type ReplicaPeer, replicaSets } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import type { RoundTrips } from '../round-trips.js';
-import { batchesOf, inLanes } from './batches.js';
-import { PAGES_FETCH } from './rpcs.js';
+import { requireKvError } from '../../base/errors.ts';
+import type { PageRef } from '../../collections/tree/page-source.ts';
+import { checkPage } from '../../collections/tree/refs.ts';
+import { within } from '../../ports/pause.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { TaskName } from '../../scheduling/scheduler.ts';
+import { hasSelf, type Placement, type RemotePeer, type ReplicaPeer, replicaSets } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import type { RoundTrips } from '../round-trips.ts';
+import { batchesOf, inLanes } from './batches.ts';
+import { PAGES_FETCH } from './rpcs.ts';
 
 const LANES = 4;
 const RPC_TIMEOUT_MS = 10_000;

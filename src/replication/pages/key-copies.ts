@@ -1,8 +1,8 @@
 /** The trees of one key that this replica has copied or is copying, and that no stored record protects. All are pinned. */
-import { equalBytes } from '../../base/bytes.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Generation } from '../../storage/generation.js';
-import type { Parts } from '../replica/local-parts.js';
+import { equalBytes } from '../../base/bytes.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Generation } from '../../storage/generation.ts';
+import type { Parts } from '../replica/local-parts.ts';
 
 /** How long a tree stays pinned for a sender that will try again. */
 export const KEPT_MS = 15_000;

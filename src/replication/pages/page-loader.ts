@@ -1,21 +1,21 @@
 /** Supplies the requests of a node with pages: from its cache, its disk, or the key's replicas. It also names new pages. */
 
-import { PLAIN_STRING_PAGES_MAX } from '../../collections/paged-string.js';
-import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.js';
-import { pageName } from '../../collections/tree/refs.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import type { PageStore } from '../../storage/pages/page-store.js';
-import { hasSelf, isReplicaOf, type Placement } from '../peer.js';
-import { BATCH_PAGES_MAX } from './batches.js';
-import type { PageFetcher } from './fetcher.js';
-import { type PageReader, PageScope, type PageSupply } from './page-scope.js';
-import { RemoteTrees } from './remote-trees.js';
-import { ScopeMemory } from './scope-memory.js';
+import { PLAIN_STRING_PAGES_MAX } from '../../collections/paged-string.ts';
+import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.ts';
+import { pageName } from '../../collections/tree/refs.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
+import type { PageStore } from '../../storage/pages/page-store.ts';
+import { hasSelf, isReplicaOf, type Placement } from '../peer.ts';
+import { BATCH_PAGES_MAX } from './batches.ts';
+import type { PageFetcher } from './fetcher.ts';
+import { type PageReader, PageScope, type PageSupply } from './page-scope.ts';
+import { RemoteTrees } from './remote-trees.ts';
+import { ScopeMemory } from './scope-memory.ts';
 
 const PAGE_BYTES_DEFAULT = 2048;
 

@@ -1,14 +1,14 @@
 /** The pages of one request. It keeps them whatever the cache evicts, so each repetition of a void run gets further. */
-import { assert, KvError } from '../../base/errors.js';
+import { assert, KvError } from '../../base/errors.ts';
 import {
   type PageName,
   type PageRef,
   type PageSource,
   PagesMissing,
-} from '../../collections/tree/page-source.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { batchesOf, bytesOfPages, inLanes } from './batches.js';
-import type { Holding, ScopeMemory } from './scope-memory.js';
+} from '../../collections/tree/page-source.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { batchesOf, bytesOfPages, inLanes } from './batches.ts';
+import type { Holding, ScopeMemory } from './scope-memory.ts';
 
 /** Batches of one load that are in flight together. */
 const LANES = 4;

@@ -1,12 +1,12 @@
 /** Serves this node's pages to its peers. */
-import { definite } from '../../base/errors.js';
-import { Semaphore } from '../../base/semaphore.js';
-import { hashedKey } from '../../ring/key-ref.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { ReplicaPeer } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import { bytesOfPages } from './batches.js';
-import { PAGES_FETCH } from './rpcs.js';
+import { definite } from '../../base/errors.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import { hashedKey } from '../../ring/key-ref.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { ReplicaPeer } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { bytesOfPages } from './batches.ts';
+import { PAGES_FETCH } from './rpcs.ts';
 
 const LOADING_BYTES_MAX = 8 * 1024 * 1024;
 const FETCHES_MAX = 4096;

@@ -1,15 +1,15 @@
 /** Applies the records with roots that hints and exchanges deliver, each after copying its pages. */
-import { within } from '../../ports/pause.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { TaskName } from '../../scheduling/scheduler.js';
-import { recordRoot } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import type { Placement, ReplicaPeer } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import type { Outcomes } from '../replica/outcomes.js';
-import { inLanes } from './batches.js';
-import type { TreeCompletion } from './completion.js';
+import { within } from '../../ports/pause.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { TaskName } from '../../scheduling/scheduler.ts';
+import { recordRoot } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import type { Placement, ReplicaPeer } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import type { Outcomes } from '../replica/outcomes.ts';
+import { inLanes } from './batches.ts';
+import type { TreeCompletion } from './completion.ts';
 
 const LANES = 16;
 /** Well within the timeout of the sender's RPC. */

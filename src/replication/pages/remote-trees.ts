@@ -1,6 +1,6 @@
 /** The keys of other replicas whose pages this node recently had to fetch. Requests on them take routes with fewer round trips. */
-import { RecencyMap } from '../../base/recency-map.js';
-import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
+import { RecencyMap } from '../../base/recency-map.ts';
+import { type KeyRef, keyNumber } from '../../ring/key-ref.ts';
 
 const KEYS_MAX = 10_000;
 /**

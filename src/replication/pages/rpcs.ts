@@ -1,11 +1,11 @@
 /** The peer RPCs that read and keep another node's pages. Pages have no versions, so neither needs an epoch. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { FRAME_BYTES_MAX, keyLengthProblem } from '../../base/limits.js';
-import { PAGE_NAME_BYTES, type PageRef } from '../../collections/tree/page-source.js';
-import { TASK_NAMES } from '../../scheduling/scheduler.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { BATCH_PAGES_MAX, batchesOf } from './batches.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { FRAME_BYTES_MAX, keyLengthProblem } from '../../base/limits.ts';
+import { PAGE_NAME_BYTES, type PageRef } from '../../collections/tree/page-source.ts';
+import { TASK_NAMES } from '../../scheduling/scheduler.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { BATCH_PAGES_MAX, batchesOf } from './batches.ts';
 
 const ROOT_BYTES_MAX = 64 * 1024;
 /** A pin ends this long after its last PAGES_PIN. */

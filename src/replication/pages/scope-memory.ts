@@ -2,10 +2,10 @@
  * Bounds the pages that requests keep. A request learns of its pages level by level, so it waits for more while it holds
  * some. One request at a time may therefore exceed the limit, which rules out a deadlock.
  */
-import { definite } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Clock } from '../../ports/clock.js';
-import { type MemoryBudget, overdueError } from '../../scheduling/memory/budget.js';
+import { definite } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { type MemoryBudget, overdueError } from '../../scheduling/memory/budget.ts';
 
 /** Enough for a few paths through a tree. Such requests have a limit of their own, and never wait behind large ones. */
 const SMALL_BYTES_MAX = 64 * 1024;

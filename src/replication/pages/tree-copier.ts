@@ -3,17 +3,17 @@
  * because a pin protects only what is reachable through stored pages. Leaves are handled a few parents at a time, so
  * only the references to inner pages are in memory together.
  */
-import { definite, requireKvError } from '../../base/errors.js';
-import { Semaphore } from '../../base/semaphore.js';
-import type { PageRef } from '../../collections/tree/page-source.js';
-import { childRefs } from '../../collections/tree/refs.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { TaskName } from '../../scheduling/scheduler.js';
-import type { ReplicaPeer } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import { differenceAt, Frontier, SPARE_BASE_PAGES } from '../replica/tree-difference.js';
-import { batchesOf, bytesOfPages, inLanes } from './batches.js';
-import type { PageFetcher } from './fetcher.js';
+import { definite, requireKvError } from '../../base/errors.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import type { PageRef } from '../../collections/tree/page-source.ts';
+import { childRefs } from '../../collections/tree/refs.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { TaskName } from '../../scheduling/scheduler.ts';
+import type { ReplicaPeer } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { differenceAt, Frontier, SPARE_BASE_PAGES } from '../replica/tree-difference.ts';
+import { batchesOf, bytesOfPages, inLanes } from './batches.ts';
+import type { PageFetcher } from './fetcher.ts';
 
 const LANES = 4;
 /** The pages that all walks together hold in memory. */

@@ -2,17 +2,17 @@
  * Repairs the trees of held records (`src/docs/repair.md`). A damaged or missing page is fetched by name. If no peer
  * supplies it, the record counts as corrupt until one does, or until `recovery/corrupt-recovery.ts` has replaced it.
  */
-import { copyBytes, equalBytes } from '../../base/bytes.js';
-import type { PageRef } from '../../collections/tree/page-source.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { TaskName } from '../../scheduling/scheduler.js';
-import { keyFields } from '../key-fields.js';
-import { holders, type Placement } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import { inLanes } from './batches.js';
-import type { TreeCompletion } from './completion.js';
-import { PageLost, type TreeCopier } from './tree-copier.js';
+import { copyBytes, equalBytes } from '../../base/bytes.ts';
+import type { PageRef } from '../../collections/tree/page-source.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { TaskName } from '../../scheduling/scheduler.ts';
+import { keyFields } from '../key-fields.ts';
+import { holders, type Placement } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { inLanes } from './batches.ts';
+import type { TreeCompletion } from './completion.ts';
+import { PageLost, type TreeCopier } from './tree-copier.ts';
 
 /** Further reports are dropped, and repeat when the page is next read. */
 const SUSPECTS_MAX = 1024;

@@ -1,6 +1,6 @@
 /** The errors of scans and listings. */
-import { definite, type ErrorCode, KvError } from '../../base/errors.js';
-import { formatKey } from '../coordinator/request.js';
+import { definite, type ErrorCode, KvError } from '../../base/errors.ts';
+import { formatKey } from '../coordinator/request.ts';
 
 /** An `index` is incomplete, or a new `configuration` is still spreading. */
 export type Obstacle = 'index' | 'configuration';

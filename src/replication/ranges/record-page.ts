@@ -2,7 +2,7 @@
  * A page of records for a transaction, which reads a range twice and compares (`src/docs/transactions.md`). Unlike the page of a listing
  * or scan, it has the tombstones too, and reads no key.
  */
-import { typeOf, type ValueType } from '../../collections/collection.js';
+import { typeOf, type ValueType } from '../../collections/collection.ts';
 import {
   hasFieldTtls,
   isProvisional,
@@ -11,9 +11,9 @@ import {
   recordExpiryMs,
   recordVersion,
   typedValue,
-} from '../../version/record.js';
-import type { Version } from '../../version/version.js';
-import type { RangeMember, VotingRun } from './run-quorum.js';
+} from '../../version/record.ts';
+import type { Version } from '../../version/version.ts';
+import type { RangeMember, VotingRun } from './run-quorum.ts';
 
 /** A committed record that is no intent, and has no expiry to commit. */
 export interface SettledRecord {

@@ -2,10 +2,10 @@
  * Collects the runs of one page. It asks the planned members, and the spare ones as soon as one of those fails, cannot vote or is late.
  * It ends with the first quorum, so it never waits for a member that it can do without.
  */
-import { KvError } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { hedgeDelayMs } from '../coordinator/latency.js';
-import type { RangeMember, RunQuorum, VotingRun } from './run-quorum.js';
+import { KvError } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { hedgeDelayMs } from '../coordinator/latency.ts';
+import type { RangeMember, RunQuorum, VotingRun } from './run-quorum.ts';
 
 /** A long run may take this much longer than a read before it is hedged. */
 const HEDGE_MS_PER_KEY = 0.1;

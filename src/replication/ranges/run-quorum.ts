@@ -2,9 +2,9 @@
  * Counts the votes of a range read, in slot order or in key order. Each member returns a *run* of its records, which counts on the slots
  * that the member owns and votes on. A subclass says which members to ask, and which runs are enough.
  */
-import { majority } from '../../membership/config/cluster-config.js';
-import type { ReplicaPeer } from '../peer.js';
-import type { AskedMember } from '../stragglers.js';
+import { majority } from '../../membership/config/cluster-config.ts';
+import type { ReplicaPeer } from '../peer.ts';
+import type { AskedMember } from '../stragglers.ts';
 
 export type RangeMember = AskedMember &
   Pick<ReplicaPeer, 'name' | 'isSelf' | 'isLive' | 'isSuspect' | 'roundTripMs' | 'latencyMs'>;

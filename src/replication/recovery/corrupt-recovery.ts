@@ -18,18 +18,18 @@
  *    it only if it provably is the same record or a later one. Otherwise the key fails until it is written again.
  */
 
-import { copyBytes } from '../../base/bytes.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { StatusPart } from '../../base/node-status.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { NODE_TERMS } from '../../scheduling/request-terms.js';
-import type { ReadPurpose } from '../coordinator/read-request.js';
-import type { Coordinator } from '../coordinator.js';
-import { keyFields } from '../key-fields.js';
-import type { Responder } from '../peer.js';
-import type { Replica } from '../replica/replica.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { StatusPart } from '../../base/node-status.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import type { ReadPurpose } from '../coordinator/read-request.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { keyFields } from '../key-fields.ts';
+import type { Responder } from '../peer.ts';
+import type { Replica } from '../replica/replica.ts';
 
 /** Concurrent fetches. Further keys are retried when they are next found corrupt. */
 const KEYS_MAX = 64;

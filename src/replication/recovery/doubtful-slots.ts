@@ -13,34 +13,34 @@
  *   might otherwise reach an owner that has already been compared.
  * - While an owner cannot answer, or if there is none, the doubt stays until the operator releases the slot.
  */
-import { nearestFirst } from '../../base/distance.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { isDead } from '../../membership/config/config-changes.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { NamelessEntry } from '../../ports/storage-engine.js';
-import { hashedKey } from '../../ring/key-ref.js';
-import type { Slot } from '../../ring/slot.js';
-import { StopSignal } from '../../scheduling/stop-signal.js';
-import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import { SLOTS_MAX } from '../anti-entropy/limits.js';
-import type { KeyedRecord } from '../anti-entropy/packed.js';
-import type { AntiEntropy } from '../anti-entropy/schedule.js';
-import type { Coordinator } from '../coordinator.js';
-import { holders, isBehind, isReplicaOf, type RemotePeer, type ReplicaPeer } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import type { CorruptRecovery } from './corrupt-recovery.js';
-import { WAIT_MS } from './corrupt-recovery.js';
-import { OfferedCopies } from './offered-copies.js';
-import { RecoveryQuorum } from './recovery-quorum.js';
-import { requestReports } from './recovery-reports.js';
+import { nearestFirst } from '../../base/distance.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import { isDead } from '../../membership/config/config-changes.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { NamelessEntry } from '../../ports/storage-engine.ts';
+import { hashedKey } from '../../ring/key-ref.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { StopSignal } from '../../scheduling/stop-signal.ts';
+import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { SLOTS_MAX } from '../anti-entropy/limits.ts';
+import type { KeyedRecord } from '../anti-entropy/packed.ts';
+import type { AntiEntropy } from '../anti-entropy/schedule.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { holders, isBehind, isReplicaOf, type RemotePeer, type ReplicaPeer } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import type { CorruptRecovery } from './corrupt-recovery.ts';
+import { WAIT_MS } from './corrupt-recovery.ts';
+import { OfferedCopies } from './offered-copies.ts';
+import { RecoveryQuorum } from './recovery-quorum.ts';
+import { requestReports } from './recovery-reports.ts';
 import {
   discard,
   findUnreadable,
   restoreFromCache,
   type UnreadableEntries,
   type UnreadableParts,
-} from './unreadable-entries.js';
+} from './unreadable-entries.ts';
 
 export interface DoubtfulSlotsOptions
   extends UnreadableParts,

@@ -1,8 +1,8 @@
 /** Asks whether a node that has lost its files could get its data back. */
-import { KvError } from '../../base/errors.js';
-import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
-import { holders, isReplicaOf, type Placement, type RemotePeer } from '../peer.js';
-import { requestReports } from './recovery-reports.js';
+import { KvError } from '../../base/errors.ts';
+import { ALL_SLOTS, type Slot } from '../../ring/slot.ts';
+import { holders, isReplicaOf, type Placement, type RemotePeer } from '../peer.ts';
+import { requestReports } from './recovery-reports.ts';
 
 /**
  * Whether each slot of this node has another replica that has not lost it. If all replicas of a slot lose their files, the last one to

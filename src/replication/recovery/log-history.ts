@@ -11,9 +11,9 @@
  * that it is not mistaken for a rollback.
  */
 
-import { arrayField, decodeBody, encodeBody, integerField } from '../../wire/body.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import { arrayField, decodeBody, encodeBody, integerField } from '../../wire/body.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
 
 /** One step of one run. */
 export interface LogPosition {

@@ -2,9 +2,9 @@
  * The records that a member which is behind has offered for keys that this replica cannot read. Such a record may be a deleted value,
  * so it is used only if the operator accepts a loss. It is then better than none, and the member would drop its own copy next.
  */
-import { copyBytes } from '../../base/bytes.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
+import { copyBytes } from '../../base/bytes.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
 
 const BYTES_MAX = 16 * 1024 * 1024;
 

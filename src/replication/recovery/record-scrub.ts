@@ -7,16 +7,16 @@
  * A record that fails its checksum is repaired by `corrupt-recovery.ts`, and an entry whose key is unreadable by
  * `doubtful-slots.ts`.
  */
-import { encodeU64, u64At } from '../../base/bytes.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { ChunkSize } from '../../storage/chunks.js';
-import { SCRUB_KEY, slotRange, wholeSlot } from '../../storage/keyspace.js';
-import { readMetadata } from '../../storage/read-metadata.js';
-import { holdsRoot } from '../../version/record.js';
-import type { Parts } from '../replica/local-parts.js';
-import type { VersionAudit } from './version-audit.js';
+import { encodeU64, u64At } from '../../base/bytes.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { ChunkSize } from '../../storage/chunks.ts';
+import { SCRUB_KEY, slotRange, wholeSlot } from '../../storage/keyspace.ts';
+import { readMetadata } from '../../storage/read-metadata.ts';
+import { holdsRoot } from '../../version/record.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import type { VersionAudit } from './version-audit.ts';
 
 export interface RecordScrubOptions extends Parts<'clock' | 'log' | 'scheduler' | 'storage' | 'isSound'> {
   /** Receives the valid records. */

@@ -9,30 +9,30 @@
  * removing a node; a replica that lost the record in a crash would wait forever to copy the slot from that node again.
  */
 
-import { assert, definite } from '../../base/errors.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { memberNamed } from '../../membership/config/cluster-config.js';
-import { hasPart, partOf } from '../../membership/config/move.js';
-import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { CommitWriter } from '../../storage/commit/group-committer.js';
-import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.js';
-import { epochMismatch } from '../../wire/epoch.js';
-import type { ReplyOf } from '../../wire/peer-rpc.js';
-import { OLD_RECORDS } from '../../wire/previous-release.js';
-import { LOST_SLOT, type SlotReport, type SourceReports } from '../anti-entropy/vouching.js';
-import type { Coordinator } from '../coordinator.js';
-import { isBehind, isReplicaOf, type Placement, type ReplicaPeer, replicaSets } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
-import { NonVotingSlots, type ReadonlySlots } from '../replica/non-voting-slots.js';
+import { assert, definite } from '../../base/errors.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import { memberNamed } from '../../membership/config/cluster-config.ts';
+import { hasPart, partOf } from '../../membership/config/move.ts';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import type { CommitWriter } from '../../storage/commit/group-committer.ts';
+import { LOSS_KEY, UNSYNCED_KEY } from '../../storage/keyspace.ts';
+import { epochMismatch } from '../../wire/epoch.ts';
+import type { ReplyOf } from '../../wire/peer-rpc.ts';
+import { OLD_RECORDS } from '../../wire/previous-release.ts';
+import { LOST_SLOT, type SlotReport, type SourceReports } from '../anti-entropy/vouching.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { isBehind, isReplicaOf, type Placement, type ReplicaPeer, replicaSets } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { NonVotingSlots, type ReadonlySlots } from '../replica/non-voting-slots.ts';
 import {
   type Loss,
   type RecoveryDecision,
   RecoveryQuorum,
   type RecoverySituation,
   resetsCollected,
-} from './recovery-quorum.js';
-import type { BARRIER } from './recovery-reports.js';
-import type { Skips } from './skippable-members.js';
+} from './recovery-quorum.ts';
+import type { BARRIER } from './recovery-reports.ts';
+import type { Skips } from './skippable-members.ts';
 
 /** The flags in the first byte of the stored state. Two bitmaps follow: the non-voting slots and the weak slots. */
 const LOST_TAIL = 1;

@@ -25,9 +25,9 @@
  * an old version may survive only on a peer that is down. Nor does it
  * apply if no other replica lost anything.
  */
-import { assert } from '../../base/errors.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import type { RecoveryReport } from '../anti-entropy/vouching.js';
+import { assert } from '../../base/errors.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import type { RecoveryReport } from '../anti-entropy/vouching.ts';
 
 /** The replica may have lost writes of any age, or at most the unsynced end of its log. */
 export type Loss = 'everything' | 'end';

@@ -1,16 +1,16 @@
 /** BARRIER: asks a peer how complete its copy of some slots is, before its records are copied. */
 
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { type Exclusion, NO_EXCLUSION } from '../../storage/due/slot-watermarks.js';
-import { senderEpoch } from '../../wire/epoch.js';
-import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.js';
-import { type SlotReport, SourceReports } from '../anti-entropy/vouching.js';
-import type { RemotePeer } from '../peer.js';
-import type { TransferredPromise } from '../replica/acceptor/key-promises.js';
-import { promiseSchema, promisesBySlot } from '../replica/acceptor/promise-transfer.js';
-import { slotSchema } from '../slot-schemas.js';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { type Exclusion, NO_EXCLUSION } from '../../storage/due/slot-watermarks.ts';
+import { senderEpoch } from '../../wire/epoch.ts';
+import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { ExchangeResult, VouchedOptions } from '../anti-entropy/exchange.ts';
+import { type SlotReport, SourceReports } from '../anti-entropy/vouching.ts';
+import type { RemotePeer } from '../peer.ts';
+import type { TransferredPromise } from '../replica/acceptor/key-promises.ts';
+import { promiseSchema, promisesBySlot } from '../replica/acceptor/promise-transfer.ts';
+import { slotSchema } from '../slot-schemas.ts';
 
 const TIMEOUT_MS = 5000;
 

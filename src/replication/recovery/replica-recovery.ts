@@ -13,30 +13,30 @@
  * 4. Store the slots that have enough reports as recovered, and vote on them again.
  */
 
-import { isFarther, nearestFirst } from '../../base/distance.js';
-import { formatDuration } from '../../base/duration.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import { type ClusterConfig, memberNamed } from '../../membership/config/cluster-config.js';
-import { isDead } from '../../membership/config/config-changes.js';
-import { SlotOwners } from '../../membership/config/slot-owners.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { ShortageBackoff } from '../../scheduling/shortage-backoff.js';
-import { UNSYNCED_KEY } from '../../storage/keyspace.js';
-import type { Space } from '../../storage/space/space.js';
-import { requireEpochReached } from '../../wire/epoch.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import { causeOfFailure } from '../anti-entropy/exchange.js';
-import type { SlotReport } from '../anti-entropy/vouching.js';
-import { isReplicaOf, type RemotePeer } from '../peer.js';
-import { promisesToTransfer } from '../replica/acceptor/promise-transfer.js';
-import type { Parts } from '../replica/local-parts.js';
-import { ROLLBACK_MESSAGE } from './log-history.js';
-import { hasSameReplicas, RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.js';
-import { ASK_AGAIN_MS, type Loss, type LostSlots } from './recovery-quorum.js';
-import { BARRIER, type PullSlots, requestReports } from './recovery-reports.js';
-import { SkippableMembers, type SkippableMembersOptions } from './skippable-members.js';
+import { isFarther, nearestFirst } from '../../base/distance.ts';
+import { formatDuration } from '../../base/duration.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import { type ClusterConfig, memberNamed } from '../../membership/config/cluster-config.ts';
+import { isDead } from '../../membership/config/config-changes.ts';
+import { SlotOwners } from '../../membership/config/slot-owners.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { ShortageBackoff } from '../../scheduling/shortage-backoff.ts';
+import { UNSYNCED_KEY } from '../../storage/keyspace.ts';
+import type { Space } from '../../storage/space/space.ts';
+import { requireEpochReached } from '../../wire/epoch.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import { causeOfFailure } from '../anti-entropy/exchange.ts';
+import type { SlotReport } from '../anti-entropy/vouching.ts';
+import { isReplicaOf, type RemotePeer } from '../peer.ts';
+import { promisesToTransfer } from '../replica/acceptor/promise-transfer.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { ROLLBACK_MESSAGE } from './log-history.ts';
+import { hasSameReplicas, RecoveringSlots, type RecoveringSlotsOptions } from './recovering-slots.ts';
+import { ASK_AGAIN_MS, type Loss, type LostSlots } from './recovery-quorum.ts';
+import { BARRIER, type PullSlots, requestReports } from './recovery-reports.ts';
+import { SkippableMembers, type SkippableMembersOptions } from './skippable-members.ts';
 
 /** Slots copied from one peer before moving on to the next. */
 const SLOTS_PER_ROUND = 256;

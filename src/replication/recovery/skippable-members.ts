@@ -11,19 +11,19 @@
  *    that neither this replica nor a reporting peer has seen. The replica therefore proposes a configuration that changes nothing but
  *    the epoch, and reads the marks from that.
  */
-import { assert } from '../../base/errors.js';
-import type { Agreement } from '../../membership/agreement.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { type ClusterConfig, majority } from '../../membership/config/cluster-config.js';
-import { acceptorsOf } from '../../membership/config/config-acceptors.js';
-import type { CommitWriter } from '../../storage/commit/group-committer.js';
-import { INTACT_KEY } from '../../storage/keyspace.js';
-import { readMetadata } from '../../storage/read-metadata.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import type { Coordinator } from '../coordinator.js';
-import type { RemotePeer } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
+import { assert } from '../../base/errors.ts';
+import type { Agreement } from '../../membership/agreement.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import { type ClusterConfig, majority } from '../../membership/config/cluster-config.ts';
+import { acceptorsOf } from '../../membership/config/config-acceptors.ts';
+import type { CommitWriter } from '../../storage/commit/group-committer.ts';
+import { INTACT_KEY } from '../../storage/keyspace.ts';
+import { readMetadata } from '../../storage/read-metadata.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import type { Coordinator } from '../coordinator.ts';
+import type { RemotePeer } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
 
 /** By member name, the mask of the parts in which it can be skipped. */
 export type Skips = ReadonlyMap<string, number>;

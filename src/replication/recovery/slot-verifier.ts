@@ -3,16 +3,16 @@
  * exchange compares only records. That also concerns a slot that was moving here at the time of the loss.
  */
 
-import { hashedKey } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import type { TaskName } from '../../scheduling/scheduler.js';
-import { ChunkSize } from '../../storage/chunks.js';
-import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
-import { holdsRoot } from '../../version/record.js';
-import type { ExchangeOptions, ExchangePeer, ExchangeResult } from '../anti-entropy/exchange.js';
-import type { AntiEntropy } from '../anti-entropy/schedule.js';
-import type { TreeRepair } from '../pages/tree-repair.js';
-import type { Parts } from '../replica/local-parts.js';
+import { hashedKey } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import type { TaskName } from '../../scheduling/scheduler.ts';
+import { ChunkSize } from '../../storage/chunks.ts';
+import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.ts';
+import { holdsRoot } from '../../version/record.ts';
+import type { ExchangeOptions, ExchangePeer, ExchangeResult } from '../anti-entropy/exchange.ts';
+import type { AntiEntropy } from '../anti-entropy/schedule.ts';
+import type { TreeRepair } from '../pages/tree-repair.ts';
+import type { Parts } from '../replica/local-parts.ts';
 
 export interface SlotVerifierOptions
   extends Parts<'storage' | 'pages' | 'scheduler' | 'hasher' | 'trees' | 'incomplete'> {

@@ -1,11 +1,11 @@
 /** Finds the entries of a slot that this replica cannot read, and discards them. `doubtful-slots.ts` decides when. */
-import { copyBytes } from '../../base/bytes.js';
-import type { NamelessEntry } from '../../ports/storage-engine.js';
-import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import type { Slot } from '../../ring/slot.js';
-import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
-import type { NamelessBySlot } from '../../storage/records/record-store.js';
-import type { Parts } from '../replica/local-parts.js';
+import { copyBytes } from '../../base/bytes.ts';
+import type { NamelessEntry } from '../../ports/storage-engine.ts';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.ts';
+import type { NamelessBySlot } from '../../storage/records/record-store.ts';
+import type { Parts } from '../replica/local-parts.ts';
 
 export type UnreadableParts = Parts<
   'storage' | 'store' | 'scheduler' | 'hasher' | 'isSound' | 'replica' | 'pages'

@@ -6,16 +6,16 @@
  * key that has the same version with a different checksum.
  */
 
-import { compareBytes } from '../../base/bytes.js';
-import { KvError } from '../../base/errors.js';
-import type { Log } from '../../ports/log.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { after, idOfEngineKey, keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import { recordChecksum, recordNode, recordTime } from '../../version/record.js';
-import type { Coordinator } from '../coordinator.js';
-import type { RemotePeer } from '../peer.js';
-import type { ScanRangeEntry, ScanRangeRequest, ScanRangeResult } from '../replica/scan-range.js';
+import { compareBytes } from '../../base/bytes.ts';
+import { KvError } from '../../base/errors.ts';
+import type { Log } from '../../ports/log.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { after, idOfEngineKey, keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { recordChecksum, recordNode, recordTime } from '../../version/record.ts';
+import type { Coordinator } from '../coordinator.ts';
+import type { RemotePeer } from '../peer.ts';
+import type { ScanRangeEntry, ScanRangeRequest, ScanRangeResult } from '../replica/scan-range.ts';
 
 export interface VersionAuditOptions {
   readonly log: Log;

@@ -3,16 +3,16 @@
  * an old copy (`log-history.ts`). It is stored, so that it outlasts a restart of this node.
  */
 
-import type { ClusterState } from '../../membership/cluster-state.js';
-import type { Member } from '../../membership/config/cluster-config.js';
-import type { CommitWriter } from '../../storage/commit/group-committer.js';
-import { WITNESSED_KEY } from '../../storage/keyspace.js';
-import { readMetadata } from '../../storage/read-metadata.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import { handle } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { Parts } from '../replica/local-parts.js';
-import { type LogPosition, REMEMBER, type WitnessedPosition, witnessedPosition } from './log-history.js';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import type { Member } from '../../membership/config/cluster-config.ts';
+import type { CommitWriter } from '../../storage/commit/group-committer.ts';
+import { WITNESSED_KEY } from '../../storage/keyspace.ts';
+import { readMetadata } from '../../storage/read-metadata.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import { handle } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import { type LogPosition, REMEMBER, type WitnessedPosition, witnessedPosition } from './log-history.ts';
 
 const storedSchema = s.map({ clusterId: s.string, positions: s.array(witnessedPosition) });
 

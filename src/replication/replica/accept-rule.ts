@@ -6,8 +6,8 @@
  * coordinator write the value again under a new version. A replica that cannot be certain replies UNSURE; otherwise the
  * write could take effect twice.
  */
-import type { SpanStatus } from './acceptor/promise-span.js';
-import type { Vote } from './votes.js';
+import type { SpanStatus } from './acceptor/promise-span.ts';
+import type { Vote } from './votes.ts';
 
 /** The rule reads only the facts that it needs, so they can be computed lazily. */
 export interface AcceptFacts {

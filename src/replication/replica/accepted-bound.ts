@@ -5,7 +5,7 @@
  * reserved ahead and logged before the record that needs it, which costs one metadata write per ten seconds of version
  * time.
  */
-import { COUNTER_LIMIT } from '../../version/version.js';
+import { COUNTER_LIMIT } from '../../version/version.ts';
 
 const RESERVE = 10_000 * COUNTER_LIMIT;
 

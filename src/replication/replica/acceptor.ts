@@ -4,19 +4,19 @@
  * then arrive through `Replica.apply`, like any other write.
  */
 
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import { holdsRoot, isTombstone, recordNode, recordTime, recordVersion } from '../../version/record.js';
-import type { RecordBytes, RecordRef } from '../../version/record-ref.js';
-import { COUNTER_LIMIT, chainNode, isInChain, isSameChain, type Version } from '../../version/version.js';
-import { type Prepare, WaitingPrepares } from './acceptor/waiting-prepares.js';
-import type { GrowthGate } from './growth-gate.js';
-import type { LocalRecords } from './local-records.js';
-import type { PageGate } from './page-gate.js';
-import type { ReplicaClient } from './replica-client.js';
-import type { ReplicaOptions } from './replica-options.js';
-import type { Replier } from './replier.js';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import { holdsRoot, isTombstone, recordNode, recordTime, recordVersion } from '../../version/record.ts';
+import type { RecordBytes, RecordRef } from '../../version/record-ref.ts';
+import { COUNTER_LIMIT, chainNode, isInChain, isSameChain, type Version } from '../../version/version.ts';
+import { type Prepare, WaitingPrepares } from './acceptor/waiting-prepares.ts';
+import type { GrowthGate } from './growth-gate.ts';
+import type { LocalRecords } from './local-records.ts';
+import type { PageGate } from './page-gate.ts';
+import type { ReplicaClient } from './replica-client.ts';
+import type { ReplicaOptions } from './replica-options.ts';
+import type { Replier } from './replier.ts';
 
 /** A record competes with a ballot that is less than this many round trips later. */
 const COMPETING_ROUND_TRIPS = 3;

@@ -5,9 +5,9 @@
  * Reads of large records have their own queue, which is served in bounded steps. A burst of them thus cannot fill the memory, and
  * small records do not wait behind it. Each coordinator has a bounded share of that queue, and a read that has ended is not loaded.
  */
-import type { Clock } from '../../ports/clock.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import type { RecordStore, StoredKey } from '../../storage/records/record-store.js';
+import type { Clock } from '../../ports/clock.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import type { RecordStore, StoredKey } from '../../storage/records/record-store.ts';
 
 const SMALL_BYTES_MAX = 64 * 1024;
 /** A step takes no further read once it has this size. Each read of one key counts, because each copies the record. */

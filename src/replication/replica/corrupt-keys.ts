@@ -6,8 +6,8 @@
  * written. The bound is fixed when the corruption is found: nothing has been accepted for the key since, so writes to
  * other keys need not raise it.
  */
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { AcceptedBound } from './accepted-bound.js';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { AcceptedBound } from './accepted-bound.ts';
 
 /** Further keys use the replica's current accepted bound. */
 const KEYS_MAX = 4096;

@@ -2,9 +2,9 @@
  * Bounds what waits for a replica's disk. A quorum goes on without a slow replica, so its disk slows no sender down, and every request would
  * stay in memory until the disk caught up.
  */
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.js';
-import type { Commits } from '../../storage/commit/group-committer.js';
-import type { RepliesAfterCommit } from './replies-after-commit.js';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../base/limits.ts';
+import type { Commits } from '../../storage/commit/group-committer.ts';
+import type { RepliesAfterCommit } from './replies-after-commit.ts';
 
 /** The backlog is full while it exceeds both limits. The size alone would refuse bursts, and the wait alone a few patient requests. */
 export interface BacklogLimits {

@@ -3,11 +3,11 @@
  * denies nothing, so the quorum protocols treat it like a replica that is down, and anti-entropy repairs it later.
  */
 
-import { isSystemKey } from '../../base/system-keys.js';
-import { lengthOfTree } from '../../collections/tree/root.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { lengthOfTree } from '../../collections/tree/root.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
 import {
   holdsRoot,
   isProvisional,
@@ -16,10 +16,10 @@ import {
   recordRoot,
   recordTime,
   recordValue,
-} from '../../version/record.js';
-import type { RecordBytes, RecordRef } from '../../version/record-ref.js';
-import type { LocalRecords } from './local-records.js';
-import type { ReplicaOptions } from './replica-options.js';
+} from '../../version/record.ts';
+import type { RecordBytes, RecordRef } from '../../version/record-ref.ts';
+import type { LocalRecords } from './local-records.ts';
+import type { ReplicaOptions } from './replica-options.ts';
 
 /**
  * - `write`: the coordinator of a write or proposal.

@@ -4,12 +4,12 @@
  * (`replica.ts`).
  */
 
-import { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { COLD, CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import { recordNodeIn, recordTimeIn } from '../../version/record.js';
-import type { RecordBytes } from '../../version/record-ref.js';
-import { NO_WATERMARK, SHORT_KEY_BYTES, type VersionList } from '../../wire/comparison-messages.js';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { COLD, CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import { recordNodeIn, recordTimeIn } from '../../version/record.ts';
+import type { RecordBytes } from '../../version/record-ref.ts';
+import { NO_WATERMARK, SHORT_KEY_BYTES, type VersionList } from '../../wire/comparison-messages.ts';
 import {
   type AnswerWriter,
   INCONCLUSIVE,
@@ -17,8 +17,8 @@ import {
   LOOKED_UP_BYTES_MAX,
   NO_RECORD,
   NOT_IN_MEMORY,
-} from '../../wire/lookup-messages.js';
-import type { Parts } from './local-parts.js';
+} from '../../wire/lookup-messages.ts';
+import type { Parts } from './local-parts.ts';
 
 export type HeldVersionsOptions = Parts<'committer' | 'store' | 'votes' | 'incomplete' | 'gcWatermarks'>;
 

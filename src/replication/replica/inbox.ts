@@ -5,20 +5,20 @@
  *
  * A request has no effect while it waits, so to the protocols this is a delay in the network (`test/model/inbox.ts`).
  */
-import { copyOfRange, wholeOf } from '../../base/bytes.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { holdsRoot, isRecordShape, recordNode, recordTime } from '../../version/record.js';
-import { type RecordBytes, RecordRef } from '../../version/record-ref.js';
-import type { Version } from '../../version/version.js';
-import type { Acceptor } from './acceptor.js';
-import type { ColdReads } from './cold-reads.js';
-import type { LocalRecords } from './local-records.js';
-import type { ReplicaClient } from './replica-client.js';
-import type { ReplicaOptions } from './replica-options.js';
-import type { Replier } from './replier.js';
+import { copyOfRange, wholeOf } from '../../base/bytes.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { holdsRoot, isRecordShape, recordNode, recordTime } from '../../version/record.ts';
+import { type RecordBytes, RecordRef } from '../../version/record-ref.ts';
+import type { Version } from '../../version/version.ts';
+import type { Acceptor } from './acceptor.ts';
+import type { ColdReads } from './cold-reads.ts';
+import type { LocalRecords } from './local-records.ts';
+import type { ReplicaClient } from './replica-client.ts';
+import type { ReplicaOptions } from './replica-options.ts';
+import type { Replier } from './replier.ts';
 
 /** Beyond this, requests block the main thread again, which makes the links push back. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;

@@ -1,15 +1,15 @@
 /** The facts about a received record, each looked up when the accept rule reads it. One instance is reused. */
 
-import { KeyRef } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import { COMMITTED, CORRUPT, type FindState, MISSING } from '../../storage/records/record-store.js';
-import { isTombstone, recordNodeIn, recordTimeIn } from '../../version/record.js';
-import type { RecordRef } from '../../version/record-ref.js';
-import type { AcceptFacts } from './accept-rule.js';
-import type { SpanStatus } from './acceptor/promise-span.js';
-import type { LocalRecords } from './local-records.js';
-import type { ReplicaOptions } from './replica-options.js';
-import type { Vote } from './votes.js';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import { COMMITTED, CORRUPT, type FindState, MISSING } from '../../storage/records/record-store.ts';
+import { isTombstone, recordNodeIn, recordTimeIn } from '../../version/record.ts';
+import type { RecordRef } from '../../version/record-ref.ts';
+import type { AcceptFacts } from './accept-rule.ts';
+import type { SpanStatus } from './acceptor/promise-span.ts';
+import type { LocalRecords } from './local-records.ts';
+import type { ReplicaOptions } from './replica-options.ts';
+import type { Vote } from './votes.ts';
 
 export class IncomingRecord implements AcceptFacts {
   time = 0;

@@ -2,8 +2,8 @@
  * The keys whose held tree lacks a page that no peer could supply. The replica treats their records as corrupt, until
  * the page arrives or another record replaces them (`pages/tree-repair.ts`).
  */
-import type { PageRef } from '../../collections/tree/page-source.js';
-import type { KeyRef } from '../../ring/key-ref.js';
+import type { PageRef } from '../../collections/tree/page-source.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
 
 export interface IncompleteKey {
   readonly key: KeyRef;

@@ -1,10 +1,10 @@
 /** Decides whether a record that a replica stores ends a value by expiry. Only `expired` events need that (`src/docs/expiry.md`). */
-import type { KeyRef } from '../../ring/key-ref.js';
-import { isTombstone, recordExpiryMs, recordVersion } from '../../version/record.js';
-import type { RecordRef } from '../../version/record-ref.js';
-import { EXPIRED_BIT, FLUSH_NODE, isInChain, isSameVersion, type Version } from '../../version/version.js';
-import type { ReplicaClient } from './replica-client.js';
-import type { ReplicaOptions } from './replica-options.js';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { isTombstone, recordExpiryMs, recordVersion } from '../../version/record.ts';
+import type { RecordRef } from '../../version/record-ref.ts';
+import { EXPIRED_BIT, FLUSH_NODE, isInChain, isSameVersion, type Version } from '../../version/version.ts';
+import type { ReplicaClient } from './replica-client.ts';
+import type { ReplicaOptions } from './replica-options.ts';
 
 /** An expired form that comes longer than this before its time is an eviction. */
 export const EARLY_MS = 2000;

@@ -1,13 +1,13 @@
 /** The components through which background tasks and the service work on this node's records. */
 
-import type { Log } from '../../ports/log.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import type { Replica } from './replica.js';
-import type { ReplicaParts } from './replica-options.js';
-import type { RecordCheck } from './scan-range.js';
+import type { Log } from '../../ports/log.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import type { Scheduler } from '../../scheduling/scheduler.ts';
+import type { HybridClock } from '../../version/hybrid-clock.ts';
+import type { Replica } from './replica.ts';
+import type { ReplicaParts } from './replica-options.ts';
+import type { RecordCheck } from './scan-range.ts';
 
 export interface LocalParts extends ReplicaParts {
   readonly replica: Replica;

@@ -4,17 +4,17 @@
  * unknown, and must not pass for "no record". Storing a record also updates the Merkle trees, the indexes and the accepted bound.
  */
 
-import { assert } from '../../base/errors.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { LIVE, REMOVED, TOMBSTONE } from '../../storage/ordered/changes.js';
+import { assert } from '../../base/errors.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { LIVE, REMOVED, TOMBSTONE } from '../../storage/ordered/changes.ts';
 import {
   COMMITTED,
   CORRUPT,
   type FindState,
   MISSING,
   type RecordStore,
-} from '../../storage/records/record-store.js';
+} from '../../storage/records/record-store.ts';
 import {
   hasExpiry,
   holdsRoot,
@@ -23,12 +23,12 @@ import {
   recordNodeIn,
   recordRoot,
   recordTimeIn,
-} from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { compareVersions, EXPIRED_BIT } from '../../version/version.js';
-import { CorruptKeys } from './corrupt-keys.js';
-import { type LapseListener, lapseBy } from './lapses.js';
-import type { ReplicaOptions } from './replica-options.js';
+} from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import { compareVersions, EXPIRED_BIT } from '../../version/version.ts';
+import { CorruptKeys } from './corrupt-keys.ts';
+import { type LapseListener, lapseBy } from './lapses.ts';
+import type { ReplicaOptions } from './replica-options.ts';
 
 export interface StoreListener {
   /** The replica has queued a record for its log. Copy the key to keep it. */

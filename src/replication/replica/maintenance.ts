@@ -1,14 +1,14 @@
 /** Changes to a replica's records that bypass the accept rule: restoring corrupt records, and removing dead ones. */
 
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { COMMITTED, CORRUPT } from '../../storage/records/record-store.js';
-import { holdsRoot, isCorruptCopy, isTombstone, recordVersion } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { NO_VERSION } from '../../version/version.js';
-import type { LocalRecords } from './local-records.js';
-import type { PageGate } from './page-gate.js';
-import type { ReplicaOptions } from './replica-options.js';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { COMMITTED, CORRUPT } from '../../storage/records/record-store.ts';
+import { holdsRoot, isCorruptCopy, isTombstone, recordVersion } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import { NO_VERSION } from '../../version/version.ts';
+import type { LocalRecords } from './local-records.ts';
+import type { PageGate } from './page-gate.ts';
+import type { ReplicaOptions } from './replica-options.ts';
 
 export class Maintenance {
   readonly #parts: ReplicaOptions;

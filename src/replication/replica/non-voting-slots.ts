@@ -3,7 +3,7 @@
  * was accepted or promised there, so its replies must not count towards a quorum. It still stores writes for them, so
  * that it does not fall further behind.
  */
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
 
 export type ReadonlySlots = Pick<NonVotingSlots, 'count' | 'has' | 'slots' | 'encode'>;
 

@@ -1,7 +1,7 @@
 /** Collects the local replica's replies to a batch of records. A record's request id is its index in the batch. */
 
-import type { Reply } from '../reply.js';
-import { ReplicaClient } from './replica-client.js';
+import type { Reply } from '../reply.ts';
+import { ReplicaClient } from './replica-client.ts';
 
 export class Outcomes extends ReplicaClient {
   override readonly isBackground = true;

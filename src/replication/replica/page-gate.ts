@@ -5,19 +5,19 @@
  * A refusal starts a copy of the missing pages, but the record itself is dropped. Its proposer may conclude that it is
  * stored nowhere and run the batch again, so storing it later could apply the batch twice.
  */
-import { copyBytes, equalBytes } from '../../base/bytes.js';
-import type { NamedPage } from '../../collections/tree/page-source.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import { recordRoot, recordVersion } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import type { ReplicaPeer } from '../peer.js';
-import type { GrowthGate, RecordSource } from './growth-gate.js';
-import type { IncompleteKey } from './incomplete-keys.js';
-import type { LocalRecords } from './local-records.js';
-import type { ReplicaOptions } from './replica-options.js';
-import { StagedPages } from './staged-pages.js';
-import { hasAddedPages } from './tree-difference.js';
+import { copyBytes, equalBytes } from '../../base/bytes.ts';
+import type { NamedPage } from '../../collections/tree/page-source.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import { recordRoot, recordVersion } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import type { ReplicaPeer } from '../peer.ts';
+import type { GrowthGate, RecordSource } from './growth-gate.ts';
+import type { IncompleteKey } from './incomplete-keys.ts';
+import type { LocalRecords } from './local-records.ts';
+import type { ReplicaOptions } from './replica-options.ts';
+import { StagedPages } from './staged-pages.ts';
+import { hasAddedPages } from './tree-difference.ts';
 
 /** The component that copies missing pages (`pages/completion.ts`). The arguments are valid only during a call. */
 export interface TreeCopies {

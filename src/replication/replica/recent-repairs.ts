@@ -13,10 +13,10 @@
  * Repairs may arrive at any rate. Beyond the limit the oldest entries are dropped, and the replica is unsure only about
  * versions that are no newer than a dropped one of the same slot (`recent-versions.ts`).
  */
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Clock } from '../../ports/clock.js';
-import { EXPIRED_BIT } from '../../version/version.js';
-import { RecentVersions } from './recent-versions.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { EXPIRED_BIT } from '../../version/version.ts';
+import { RecentVersions } from './recent-versions.ts';
 
 /** About 7 MB. */
 const ENTRIES_MAX_DEFAULT = 100_000;

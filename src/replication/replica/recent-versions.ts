@@ -5,10 +5,10 @@
  * entry is dropped early. For the rest of that entry's lifetime, its slot keeps the highest dropped version time. The
  * set thus stays exact for other slots and for later versions, whatever the clocks that issued them.
  */
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Clock } from '../../ports/clock.js';
-import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
-import { HashIndex } from '../../storage/tables/hash-index.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { SLOT_COUNT, slotOf } from '../../ring/slot.ts';
+import { HashIndex } from '../../storage/tables/hash-index.ts';
 
 /** The fields of an entry. */
 const HASH_HI = 0;

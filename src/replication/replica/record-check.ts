@@ -1,12 +1,12 @@
 /** Verifies the checksums of records that are read from local storage or received from another node. */
 
-import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
-import { checkRecord } from '../../version/record.js';
-import type { Replica } from './replica.js';
-import type { RecordCheck } from './scan-range.js';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { checkRecord } from '../../version/record.ts';
+import type { Replica } from './replica.ts';
+import type { RecordCheck } from './scan-range.ts';
 
 /** The check for locally stored records. A failure starts recovery of the record from the peers. */
 export function recordCheck(hasher: KeyHasher, replica: Replica): RecordCheck {

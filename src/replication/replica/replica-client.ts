@@ -1,8 +1,8 @@
 /** The receiver of a replica's replies: a peer link, which encodes them as frames, or this node's own coordinator. */
 
-import type { CommitListener } from '../../storage/commit/group-committer.js';
-import type { ReplicaPeer } from '../peer.js';
-import { Reply } from '../reply.js';
+import type { CommitListener } from '../../storage/commit/group-committer.ts';
+import type { ReplicaPeer } from '../peer.ts';
+import { Reply } from '../reply.ts';
 
 export abstract class ReplicaClient implements CommitListener {
   /** No client request waits for the replies, as with hints and anti-entropy. */

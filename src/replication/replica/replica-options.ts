@@ -1,23 +1,23 @@
 /** The components that the parts of a replica share. */
 
-import type { Clock } from '../../ports/clock.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Commits } from '../../storage/commit/group-committer.js';
-import type { DueIndex } from '../../storage/due/due-index.js';
-import type { SlotWatermarks } from '../../storage/due/slot-watermarks.js';
-import type { OrderedKeys } from '../../storage/ordered/ordered-keys.js';
-import type { PageStore } from '../../storage/pages/page-store.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { Space } from '../../storage/space/space.js';
-import type { Storage } from '../../storage/storage.js';
-import type { SlotTrees } from '../../storage/trees/slot-trees.js';
-import type { AcceptedBound } from './accepted-bound.js';
-import type { KeyPromises } from './acceptor/key-promises.js';
-import type { BacklogLimits } from './disk-backlog.js';
-import type { IncompleteKeys } from './incomplete-keys.js';
-import type { ReadonlySlots } from './non-voting-slots.js';
-import type { RecentRepairs } from './recent-repairs.js';
-import type { Votes } from './votes.js';
+import type { Clock } from '../../ports/clock.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Commits } from '../../storage/commit/group-committer.ts';
+import type { DueIndex } from '../../storage/due/due-index.ts';
+import type { SlotWatermarks } from '../../storage/due/slot-watermarks.ts';
+import type { OrderedKeys } from '../../storage/ordered/ordered-keys.ts';
+import type { PageStore } from '../../storage/pages/page-store.ts';
+import type { RecordStore } from '../../storage/records/record-store.ts';
+import type { Space } from '../../storage/space/space.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { SlotTrees } from '../../storage/trees/slot-trees.ts';
+import type { AcceptedBound } from './accepted-bound.ts';
+import type { KeyPromises } from './acceptor/key-promises.ts';
+import type { BacklogLimits } from './disk-backlog.ts';
+import type { IncompleteKeys } from './incomplete-keys.ts';
+import type { ReadonlySlots } from './non-voting-slots.ts';
+import type { RecentRepairs } from './recent-repairs.ts';
+import type { Votes } from './votes.ts';
 
 export interface ReplicaParts {
   readonly clock: Clock;

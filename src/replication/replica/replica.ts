@@ -35,10 +35,10 @@
  * requests. Coordinators send writes and prepare requests through the {@link Inbox}.
  */
 
-import { unreachable } from '../../base/errors.js';
-import type { NamedPage } from '../../collections/tree/page-source.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
+import { unreachable } from '../../base/errors.ts';
+import type { NamedPage } from '../../collections/tree/page-source.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
 import {
   COLD,
   COMMITTED,
@@ -46,31 +46,31 @@ import {
   type FindState,
   MISSING,
   QUEUED,
-} from '../../storage/records/record-store.js';
-import type { Space } from '../../storage/space/space.js';
-import { holdsRoot, isTombstone } from '../../version/record.js';
-import type { RecordRef } from '../../version/record-ref.js';
-import { EXPIRED_BIT } from '../../version/version.js';
+} from '../../storage/records/record-store.ts';
+import type { Space } from '../../storage/space/space.ts';
+import { holdsRoot, isTombstone } from '../../version/record.ts';
+import type { RecordRef } from '../../version/record-ref.ts';
+import { EXPIRED_BIT } from '../../version/version.ts';
 import {
   FLAG_FOR_WRITE,
   FLAG_IF_INTACT,
   FLAG_VERSION_ONLY,
   FLAG_WITH_WATERMARK,
   FLAG_WITHOUT_VOTE,
-} from '../../wire/message-type.js';
-import { type AcceptVerdict, decideAccept } from './accept-rule.js';
-import { Acceptor } from './acceptor.js';
-import { ColdReads } from './cold-reads.js';
-import { GrowthGate, type RecordSource } from './growth-gate.js';
-import { Inbox } from './inbox.js';
-import { IncomingRecord } from './incoming-record.js';
-import type { LapseListener } from './lapses.js';
-import { LocalRecords, type RecordObserver, type StoreListener } from './local-records.js';
-import { Maintenance } from './maintenance.js';
-import { PageGate } from './page-gate.js';
-import type { ReplicaClient } from './replica-client.js';
-import type { ReplicaOptions } from './replica-options.js';
-import { Replier } from './replier.js';
+} from '../../wire/message-type.ts';
+import { type AcceptVerdict, decideAccept } from './accept-rule.ts';
+import { Acceptor } from './acceptor.ts';
+import { ColdReads } from './cold-reads.ts';
+import { GrowthGate, type RecordSource } from './growth-gate.ts';
+import { Inbox } from './inbox.ts';
+import { IncomingRecord } from './incoming-record.ts';
+import type { LapseListener } from './lapses.ts';
+import { LocalRecords, type RecordObserver, type StoreListener } from './local-records.ts';
+import { Maintenance } from './maintenance.ts';
+import { PageGate } from './page-gate.ts';
+import type { ReplicaClient } from './replica-client.ts';
+import type { ReplicaOptions } from './replica-options.ts';
+import { Replier } from './replier.ts';
 
 export class Replica {
   readonly acceptor: Acceptor;

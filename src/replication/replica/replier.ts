@@ -2,17 +2,17 @@
  * Builds and sends a replica's replies. A reply that depends on a queued record waits for its commit, so that a crash
  * cannot falsify it.
  */
-import type { ErrorCode } from '../../base/errors.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { type FindState, QUEUED, type RecordStore } from '../../storage/records/record-store.js';
-import type { Space } from '../../storage/space/space.js';
-import { Reply } from '../reply.js';
-import { DiskBacklog } from './disk-backlog.js';
-import type { LocalRecords } from './local-records.js';
-import type { ReplicaClient } from './replica-client.js';
-import type { ReplicaOptions } from './replica-options.js';
-import { RepliesAfterCommit } from './replies-after-commit.js';
-import type { Vote } from './votes.js';
+import type { ErrorCode } from '../../base/errors.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { type FindState, QUEUED, type RecordStore } from '../../storage/records/record-store.ts';
+import type { Space } from '../../storage/space/space.ts';
+import { Reply } from '../reply.ts';
+import { DiskBacklog } from './disk-backlog.ts';
+import type { LocalRecords } from './local-records.ts';
+import type { ReplicaClient } from './replica-client.ts';
+import type { ReplicaOptions } from './replica-options.ts';
+import { RepliesAfterCommit } from './replies-after-commit.ts';
+import type { Vote } from './votes.ts';
 
 const REFUSALS = {
   failed: [

@@ -2,10 +2,10 @@
  * Holds replies until a batch is in the log. Every promise waits here, so the copies are pooled. Plain acknowledgements
  * do not come here: they wait in the committer.
  */
-import { recycleMemory } from '../../base/spare-memory.js';
-import type { CommitListener, Commits } from '../../storage/commit/group-committer.js';
-import { Reply } from '../reply.js';
-import type { ReplicaClient } from './replica-client.js';
+import { recycleMemory } from '../../base/spare-memory.ts';
+import type { CommitListener, Commits } from '../../storage/commit/group-committer.ts';
+import { Reply } from '../reply.ts';
+import type { ReplicaClient } from './replica-client.ts';
 
 const POOL_MAX = 4096;
 /** The copy of a larger record is not pooled. */

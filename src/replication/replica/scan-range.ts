@@ -1,18 +1,18 @@
 /** The replica's side of a scan: a bounded run of its records, ordered by slot and key. */
 
-import { copyBytes, hasPrefix, latin1 } from '../../base/bytes.js';
-import { hasUserPrefix } from '../../base/databases.js';
-import type { EngineIterator } from '../../ports/storage-engine.js';
-import { isInPart } from '../../ring/scan-position.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { type Deadline, LATE, NO_DEADLINE } from '../../scheduling/deadline.js';
-import { ChunkSize } from '../../storage/chunks.js';
-import { after, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { typedHeaderOf } from '../../version/record.js';
-import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
-import { TargetIndex } from '../watch/target-index.js';
-import { type REPLICA_SCAN, RUN_RECORDS_MAX } from './scan-rpc.js';
+import { copyBytes, hasPrefix, latin1 } from '../../base/bytes.ts';
+import { hasUserPrefix } from '../../base/databases.ts';
+import type { EngineIterator } from '../../ports/storage-engine.ts';
+import { isInPart } from '../../ring/scan-position.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { type Deadline, LATE, NO_DEADLINE } from '../../scheduling/deadline.ts';
+import { ChunkSize } from '../../storage/chunks.ts';
+import { after, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.ts';
+import type { RecordStore } from '../../storage/records/record-store.ts';
+import { typedHeaderOf } from '../../version/record.ts';
+import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.ts';
+import { TargetIndex } from '../watch/target-index.ts';
+import { type REPLICA_SCAN, RUN_RECORDS_MAX } from './scan-rpc.ts';
 
 export type ScanRangeRequest = Omit<RequestOf<typeof REPLICA_SCAN>, 'epoch'>;
 export type ScanRangeResult = ReplyOf<typeof REPLICA_SCAN>;

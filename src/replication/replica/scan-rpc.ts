@@ -1,14 +1,14 @@
 /** The peer RPC that fetches a run of a replica's records (`scan-range.ts`). */
 
-import { compareBytes } from '../../base/bytes.js';
-import { TAG_COUNT } from '../../ring/scan-position.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import { isRecordShape } from '../../version/record.js';
-import { senderEpoch } from '../../wire/epoch.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { positionSchema } from '../slot-schemas.js';
+import { compareBytes } from '../../base/bytes.ts';
+import { TAG_COUNT } from '../../ring/scan-position.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import { SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.ts';
+import { isRecordShape } from '../../version/record.ts';
+import { senderEpoch } from '../../wire/epoch.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { positionSchema } from '../slot-schemas.ts';
 
 /** The most records in one run. */
 export const RUN_RECORDS_MAX = 10_000;

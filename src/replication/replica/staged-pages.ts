@@ -2,10 +2,10 @@
  * The pages that a replica receives while it is short of space. Only the record that follows shows whether they grow
  * the collection, so they wait in memory until the growth gate has admitted it.
  */
-import { copyBytes } from '../../base/bytes.js';
-import { FRAME_BYTES_MAX } from '../../base/limits.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { NamedPage } from '../../collections/tree/page-source.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { FRAME_BYTES_MAX } from '../../base/limits.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { NamedPage } from '../../collections/tree/page-source.ts';
 
 /** Beyond this, the oldest keys are dropped. Their pages can be fetched again. */
 const BYTES_MAX = 2 * FRAME_BYTES_MAX;

@@ -3,12 +3,12 @@
  * the same name means the same subtree.
  */
 
-import { requireKvError } from '../../base/errors.js';
-import type { PageRef } from '../../collections/tree/page-source.js';
-import { differingRefs, rootRefs } from '../../collections/tree/refs.js';
-import { topPages } from '../../collections/tree/root.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { PageStore } from '../../storage/pages/page-store.js';
+import { requireKvError } from '../../base/errors.ts';
+import type { PageRef } from '../../collections/tree/page-source.ts';
+import { differingRefs, rootRefs } from '../../collections/tree/refs.ts';
+import { topPages } from '../../collections/tree/root.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { PageStore } from '../../storage/pages/page-store.ts';
 
 /** The references that a descent has reached, by height. The sections of a tree differ in height. */
 export class Frontier {

@@ -9,15 +9,15 @@
  * A start or a reopen of the storage does the same for all slots, unless the log has the *full-vote marker*. The gate deletes that marker
  * before a copy can begin, and stores it again only while it withholds nothing. `test/model/voting-gate.ts` checks these rules.
  */
-import { FULL_VOTE_LEVEL } from '../../membership/config/feature-level.js';
-import { ALL_SLOTS, type Slot, slotOf } from '../../ring/slot.js';
-import type { CommitWriter } from '../../storage/commit/group-committer.js';
-import { FULL_VOTE_KEY } from '../../storage/keyspace.js';
-import { readMetadata } from '../../storage/read-metadata.js';
-import type { Storage } from '../../storage/storage.js';
-import type { AcceptedBound } from './accepted-bound.js';
-import type { KeyPromises } from './acceptor/key-promises.js';
-import { NonVotingSlots, type ReadonlySlots } from './non-voting-slots.js';
+import { FULL_VOTE_LEVEL } from '../../membership/config/feature-level.ts';
+import { ALL_SLOTS, type Slot, slotOf } from '../../ring/slot.ts';
+import type { CommitWriter } from '../../storage/commit/group-committer.ts';
+import { FULL_VOTE_KEY } from '../../storage/keyspace.ts';
+import { readMetadata } from '../../storage/read-metadata.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { AcceptedBound } from './accepted-bound.ts';
+import type { KeyPromises } from './acceptor/key-promises.ts';
+import { NonVotingSlots, type ReadonlySlots } from './non-voting-slots.ts';
 
 /**
  * `granted`, or the first reason against it:

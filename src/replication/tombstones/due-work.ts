@@ -5,10 +5,10 @@
  * current writes cause is done on top of that share, which slows such a client down instead.
  */
 
-import { ChunkSize } from '../../storage/chunks.js';
-import type { DueKey } from '../../storage/due/due-queue.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import type { Parts } from '../replica/local-parts.js';
+import { ChunkSize } from '../../storage/chunks.ts';
+import type { DueKey } from '../../storage/due/due-queue.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import type { Parts } from '../replica/local-parts.ts';
 
 export type DueWorkParts = Parts<'store' | 'committer' | 'replica' | 'dueIndex' | 'scheduler'>;
 

@@ -3,22 +3,22 @@
  * so a second leader or a stale replica only wastes work. A hash whose step fails stays due, and the next pass finds it again.
  */
 
-import { isCollection } from '../../collections/collection.js';
-import { expireFields, hasHiddenFields } from '../../ops/field-expiry.js';
-import type { Clock } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import { NODE_TERMS } from '../../scheduling/request-terms.js';
-import { type DueKey, isDueByFields } from '../../storage/due/due-queue.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import { needsExpiry } from '../../version/record.js';
-import type { AtomicOperation } from '../atomic/operation.js';
-import { hasShortage } from '../coordinator/room.js';
-import type { Coordinator } from '../coordinator.js';
-import { DueWork, type DueWorkParts } from './due-work.js';
-import { type SurveyParts, surveySlots } from './slot-survey.js';
+import { isCollection } from '../../collections/collection.ts';
+import { expireFields, hasHiddenFields } from '../../ops/field-expiry.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { type DueKey, isDueByFields } from '../../storage/due/due-queue.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import { needsExpiry } from '../../version/record.ts';
+import type { AtomicOperation } from '../atomic/operation.ts';
+import { hasShortage } from '../coordinator/room.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { DueWork, type DueWorkParts } from './due-work.ts';
+import { type SurveyParts, surveySlots } from './slot-survey.ts';
 
 interface FieldSweepOptions extends DueWorkParts, Omit<SurveyParts, 'work'> {
   readonly clock: Clock;

@@ -3,10 +3,10 @@
  * their digests for such a time without reading records (`storage/trees/young-hashes.ts`), and the tombstones of one step are
  * collected together.
  */
-import type { Clock } from '../../ports/clock.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import { COUNTER_LIMIT } from '../../version/version.js';
-import { VersionTimeHistory } from './version-time-history.js';
+import type { Clock } from '../../ports/clock.ts';
+import type { HybridClock } from '../../version/hybrid-clock.ts';
+import { COUNTER_LIMIT } from '../../version/version.ts';
+import { VersionTimeHistory } from './version-time-history.ts';
 
 /**
  * After a clock was ahead, version time stalls and may not reach the next step for hours. The horizon is then not

@@ -2,12 +2,12 @@
  * The leader's side of one round of expiry or tombstone GC, over a batch of slots. Each replica gets one message per
  * phase, with those slots of the batch that it replicates.
  */
-import { equalBytes } from '../../base/bytes.js';
-import type { Slot } from '../../ring/slot.js';
-import { collectorsOf, type Placement, type RemotePeer } from '../peer.js';
-import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE, EXPIRE_SLOTS } from './rpcs.js';
-import type { SlotCollection } from './slot-collection.js';
-import type { SlotExpiry } from './slot-expiry.js';
+import { equalBytes } from '../../base/bytes.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { collectorsOf, type Placement, type RemotePeer } from '../peer.ts';
+import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE, EXPIRE_SLOTS } from './rpcs.ts';
+import type { SlotCollection } from './slot-collection.ts';
+import type { SlotExpiry } from './slot-expiry.ts';
 
 export interface Round {
   readonly placement: Placement;

@@ -1,8 +1,8 @@
 /** The peer RPCs of expiry and tombstone GC, from a slot's leader to its other replicas. Each list has one element per slot. */
-import { senderEpoch } from '../../wire/epoch.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { slotSchema } from '../slot-schemas.js';
+import { senderEpoch } from '../../wire/epoch.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { slotSchema } from '../slot-schemas.ts';
 
 export const SLOTS_PER_ROUND = 256;
 

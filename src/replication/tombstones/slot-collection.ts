@@ -11,16 +11,16 @@
  * a repair or as the expired form of a record. The other replicas may not have it yet, so it stays until a later round.
  */
 
-import { equalBytes } from '../../base/bytes.js';
-import { assert, definite } from '../../base/errors.js';
-import type { Slot } from '../../ring/slot.js';
-import type { DueKey } from '../../storage/due/due-queue.js';
-import type { Exclusion } from '../../storage/due/slot-watermarks.js';
-import { SlotTrees } from '../../storage/trees/slot-trees.js';
-import { isTombstone, recordTime } from '../../version/record.js';
-import type { Parts } from '../replica/local-parts.js';
-import type { DueWorkParts } from './due-work.js';
-import { type SurveyParts, surveySlots } from './slot-survey.js';
+import { equalBytes } from '../../base/bytes.ts';
+import { assert, definite } from '../../base/errors.ts';
+import type { Slot } from '../../ring/slot.ts';
+import type { DueKey } from '../../storage/due/due-queue.ts';
+import type { Exclusion } from '../../storage/due/slot-watermarks.ts';
+import { SlotTrees } from '../../storage/trees/slot-trees.ts';
+import { isTombstone, recordTime } from '../../version/record.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import type { DueWorkParts } from './due-work.ts';
+import { type SurveyParts, surveySlots } from './slot-survey.ts';
 
 export interface SlotCollectionOptions
   extends SurveyParts,

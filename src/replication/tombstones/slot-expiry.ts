@@ -4,15 +4,15 @@
  * Every replica derives the same tombstone from a record, so no key has to be sent. The tombstone goes through the accept
  * rule as a repair. To the protocols, this is a read that has written the expired form back to some replicas.
  */
-import { type Slot, slotOf } from '../../ring/slot.js';
-import type { DueKey } from '../../storage/due/due-queue.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import { expiredForm, isExpired, isTombstone } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { needsNewOwners, type Placement } from '../peer.js';
-import { ReplicaClient } from '../replica/replica-client.js';
-import type { DueWorkParts } from './due-work.js';
-import { type SurveyParts, surveySlots } from './slot-survey.js';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import type { DueKey } from '../../storage/due/due-queue.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import { expiredForm, isExpired, isTombstone } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import { needsNewOwners, type Placement } from '../peer.ts';
+import { ReplicaClient } from '../replica/replica-client.ts';
+import type { DueWorkParts } from './due-work.ts';
+import { type SurveyParts, surveySlots } from './slot-survey.ts';
 
 export type SlotExpiryOptions = SurveyParts &
   DueWorkParts & { readonly coordinator: { readonly placement: Placement } };

@@ -3,12 +3,12 @@
  * index, so that the next round does not have to read the slot again.
  */
 
-import { copyBytes } from '../../base/bytes.js';
-import type { Slot } from '../../ring/slot.js';
-import { DueKey } from '../../storage/due/due-queue.js';
-import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.js';
-import type { Parts } from '../replica/local-parts.js';
-import type { DueWork } from './due-work.js';
+import { copyBytes } from '../../base/bytes.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { DueKey } from '../../storage/due/due-queue.ts';
+import { keyOfEngineKey, wholeSlot } from '../../storage/keyspace.ts';
+import type { Parts } from '../replica/local-parts.ts';
+import type { DueWork } from './due-work.ts';
 
 export interface SurveyParts extends Parts<'storage' | 'dueIndex' | 'isSound' | 'hasher'> {
   readonly work: DueWork;

@@ -16,19 +16,19 @@
  * back to the others, and a later round removes them. `src/docs/outages.md` describes the rounds without an excused replica.
  */
 
-import { definite } from '../../base/errors.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import type { CheckedClock } from '../../membership/time/checked-clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { MemoryMonitor } from '../../storage/space/memory-monitor.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import { requireEpoch } from '../../wire/epoch.js';
-import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { Coordinator } from '../coordinator.js';
+import { definite } from '../../base/errors.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import type { CheckedClock } from '../../membership/time/checked-clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import type { MemoryMonitor } from '../../storage/space/memory-monitor.ts';
+import type { HybridClock } from '../../version/hybrid-clock.ts';
+import { requireEpoch } from '../../wire/epoch.ts';
+import { handle, malformedRequest, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { Coordinator } from '../coordinator.ts';
 import {
   collectorsOf,
   isBehind,
@@ -36,14 +36,14 @@ import {
   type Placement,
   type RemotePeer,
   type ReplicaPeer,
-} from '../peer.js';
-import { DueWork } from './due-work.js';
-import { FieldSweep } from './field-sweep.js';
-import { Horizon } from './horizon.js';
-import { collectionRound, expiryRound, type Round } from './rounds.js';
-import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE, EXPIRE_SLOTS, SLOTS_PER_ROUND } from './rpcs.js';
-import { SlotCollection, type SlotCollectionOptions } from './slot-collection.js';
-import { SlotExpiry } from './slot-expiry.js';
+} from '../peer.ts';
+import { DueWork } from './due-work.ts';
+import { FieldSweep } from './field-sweep.ts';
+import { Horizon } from './horizon.ts';
+import { collectionRound, expiryRound, type Round } from './rounds.ts';
+import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE, EXPIRE_SLOTS, SLOTS_PER_ROUND } from './rpcs.ts';
+import { SlotCollection, type SlotCollectionOptions } from './slot-collection.ts';
+import { SlotExpiry } from './slot-expiry.ts';
 
 export interface TombstoneCollectorOptions extends Omit<SlotCollectionOptions, 'work'> {
   readonly clock: CheckedClock;

@@ -3,7 +3,7 @@
  * Subtracting the interval from the current time is not enough: after a wall clock has jumped ahead, version time
  * stalls until real time catches up.
  */
-import { COUNTER_LIMIT } from '../../version/version.js';
+import { COUNTER_LIMIT } from '../../version/version.ts';
 
 const SAMPLES_PER_INTERVAL = 16;
 

@@ -1,17 +1,17 @@
 /** The leases that one transfer has on the replicas of its key (`tree-leases.ts`). */
 
-import { definite, type KvError } from '../../base/errors.js';
-import type { NamedPage } from '../../collections/tree/page-source.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import type { Clock } from '../../ports/clock.js';
-import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
-import { pause, within } from '../../ports/pause.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { PeerRpc } from '../../wire/peer-rpc.js';
-import { batchesOf } from '../pages/batches.js';
-import { holders, isResponsive, type Placement, type ReplicaPeer } from '../peer.js';
-import { type LeaseRequest, TREE_LEASE, type TreeLeases } from './tree-leases.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { NamedPage } from '../../collections/tree/page-source.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.ts';
+import { pause, within } from '../../ports/pause.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { PeerRpc } from '../../wire/peer-rpc.ts';
+import { batchesOf } from '../pages/batches.ts';
+import { holders, isResponsive, type Placement, type ReplicaPeer } from '../peer.ts';
+import { type LeaseRequest, TREE_LEASE, type TreeLeases } from './tree-leases.ts';
 
 export interface LeaseContext {
   readonly clock: Clock;

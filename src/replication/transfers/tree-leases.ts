@@ -3,22 +3,22 @@
  * a tree, and with TREE_LEASE during a transfer. A lost lease can only fail that work, because a replica checks every root before it stores it.
  */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { keyLengthProblem } from '../../base/limits.js';
-import { type NamedPage, PAGE_NAME_BYTES } from '../../collections/tree/page-source.js';
-import { checkPage, rootRefs } from '../../collections/tree/refs.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import { within } from '../../ports/pause.js';
-import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import { noSpaceMessage } from '../../storage/space/space.js';
-import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import { TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
-import * as s from '../../wire/schema.js';
-import type { TreeCompletion } from '../pages/completion.js';
-import { PAGES_PIN, PIN_MS } from '../pages/rpcs.js';
-import type { ReplicaPeer } from '../peer.js';
-import type { Parts } from '../replica/local-parts.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { keyLengthProblem } from '../../base/limits.ts';
+import { type NamedPage, PAGE_NAME_BYTES } from '../../collections/tree/page-source.ts';
+import { checkPage, rootRefs } from '../../collections/tree/refs.ts';
+import { crashOnAssertion } from '../../ports/fatal-assertion.ts';
+import { within } from '../../ports/pause.ts';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.ts';
+import { noSpaceMessage } from '../../storage/space/space.ts';
+import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import { TRANSFER_LEASE_MS } from '../../wire/requests/parts.ts';
+import * as s from '../../wire/schema.ts';
+import type { TreeCompletion } from '../pages/completion.ts';
+import { PAGES_PIN, PIN_MS } from '../pages/rpcs.ts';
+import type { ReplicaPeer } from '../peer.ts';
+import type { Parts } from '../replica/local-parts.ts';
 
 const lease = s.string;
 const key = s.where(s.bytes, ({ length }) => keyLengthProblem(length) === undefined);

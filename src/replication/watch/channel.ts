@@ -3,8 +3,8 @@
  * poll outstanding. After any failed RPC it may have missed a notification, so it stops for good.
  */
 
-import type { PeerRpc } from '../../wire/peer-rpc.js';
-import type { AskedMember } from '../stragglers.js';
+import type { PeerRpc } from '../../wire/peer-rpc.ts';
+import type { AskedMember } from '../stragglers.ts';
 import {
   BATCH_BYTES_MAX,
   BATCH_ITEMS_MAX,
@@ -12,8 +12,8 @@ import {
   type TargetEdit,
   WATCH_POLL,
   WATCH_TARGETS,
-} from './rpcs.js';
-import type { Target } from './target-index.js';
+} from './rpcs.ts';
+import type { Target } from './target-index.ts';
 
 /** This node, or one connection to a peer. */
 export interface WatchMember extends AskedMember {

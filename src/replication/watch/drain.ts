@@ -3,11 +3,11 @@
  * (`src/docs/tracking.md`). Unlike a feed's flush it never causes a gap, and does without members that are down or silent.
  * It suits only listeners that read single keys.
  */
-import { majority } from '../../membership/config/cluster-config.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { type Placement, replicaSets } from '../peer.js';
-import type { Channel, WatchMember } from './channel.js';
-import type { Target } from './target-index.js';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import { type Placement, replicaSets } from '../peer.ts';
+import type { Channel, WatchMember } from './channel.ts';
+import type { Target } from './target-index.ts';
 
 export interface DrainSource {
   readonly channels: ReadonlyMap<WatchMember, Channel>;

@@ -1,8 +1,8 @@
 /** The prefixes that watches list together. Every page carries them, so their number and size are bounded. */
-import { latin1Bytes } from '../../base/bytes.js';
-import { type KeyRange, positionOf, prefixRange } from '../../base/key-range.js';
-import { LISTED_PREFIXES_MAX } from '../replica/scan-rpc.js';
-import { commonLength, type Target } from './target-index.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { type KeyRange, positionOf, prefixRange } from '../../base/key-range.ts';
+import { LISTED_PREFIXES_MAX } from '../replica/scan-rpc.ts';
+import { commonLength, type Target } from './target-index.ts';
 
 const LISTED_BYTES_MAX = 256 * 1024;
 

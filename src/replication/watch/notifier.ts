@@ -4,16 +4,16 @@
  *
  * The notifier never drops a notification alone. It drops the whole subscription, so that the member's next poll fails.
  */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Clock } from '../../ports/clock.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Commits } from '../../storage/commit/group-committer.js';
-import type { Version } from '../../version/version.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { StoreListener } from '../replica/local-records.js';
-import type { Replica } from '../replica/replica.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Commits } from '../../storage/commit/group-committer.ts';
+import type { Version } from '../../version/version.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { StoreListener } from '../replica/local-records.ts';
+import type { Replica } from '../replica/replica.ts';
 import {
   BATCH_BYTES_MAX,
   BATCH_ITEMS_MAX,
@@ -21,8 +21,8 @@ import {
   type TargetEdit,
   WATCH_POLL,
   WATCH_TARGETS,
-} from './rpcs.js';
-import { TargetIndex } from './target-index.js';
+} from './rpcs.ts';
+import { TargetIndex } from './target-index.ts';
 
 /** The default limit on the memory of one subscription's waiting notifications. */
 const QUEUE_BYTES_MAX = 8 * 1024 * 1024;

@@ -1,9 +1,9 @@
 /** The peer RPCs with which a node follows keys at a replica. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import type { Version } from '../../version/version.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { Target } from './target-index.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import type { Version } from '../../version/version.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { Target } from './target-index.ts';
 
 /** The most edits or notifications in one message. */
 export const BATCH_ITEMS_MAX = 4096;

@@ -6,17 +6,17 @@
  * *gap*, and its owner must read it again. So does every target when a slot gets other owners.
  */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
-import type { Version } from '../../version/version.js';
-import type { Placement } from '../peer.js';
-import type { Stragglers } from '../stragglers.js';
-import { Channel, type ChannelOwner, type WatchMember } from './channel.js';
-import { Drain } from './drain.js';
-import type { Notification } from './rpcs.js';
-import { type Target, TargetIndex } from './target-index.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { SLOT_COUNT, slotOf } from '../../ring/slot.ts';
+import type { Version } from '../../version/version.ts';
+import type { Placement } from '../peer.ts';
+import type { Stragglers } from '../stragglers.ts';
+import { Channel, type ChannelOwner, type WatchMember } from './channel.ts';
+import { Drain } from './drain.ts';
+import type { Notification } from './rpcs.ts';
+import { type Target, TargetIndex } from './target-index.ts';
 
 export interface TargetListener {
   /** It relies on no listing, so the end of a silent channel is no gap for it. */

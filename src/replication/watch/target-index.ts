@@ -2,8 +2,8 @@
  * Finds the watched keys and prefixes that cover a key. It is a radix tree, so a lookup takes time in proportion to the
  * key's length, however many targets there are, and allocates nothing.
  */
-import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.js';
-import { isSystemKey } from '../../base/system-keys.js';
+import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
 
 /** A stored key, or a prefix of stored keys. A prefix covers only its own database, and no system key. */
 export interface Target {

@@ -2,9 +2,9 @@
  * One client's part of the memory budget. Its gateway reports what the connection holds, and its requests reserve what they are
  * about to allocate. The budget decides who waits.
  */
-import { definite, type KvError } from '../../base/errors.js';
-import { Presence } from '../presence.js';
-import { ALLOWANCE_BYTES, countHolder, type MemoryLedger, type OutputKind, type Shared } from './ledger.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import { Presence } from '../presence.ts';
+import { ALLOWANCE_BYTES, countHolder, type MemoryLedger, type OutputKind, type Shared } from './ledger.ts';
 
 export type ReservationKind = 'loading' | 'results';
 

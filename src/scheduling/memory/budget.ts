@@ -3,11 +3,11 @@
  * requests wait, and the largest clients that make no progress are disconnected. No timer runs while nothing waits.
  */
 
-import { CLIENT_MEMORY_COUNTERS, newCounters } from '../../base/counters.js';
-import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
+import { CLIENT_MEMORY_COUNTERS, newCounters } from '../../base/counters.ts';
+import { definite, type KvError, stoppingError } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
 import {
   type AccountOptions,
   type Arbiter,
@@ -15,11 +15,11 @@ import {
   MemoryAccount,
   type ReservationKind,
   type Waiter,
-} from './account.js';
-import { FairQueue } from './fair-queue.js';
-import { Holders } from './holders.js';
-import { Intake } from './intake.js';
-import { clientMemoryLimit, MemoryLedger } from './ledger.js';
+} from './account.ts';
+import { FairQueue } from './fair-queue.ts';
+import { Holders } from './holders.ts';
+import { Intake } from './intake.ts';
+import { clientMemoryLimit, MemoryLedger } from './ledger.ts';
 
 const CHECK_MS = 100;
 /** If no reservation is granted for this long, the waiters are refused even if they have no deadline. */

@@ -2,7 +2,7 @@
  * The accounts that wait for reservations, in weighted fair order (Demers, Keshav and Shenker 1989): each gets the same number of
  * bytes, so a client with one modest read does not wait behind another's thousands.
  */
-import type { MemoryAccount } from './account.js';
+import type { MemoryAccount } from './account.ts';
 
 export class FairQueue {
   /** The first in line waits for memory that other clients hold. */

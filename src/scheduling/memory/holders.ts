@@ -1,6 +1,6 @@
 /** The clients that hold more than their allowance, and which of them make no progress. Only these are ever disconnected. */
-import type { MemoryAccount } from './account.js';
-import { ALLOWANCE_BYTES } from './ledger.js';
+import type { MemoryAccount } from './account.ts';
+import { ALLOWANCE_BYTES } from './ledger.ts';
 
 /** A client is stalled once it has moved less than this in so many checks. Counting checks discounts the node's own pauses. */
 const PROGRESS_BYTES_MIN = 16 * 1024;

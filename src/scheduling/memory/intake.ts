@@ -2,8 +2,8 @@
  * The clients whose input is paused because the budget is full. An incomplete request frees nothing until the rest has arrived, so one
  * client at a time may finish its request beyond the limit.
  */
-import type { MemoryAccount } from './account.js';
-import type { MemoryLedger } from './ledger.js';
+import type { MemoryAccount } from './account.ts';
+import type { MemoryLedger } from './ledger.ts';
 
 /** Longer than it takes to notice a stalled client. */
 const TURN_CHECKS = 15;

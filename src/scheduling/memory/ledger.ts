@@ -1,5 +1,5 @@
 /** The totals of the memory that a node holds for its clients, and the rules that follow from them (`src/docs/budgets.md`). */
-import { planMemory } from '../../base/memory-plan.js';
+import { planMemory } from '../../base/memory-plan.ts';
 
 const MIB = 1024 * 1024;
 /** Two of the largest values fit. */

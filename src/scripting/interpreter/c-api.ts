@@ -1,5 +1,5 @@
 /** The functions and constants of Lua 5.1's C interface that the engine uses (https://www.lua.org/manual/5.1/manual.html#3). */
-import type { WasmFunction } from './web-assembly.js';
+import type { WasmFunction } from './web-assembly.ts';
 
 const FUNCTIONS = [
   'lua_call',

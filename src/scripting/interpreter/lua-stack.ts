@@ -2,11 +2,11 @@
  * The stack of one Lua thread, with JavaScript types in place of pointers. Indexes are those of the C interface. Texts are Latin-1,
  * one character per byte. Table access is raw unless stated, so it runs no Lua code.
  */
-import { copyOfRange, copyRange } from '../../base/bytes.js';
-import type { ByteSink } from '../../wire/resp/reply-writer.js';
-import { ScriptLimitError } from '../limits.js';
-import { type CApi, DEBUG_RECORD, TYPE } from './c-api.js';
-import type { Machine } from './machine.js';
+import { copyOfRange, copyRange } from '../../base/bytes.ts';
+import type { ByteSink } from '../../wire/resp/reply-writer.ts';
+import { ScriptLimitError } from '../limits.ts';
+import { type CApi, DEBUG_RECORD, TYPE } from './c-api.ts';
+import type { Machine } from './machine.ts';
 
 /** The size of the buffer through which short strings and results pass. */
 export const SCRATCH_BYTES = 1024;

@@ -4,11 +4,11 @@
  * All of the interpreter's state is in its linear memory. Restoring an image therefore undoes everything that a script did, even
  * if the script was interrupted at an arbitrary instruction.
  */
-import { assert } from '../../base/errors.js';
-import { SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX, ScriptLimitError } from '../limits.js';
-import { type CApi, cApiOf } from './c-api.js';
-import { addMetering, type MeterExports } from './metering.js';
-import { stringHashInsertions } from './string-hash.js';
+import { assert } from '../../base/errors.ts';
+import { SCRIPT_MEMORY_BYTES_MAX, SCRIPT_STEPS_MAX, ScriptLimitError } from '../limits.ts';
+import { type CApi, cApiOf } from './c-api.ts';
+import { addMetering, type MeterExports } from './metering.ts';
+import { stringHashInsertions } from './string-hash.ts';
 import {
   PAGE_BYTES,
   toWasmFunction,
@@ -18,7 +18,7 @@ import {
   type WasmModule,
   type WasmTable,
   wasm,
-} from './web-assembly.js';
+} from './web-assembly.ts';
 
 /** The memory holds the static data, the C stack and the heap, in this order. Between calls the stack is empty. */
 export interface Image {

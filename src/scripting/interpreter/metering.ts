@@ -5,9 +5,9 @@
  * and traps if none is left. Unlike Lua's instruction hook, this also covers the C code of patterns, sorting, the parser and the
  * garbage collector. The rewritten module also bounds the depth of its calls, and records how far its C stack has grown.
  */
-import { copyRange, latin1Bytes } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
-import type { WasmGlobal } from './web-assembly.js';
+import { copyRange, latin1Bytes } from '../../base/bytes.ts';
+import { assert } from '../../base/errors.ts';
+import type { WasmGlobal } from './web-assembly.ts';
 
 /** The exports that {@link addMetering} adds. */
 export interface MeterExports {

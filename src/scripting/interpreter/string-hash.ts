@@ -4,8 +4,8 @@
  *
  * The code takes no steps. The function goes on to copy or compare the whole string, and the steps of that cover the hash too.
  */
-import { assert } from '../../base/errors.js';
-import type { Insertion } from './metering.js';
+import { assert } from '../../base/errors.ts';
+import type { Insertion } from './metering.ts';
 
 // The function's locals are: 1 the bytes, 2 their length, 3 an offset and later a string of the chain, 4 the hash.
 

@@ -1,7 +1,7 @@
 /** The `bit` table: the operations of LuaBitOp on signed 32-bit integers (https://bitop.luajit.org/api.html). */
-import { TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import type { HostFunction, Library } from './library.js';
+import { TYPE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import type { HostFunction, Library } from './library.ts';
 
 /** Adding this rounds a number to the nearest integer, which is then in the low bits of the sum. */
 const ROUNDING_BIAS = 2 ** 52 + 2 ** 51;

@@ -2,13 +2,13 @@
  * The `cmsgpack` table, with the output and the messages of Redis's (https://github.com/msgpack/msgpack/blob/master/spec.md). Like
  * it, this has no binary or extension types: strings are bytes.
  */
-import { TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import { ScriptLimitError } from '../limits.js';
-import { Input } from './input.js';
-import type { HostFunction, Library } from './library.js';
-import { Output } from './output.js';
-import { countKeys, integerKeys } from './table-keys.js';
+import { TYPE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import { ScriptLimitError } from '../limits.ts';
+import { Input } from './input.ts';
+import type { HostFunction, Library } from './library.ts';
+import { Output } from './output.ts';
+import { countKeys, integerKeys } from './table-keys.ts';
 
 /** A table that is nested deeper is packed as nil. */
 const PACK_DEPTH_MAX = 16;

@@ -1,5 +1,5 @@
 /** Reads binary values from a string argument, for a decoder. The string is not copied, so a call costs only what it reads. */
-import type { LuaStack } from '../interpreter/lua-stack.js';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
 
 const NUMBER_BYTE_STEPS = 15;
 

@@ -1,8 +1,8 @@
 /** `cjson.decode`, with the messages of Lua CJSON 2.1. Like it, the decoder by default accepts hexadecimal numbers, `inf` and `nan`. */
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import { ARRAY_MARK, JSON_DEPTH_MAX, OFF, ON, SETTING, settingOf } from './json-settings.js';
-import type { HostFunction } from './library.js';
-import { Output } from './output.js';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import { ARRAY_MARK, JSON_DEPTH_MAX, OFF, ON, SETTING, settingOf } from './json-settings.ts';
+import type { HostFunction } from './library.ts';
+import { Output } from './output.ts';
 
 const TOKEN_STEPS = 35;
 const ESCAPE_STEPS = 10;

@@ -1,11 +1,11 @@
 /** `cjson.encode`, with the output and the messages of Lua CJSON 2.1. Strings are bytes, not Unicode. */
-import { TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import { ARRAY_MARK, AS_NULL, JSON_DEPTH_MAX, OFF, SETTING, settingOf } from './json-settings.js';
-import type { HostFunction } from './library.js';
-import { formatGeneral, formattingSteps } from './numbers.js';
-import { Output } from './output.js';
-import { integerKeys } from './table-keys.js';
+import { TYPE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import { ARRAY_MARK, AS_NULL, JSON_DEPTH_MAX, OFF, SETTING, settingOf } from './json-settings.ts';
+import type { HostFunction } from './library.ts';
+import { formatGeneral, formattingSteps } from './numbers.ts';
+import { Output } from './output.ts';
+import { integerKeys } from './table-keys.ts';
 
 const VALUE_STEPS = 15;
 const ESCAPE_STEPS = 4;

@@ -2,10 +2,10 @@
  * The settings of one `cjson` table, and the functions that read and change them, with the messages of Lua CJSON 2.1. The settings are a
  * userdata, and so part of the interpreter's image: a run's changes end with it, and those of a library's top level apply to each call.
  */
-import { TYPE, UPVALUE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import type { HostFunction } from './library.js';
-import { cString } from './replies.js';
+import { TYPE, UPVALUE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import type { HostFunction } from './library.ts';
+import { cString } from './replies.ts';
 
 /** The values of a switch. */
 export const [OFF, ON, AS_NULL] = [0, 1, 2];

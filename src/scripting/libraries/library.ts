@@ -1,7 +1,7 @@
 /** The form of the Lua libraries that are written in TypeScript. */
-import type { SeededRandom } from '../../base/seeded-random.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import type { RegisteredFunction, RunRequest } from '../script.js';
+import type { SeededRandom } from '../../base/seeded-random.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import type { RegisteredFunction, RunRequest } from '../script.ts';
 
 /** The only state that library functions may keep outside Lua's memory. Each run gets a new one. */
 export interface RunState {

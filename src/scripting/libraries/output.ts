@@ -1,7 +1,7 @@
 /** A growing byte string that an encoder builds for a script, which pays for each byte before it is stored. */
-import { copyRange, viewOf } from '../../base/bytes.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import { SCRIPT_MEMORY_BYTES_MAX, ScriptLimitError } from '../limits.js';
+import { copyRange, viewOf } from '../../base/bytes.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import { SCRIPT_MEMORY_BYTES_MAX, ScriptLimitError } from '../limits.ts';
 
 const INITIAL_BYTES = 64;
 const GROWTH_STEPS = 100;

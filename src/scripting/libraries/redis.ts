@@ -1,17 +1,17 @@
 /** The `redis` table, with the messages of Redis 7.4. */
 
-import { writeLatin1 } from '../../base/bytes.js';
-import { REDIS_VERSION, REDIS_VERSION_NUMBER } from '../../base/redis-version.js';
-import { doubleText } from '../../wire/resp/double-text.js';
-import { HeldBytes } from '../../wire/resp/held-bytes.js';
-import { RequestArguments } from '../../wire/resp/request-arguments.js';
-import { TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import { COMMAND_STEPS, ScriptLimitError } from '../limits.js';
-import type { ScriptValue } from '../script.js';
-import type { HostFunction, Library, RunState } from './library.js';
-import { formattingSteps } from './numbers.js';
-import { cString, lineAt, pushReply, trimLineBreaks } from './replies.js';
+import { writeLatin1 } from '../../base/bytes.ts';
+import { REDIS_VERSION, REDIS_VERSION_NUMBER } from '../../base/redis-version.ts';
+import { doubleText } from '../../wire/resp/double-text.ts';
+import { HeldBytes } from '../../wire/resp/held-bytes.ts';
+import { RequestArguments } from '../../wire/resp/request-arguments.ts';
+import { TYPE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import { COMMAND_STEPS, ScriptLimitError } from '../limits.ts';
+import type { ScriptValue } from '../script.ts';
+import type { HostFunction, Library, RunState } from './library.ts';
+import { formattingSteps } from './numbers.ts';
+import { cString, lineAt, pushReply, trimLineBreaks } from './replies.ts';
 
 const SHA1_STEPS = 800;
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 } as const;

@@ -1,10 +1,10 @@
 /** `redis.register_function`, with the messages of Redis 7.0. The callbacks stay in Lua's registry, and so become part of the image. */
-import { REGISTRY, TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import { FUNCTION_FLAGS, type RegisteredFunction } from '../script.js';
-import { INVALID_NAME, isValidName } from '../shebang.js';
-import type { HostFunction, Library } from './library.js';
-import { fail, REDIS } from './redis.js';
+import { REGISTRY, TYPE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import { FUNCTION_FLAGS, type RegisteredFunction } from '../script.ts';
+import { INVALID_NAME, isValidName } from '../shebang.ts';
+import type { HostFunction, Library } from './library.ts';
+import { fail, REDIS } from './redis.ts';
 
 const SELF = 'redis.register_function';
 /** Both forms leave the callback at this stack index. */

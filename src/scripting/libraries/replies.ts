@@ -1,10 +1,10 @@
 /** Converts between RESP values and Lua values, by Redis 7.0's rules (https://redis.io/docs/latest/develop/programmability/lua-api/). */
-import { unreachable } from '../../base/errors.js';
-import { TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import { REPLY_DEPTH_MAX, ScriptLimitError } from '../limits.js';
-import type { ScriptValue } from '../script.js';
-import { toInt64 } from './numbers.js';
+import { unreachable } from '../../base/errors.ts';
+import { TYPE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import { REPLY_DEPTH_MAX, ScriptLimitError } from '../limits.ts';
+import type { ScriptValue } from '../script.ts';
+import { toInt64 } from './numbers.ts';
 
 /** The cost of converting a value, and of writing or parsing it in the caller. */
 const VALUE_STEPS = 30;

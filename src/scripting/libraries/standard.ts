@@ -1,8 +1,8 @@
 /** What the sandbox changes in Lua's own libraries: it removes what is unsafe, and makes the rest behave as in Redis. */
-import { SeededRandom } from '../../base/seeded-random.js';
-import { STATUS, TYPE } from '../interpreter/c-api.js';
-import type { HostFunction, Library, Wrapper } from './library.js';
-import { format, tonumber } from './wide-integers.js';
+import { SeededRandom } from '../../base/seeded-random.ts';
+import { STATUS, TYPE } from '../interpreter/c-api.ts';
+import type { HostFunction, Library, Wrapper } from './library.ts';
+import { format, tonumber } from './wide-integers.ts';
 
 /** Accepts source text only. Bytecode is not verified, and could corrupt the interpreter. */
 const loadstring: HostFunction = (lua) => {

@@ -1,10 +1,10 @@
 /** The `struct` table, with the formats and the messages of Redis's, and the sizes of C's types on x86-64. */
-import { TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import { Input } from './input.js';
-import type { HostFunction, Library } from './library.js';
-import { toUint64 } from './numbers.js';
-import { Output } from './output.js';
+import { TYPE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import { Input } from './input.ts';
+import type { HostFunction, Library } from './library.ts';
+import { toUint64 } from './numbers.ts';
+import { Output } from './output.ts';
 
 const OPTION = /[iIc!]\d*|./gs;
 /** The size of each option that stands for bytes, unless a number follows it. */

@@ -1,6 +1,6 @@
 /** Helps the encoders decide whether a Lua table is an array. */
-import { TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
+import { TYPE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
 
 const KEY_STEPS = 15;
 

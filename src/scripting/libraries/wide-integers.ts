@@ -1,8 +1,8 @@
 /** `string.format` and `tonumber` with 64-bit integers. Lua's own use C's `long`, which has 32 bits in WebAssembly. */
-import { TYPE } from '../interpreter/c-api.js';
-import type { LuaStack } from '../interpreter/lua-stack.js';
-import type { Wrapper } from './library.js';
-import { toInt64, toUint64 } from './numbers.js';
+import { TYPE } from '../interpreter/c-api.ts';
+import type { LuaStack } from '../interpreter/lua-stack.ts';
+import type { Wrapper } from './library.ts';
+import { toInt64, toUint64 } from './numbers.ts';
 
 const DIRECTIVE = /%(?:%|([-+ #0]{0,5})(\d{0,2})(?:\.(\d{0,2}))?(.?))/gs;
 const RADIXES: Readonly<Record<string, number>> = { d: 10, i: 10, u: 10, o: 8, x: 16, X: 16 };

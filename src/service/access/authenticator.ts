@@ -4,21 +4,21 @@
  * The `default` user depends only on the password file. For other users the directory must have been loaded within
  * {@link STALE_MS}; otherwise a node that is cut off would admit a deleted user.
  */
-import { equalBytes } from '../../base/bytes.js';
-import { definite, KvError, messageOf } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Credentials } from '../../ports/credentials.js';
-import type { Crypto } from '../../ports/crypto.js';
-import type { Log } from '../../ports/log.js';
-import type { Executor } from '../execution/executor.js';
-import type { RecordSync } from '../system/record-sync.js';
-import { DenialLog, hostOf } from './denial-log.js';
-import { Grants } from './grants.js';
-import { GuessLimit } from './guess-limit.js';
-import { PasswordHasher, SALT_BYTES, SCRYPT_COST } from './password-hasher.js';
-import { ANONYMOUS, DEFAULT_PRINCIPAL, type Principal } from './principal.js';
-import { type User, userNameProblem } from './user.js';
-import { UserDirectory } from './user-directory.js';
+import { equalBytes } from '../../base/bytes.ts';
+import { definite, KvError, messageOf } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Credentials } from '../../ports/credentials.ts';
+import type { Crypto } from '../../ports/crypto.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Executor } from '../execution/executor.ts';
+import type { RecordSync } from '../system/record-sync.ts';
+import { DenialLog, hostOf } from './denial-log.ts';
+import { Grants } from './grants.ts';
+import { GuessLimit } from './guess-limit.ts';
+import { PasswordHasher, SALT_BYTES, SCRYPT_COST } from './password-hasher.ts';
+import { ANONYMOUS, DEFAULT_PRINCIPAL, type Principal } from './principal.ts';
+import { type User, userNameProblem } from './user.ts';
+import { UserDirectory } from './user-directory.ts';
 
 export interface AuthenticatorOptions {
   readonly executor: Executor;

@@ -1,15 +1,15 @@
 /** One caller's login state, and the checks on its requests. Every protocol is authorized here. */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { userKey } from '../../base/databases.js';
-import { definite, KvError } from '../../base/errors.js';
-import type { Log, LogFields } from '../../ports/log.js';
-import type { TopicKind } from '../pubsub/topics.js';
-import type { Authenticator } from './authenticator.js';
-import { type KeyAccess, READ, WRITE } from './key-access.js';
-import { type KeyDenial, keyDenial } from './key-denial.js';
-import { type Permission, SELECT } from './permission.js';
-import { ANONYMOUS, type Caller, OBSERVER, type Principal } from './principal.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { userKey } from '../../base/databases.ts';
+import { definite, KvError } from '../../base/errors.ts';
+import type { Log, LogFields } from '../../ports/log.ts';
+import type { TopicKind } from '../pubsub/topics.ts';
+import type { Authenticator } from './authenticator.ts';
+import { type KeyAccess, READ, WRITE } from './key-access.ts';
+import { type KeyDenial, keyDenial } from './key-denial.ts';
+import { type Permission, SELECT } from './permission.ts';
+import { ANONYMOUS, type Caller, OBSERVER, type Principal } from './principal.ts';
 
 /** Of a denied key or channel, in the denial log. */
 const KEY_BYTES_LOGGED = 128;

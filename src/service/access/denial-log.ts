@@ -1,6 +1,6 @@
 /** The recent failed logins and denied requests on this node, for ACL LOG and the node's log. */
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
 
 export interface Denial {
   /** `peer` is a failed peer login. */

@@ -1,11 +1,11 @@
 /** A user's rules, compiled for the checks that every request makes. */
 
-import { hasPrefix, latin1Bytes } from '../../base/bytes.js';
-import { Glob } from '../../base/glob.js';
-import type { TopicKind } from '../pubsub/topics.js';
-import type { KeyAccess } from './key-access.js';
-import type { Permission } from './permission.js';
-import type { User } from './user.js';
+import { hasPrefix, latin1Bytes } from '../../base/bytes.ts';
+import { Glob } from '../../base/glob.ts';
+import type { TopicKind } from '../pubsub/topics.ts';
+import type { KeyAccess } from './key-access.ts';
+import type { Permission } from './permission.ts';
+import type { User } from './user.ts';
 
 interface KeyPattern {
   readonly access: KeyAccess;

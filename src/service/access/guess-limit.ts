@@ -2,7 +2,7 @@
  * Limits how fast one host can guess one user's password. Only distinct passwords count, so any number of clients may
  * repeat the same one, right or wrong, without locking out their neighbours.
  */
-import { RecencyMap } from '../../base/recency-map.js';
+import { RecencyMap } from '../../base/recency-map.ts';
 
 export const GUESSES_BURST = 20;
 export const GUESSES_PER_SECOND = 2;

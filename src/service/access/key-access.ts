@@ -1,10 +1,10 @@
 /** What a request does with a key, in the terms of the `%R~` and `%W~` rules. */
-import { latin1 } from '../../base/bytes.js';
-import { keyIndexesIn } from '../../collections/key-positions.js';
-import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
-import type { ArgumentAt, CollectionCommand, SeveralKeys } from '../../ops/collections/command.js';
-import { accessOf, OPERATION_NAMES, type Operation, type OperationName } from '../../ops/table.js';
-import { arrayField, type Body } from '../../wire/body.js';
+import { latin1 } from '../../base/bytes.ts';
+import { keyIndexesIn } from '../../collections/key-positions.ts';
+import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
+import type { ArgumentAt, CollectionCommand, SeveralKeys } from '../../ops/collections/command.ts';
+import { accessOf, OPERATION_NAMES, type Operation, type OperationName } from '../../ops/table.ts';
+import { arrayField, type Body } from '../../wire/body.ts';
 
 /** A bit set. */
 export type KeyAccess = 1 | 2 | 3;

@@ -1,11 +1,11 @@
 /** Checks one caller's uses of stored keys: the key's length, and the caller's access. */
-import { databaseOf, storedLengthProblem } from '../../base/databases.js';
-import type { KvError } from '../../base/errors.js';
-import type { Operation } from '../../ops/table.js';
-import type { ViewAccess } from '../../transactions/view.js';
-import type { CallerAccess } from './caller-access.js';
-import { hasSeparateAccesses, type KeyAccess, keyAccessOf, READ, WRITE } from './key-access.js';
-import * as permissions from './permission.js';
+import { databaseOf, storedLengthProblem } from '../../base/databases.ts';
+import type { KvError } from '../../base/errors.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { ViewAccess } from '../../transactions/view.ts';
+import type { CallerAccess } from './caller-access.ts';
+import { hasSeparateAccesses, type KeyAccess, keyAccessOf, READ, WRITE } from './key-access.ts';
+import * as permissions from './permission.ts';
 
 export class KeyChecks implements ViewAccess {
   readonly #access: CallerAccess;

@@ -1,10 +1,10 @@
 /** The one decision on whether a user may access a key, for the service and for the gateways' early checks. */
-import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import type { Grants } from './grants.js';
-import type { KeyAccess } from './key-access.js';
-import { SELECT } from './permission.js';
+import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import type { Grants } from './grants.ts';
+import type { KeyAccess } from './key-access.ts';
+import { SELECT } from './permission.ts';
 
 /** The user may not use the key's `database`, no `pattern` grants the access, or the key is `reserved` for the system. */
 export type KeyDenial = 'database' | 'pattern' | 'reserved';

@@ -2,11 +2,11 @@
  * Computes scrypt hashes without letting logins stall the node. One hash runs at a time, because scrypt shares libuv's
  * thread pool with storage. Client hosts take turns, and results are cached, so a reconnect storm costs one hash.
  */
-import { latin1 } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Crypto } from '../../ports/crypto.js';
-import type { User } from './user.js';
+import { latin1 } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Crypto } from '../../ports/crypto.ts';
+import type { User } from './user.ts';
 
 /** About 50 ms and 16 MiB per hash. */
 export const SCRYPT_COST = 14;

@@ -2,9 +2,9 @@
  * Permissions: the names that access rules allow or deny. Each Redis command is one. A native or HTTP request needs the
  * permission of the Redis command that does the same, so one set of rules covers all protocols.
  */
-import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
-import type { CollectionCommand, CollectionGroup } from '../../ops/collections/command.js';
-import type { Operation, OperationName } from '../../ops/table.js';
+import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
+import type { CollectionCommand, CollectionGroup } from '../../ops/collections/command.ts';
+import type { Operation, OperationName } from '../../ops/table.ts';
 
 /** Redis's ACL categories, in its order. Some have no commands in Quoral, but rules written for Redis may name them. */
 export const CATEGORIES = [

@@ -1,9 +1,9 @@
 /** The identity on whose behalf requests run. */
-import type { Origin } from '../../base/origin.js';
-import type { Message } from '../pubsub/topics.js';
-import { Grants } from './grants.js';
-import { STATUS } from './permission.js';
-import { FULL_ACCESS } from './rules.js';
+import type { Origin } from '../../base/origin.ts';
+import type { Message } from '../pubsub/topics.ts';
+import { Grants } from './grants.ts';
+import { STATUS } from './permission.ts';
+import { FULL_ACCESS } from './rules.ts';
 
 /** All connections of a user share one principal, so a change to the user applies to them at once. */
 export interface Principal {

@@ -1,10 +1,10 @@
 /** Redis's ACL rules: applies them to a user, and writes a user as rules. A rule has one character per byte. */
-import { equalBytes, latin1Bytes } from '../../base/bytes.js';
-import { KvError } from '../../base/errors.js';
-import { ABSENT_COMMANDS, isModuleCommand } from './absent-commands.js';
-import { type KeyAccess, READ, READ_WRITE, WRITE } from './key-access.js';
-import { CATEGORIES } from './permission.js';
-import type { KeyRule, User } from './user.js';
+import { equalBytes, latin1Bytes } from '../../base/bytes.ts';
+import { KvError } from '../../base/errors.ts';
+import { ABSENT_COMMANDS, isModuleCommand } from './absent-commands.ts';
+import { type KeyAccess, READ, READ_WRITE, WRITE } from './key-access.ts';
+import { CATEGORIES } from './permission.ts';
+import type { KeyRule, User } from './user.ts';
 
 export interface RuleContext {
   /** Whether a permission has this name, or a name that starts with it and a `|`. */

@@ -1,12 +1,12 @@
 /** Lists, changes, deletes and restores the cluster's users. The caller has checked the permission. */
-import { equalBytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import type { Authenticator } from './authenticator.js';
-import { hostOf } from './denial-log.js';
-import { SALT_BYTES, SCRYPT_COST } from './password-hasher.js';
-import { DEFAULT_PRINCIPAL } from './principal.js';
-import { applyRules, FULL_ACCESS, NO_ACCESS, type RuleContext } from './rules.js';
-import { decodeUsers, type User, type Users, userNameProblem } from './user.js';
+import { equalBytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import type { Authenticator } from './authenticator.ts';
+import { hostOf } from './denial-log.ts';
+import { SALT_BYTES, SCRYPT_COST } from './password-hasher.ts';
+import { DEFAULT_PRINCIPAL } from './principal.ts';
+import { applyRules, FULL_ACCESS, NO_ACCESS, type RuleContext } from './rules.ts';
+import { decodeUsers, type User, type Users, userNameProblem } from './user.ts';
 
 const RULES_MAX = 1024;
 

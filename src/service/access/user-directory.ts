@@ -1,10 +1,10 @@
 /** This node's view of the cluster's users, which are one record in the system keyspace. */
-import { definite } from '../../base/errors.js';
-import { USERS_KEY } from '../../base/system-keys.js';
-import type { Executor } from '../execution/executor.js';
-import type { RecordSync } from '../system/record-sync.js';
-import { type RecordType, SystemRecord } from '../system/system-record.js';
-import { decodeUsers, encodeUsers, type Users } from './user.js';
+import { definite } from '../../base/errors.ts';
+import { USERS_KEY } from '../../base/system-keys.ts';
+import type { Executor } from '../execution/executor.ts';
+import type { RecordSync } from '../system/record-sync.ts';
+import { type RecordType, SystemRecord } from '../system/system-record.ts';
+import { decodeUsers, encodeUsers, type Users } from './user.ts';
 
 const USERS_MAX = 1000;
 const RECORD_BYTES_MAX = 1024 * 1024;

@@ -1,8 +1,8 @@
 /** A user as it is stored, and the encoding of all users in one record (`storage/FORMAT.md`). */
-import { definite } from '../../base/errors.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import { type KeyAccess, READ, READ_WRITE } from './key-access.js';
+import { definite } from '../../base/errors.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import { type KeyAccess, READ, READ_WRITE } from './key-access.ts';
 
 export interface KeyRule {
   /** A glob, one character per byte. */

@@ -6,26 +6,26 @@
  * transaction must get the same outcome. The cut has only the records of the transactions that were in flight.
  */
 
-import { equalBytes, latin1 } from '../../base/bytes.js';
-import { definite, type KvError, messageOf } from '../../base/errors.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import type { KeyState } from '../../ops/key-view.js';
-import type { ScanContext } from '../../replication/ranges/by-slot/scan-page.js';
-import type { RangeMember } from '../../replication/ranges/run-quorum.js';
-import type { Stragglers } from '../../replication/stragglers.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { slotOf } from '../../ring/slot.js';
-import { after, engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import type { CommittedWrites } from '../../transactions/protocol/committed-writes.js';
-import { decodeIntent } from '../../transactions/protocol/intent.js';
+import { equalBytes, latin1 } from '../../base/bytes.ts';
+import { definite, type KvError, messageOf } from '../../base/errors.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import type { KeyState } from '../../ops/key-view.ts';
+import type { ScanContext } from '../../replication/ranges/by-slot/scan-page.ts';
+import type { RangeMember } from '../../replication/ranges/run-quorum.ts';
+import type { Stragglers } from '../../replication/stragglers.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { after, engineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
+import type { CommittedWrites } from '../../transactions/protocol/committed-writes.ts';
+import { decodeIntent } from '../../transactions/protocol/intent.ts';
 import {
   decodeTransactionRecord,
   type NewPages,
   recordKeyOf,
   type TransactionRecord,
-} from '../../transactions/protocol/transaction-record.js';
-import { isProvisional, recordValue, recordVersion } from '../../version/record.js';
-import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
+} from '../../transactions/protocol/transaction-record.ts';
+import { isProvisional, recordValue, recordVersion } from '../../version/record.ts';
+import { compareVersions, NO_VERSION, type Version } from '../../version/version.ts';
 
 /** The views of one cut. */
 export type CutViews = Pick<ScanContext, 'placement' | 'ask'>;

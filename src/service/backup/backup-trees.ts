@@ -5,20 +5,20 @@
  *     part cursor: 0xfd · u8 section · u32 rank · the collection's engine key
  */
 
-import { equalBytes, setU32At, u32At } from '../../base/bytes.js';
-import { type Collection, isPaged } from '../../collections/collection.js';
-import { inLanes } from '../../replication/pages/batches.js';
-import type { ScanPage } from '../../replication/ranges/by-slot/scan-page.js';
-import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { Payer } from '../../scheduling/request-terms.js';
-import { ResultMemory } from '../../scheduling/result-memory.js';
-import { after, engineKey } from '../../storage/keyspace.js';
-import type { NewPages } from '../../transactions/protocol/transaction-record.js';
-import type { BackupRecord } from '../../wire/backup-records.js';
-import { PinnedCollection, type PinnedContext } from '../reads/pinned-collection.js';
-import { needsFlattening } from '../reads/whole-values.js';
+import { equalBytes, setU32At, u32At } from '../../base/bytes.ts';
+import { type Collection, isPaged } from '../../collections/collection.ts';
+import { inLanes } from '../../replication/pages/batches.ts';
+import type { ScanPage } from '../../replication/ranges/by-slot/scan-page.ts';
+import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import { ResultMemory } from '../../scheduling/result-memory.ts';
+import { after, engineKey } from '../../storage/keyspace.ts';
+import type { NewPages } from '../../transactions/protocol/transaction-record.ts';
+import type { BackupRecord } from '../../wire/backup-records.ts';
+import { PinnedCollection, type PinnedContext } from '../reads/pinned-collection.ts';
+import { needsFlattening } from '../reads/whole-values.ts';
 
 export interface BackupTreesOptions {
   readonly context: PinnedContext;

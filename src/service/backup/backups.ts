@@ -3,32 +3,32 @@
  * under the slot owners of the cut.
  */
 
-import { compareBytes } from '../../base/bytes.js';
-import { asKvError, definite } from '../../base/errors.js';
-import { Collection, isCollection } from '../../collections/collection.js';
-import { FIELD_ORDER_LEVEL } from '../../membership/config/feature-level.js';
-import { randomId } from '../../ports/random-id.js';
-import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.js';
-import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.js';
-import { BACKUP_KEEP, BACKUP_RELEASE } from '../../replication/backup/rpcs.js';
-import type { Placement } from '../../replication/peer.js';
-import { scanPage } from '../../replication/ranges/by-slot/scan-page.js';
-import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
-import type { RangeMember } from '../../replication/ranges/run-quorum.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import type { Payer } from '../../scheduling/request-terms.js';
-import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
-import { TreeReader } from '../../transactions/protocol/tree-reader.js';
-import { type BackupRecord, packRecords } from '../../wire/backup-records.js';
-import type { Body } from '../../wire/body.js';
-import { callLocally, type PeerRpc } from '../../wire/peer-rpc.js';
-import { BACKUP_FLAGS } from '../../wire/previous-release.js';
-import type { BACKUP_RPC } from '../../wire/requests/backup.js';
-import type { StepReply } from '../../wire/requests/client-rpc.js';
-import { type ClusterReads, notAMember } from '../cluster/cluster-reads.js';
-import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
-import { BackupIntents, type CutViews } from './backup-intents.js';
-import { BackupTrees, isPartCursor, pinnedInCut, type RecordsPage, scanPositionOf } from './backup-trees.js';
+import { compareBytes } from '../../base/bytes.ts';
+import { asKvError, definite } from '../../base/errors.ts';
+import { Collection, isCollection } from '../../collections/collection.ts';
+import { FIELD_ORDER_LEVEL } from '../../membership/config/feature-level.ts';
+import { randomId } from '../../ports/random-id.ts';
+import { type BackupMembers, type Cut, CutAttempt } from '../../replication/backup/cut.ts';
+import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../../replication/backup/limits.ts';
+import { BACKUP_KEEP, BACKUP_RELEASE } from '../../replication/backup/rpcs.ts';
+import type { Placement } from '../../replication/peer.ts';
+import { scanPage } from '../../replication/ranges/by-slot/scan-page.ts';
+import type { ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.ts';
+import type { RangeMember } from '../../replication/ranges/run-quorum.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import { SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.ts';
+import { TreeReader } from '../../transactions/protocol/tree-reader.ts';
+import { type BackupRecord, packRecords } from '../../wire/backup-records.ts';
+import type { Body } from '../../wire/body.ts';
+import { callLocally, type PeerRpc } from '../../wire/peer-rpc.ts';
+import { BACKUP_FLAGS } from '../../wire/previous-release.ts';
+import type { BACKUP_RPC } from '../../wire/requests/backup.ts';
+import type { StepReply } from '../../wire/requests/client-rpc.ts';
+import { type ClusterReads, notAMember } from '../cluster/cluster-reads.ts';
+import type { ClusterParts, ClusterPorts } from '../cluster/parts.ts';
+import { BackupIntents, type CutViews } from './backup-intents.ts';
+import { BackupTrees, isPartCursor, pinnedInCut, type RecordsPage, scanPositionOf } from './backup-trees.ts';
 
 const PAGE_RECORDS = 1024;
 const CALL_TIMEOUT_MS = 2000;

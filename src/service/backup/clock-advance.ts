@@ -2,12 +2,12 @@
  * Moves the members' hybrid clocks durably past a version time of another cluster. A restore does this first, because
  * the fencing token of a lock is a version time, and a lock that is free has no record that could raise the next one.
  */
-import { definite, KvError } from '../../base/errors.js';
-import type { PeerLink } from '../../links/peer-link.js';
-import { CLOCK_LEAP_MS } from '../../version/version.js';
-import { handle, peerRpc, type RpcHandler } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { ClusterParts } from '../cluster/parts.js';
+import { definite, KvError } from '../../base/errors.ts';
+import type { PeerLink } from '../../links/peer-link.ts';
+import { CLOCK_LEAP_MS } from '../../version/version.ts';
+import { handle, peerRpc, type RpcHandler } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { ClusterParts } from '../cluster/parts.ts';
 
 type Clocks = Pick<ClusterParts, 'hybridClock'>;
 

@@ -3,17 +3,17 @@
  * It lets any client resume the restore, and lets any node recognize a request that arrives too late.
  */
 
-import { definite } from '../../base/errors.js';
-import { RESTORE_KEY } from '../../base/system-keys.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { pairOf } from '../../ops/keys.js';
-import { slotOf } from '../../ring/slot.js';
-import { NODE_TERMS } from '../../scheduling/request-terms.js';
-import { VERSION_TIME_MAX, type Version } from '../../version/version.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import { MARKER, type Marker } from '../../wire/requests/backup.js';
-import { parse } from '../../wire/schema.js';
-import type { Executor } from '../execution/executor.js';
+import { definite } from '../../base/errors.ts';
+import { RESTORE_KEY } from '../../base/system-keys.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { pairOf } from '../../ops/keys.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { VERSION_TIME_MAX, type Version } from '../../version/version.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import { MARKER, type Marker } from '../../wire/requests/backup.ts';
+import { parse } from '../../wire/schema.ts';
+import type { Executor } from '../execution/executor.ts';
 
 export interface FoundMarker {
   readonly marker: Marker | undefined;

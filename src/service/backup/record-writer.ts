@@ -3,15 +3,15 @@
  * first failure or after its lease has ended, and reports how far it got. The client sends the rest again.
  */
 
-import { type ErrorCode, KvError } from '../../base/errors.js';
-import { FROM_FRAME } from '../../base/origin.js';
-import { type Collection, isCollection, type Value } from '../../collections/collection.js';
-import { HashEditor } from '../../collections/editors.js';
-import type { Responder } from '../../replication/peer.js';
-import { RequestTerms } from '../../scheduling/request-terms.js';
-import type { BackupRecord } from '../../wire/backup-records.js';
-import { RESTORE_WRITE_MS } from '../../wire/restore-timing.js';
-import type { Executor } from '../execution/executor.js';
+import { type ErrorCode, KvError } from '../../base/errors.ts';
+import { FROM_FRAME } from '../../base/origin.ts';
+import { type Collection, isCollection, type Value } from '../../collections/collection.ts';
+import { HashEditor } from '../../collections/editors.ts';
+import type { Responder } from '../../replication/peer.ts';
+import { RequestTerms } from '../../scheduling/request-terms.ts';
+import type { BackupRecord } from '../../wire/backup-records.ts';
+import { RESTORE_WRITE_MS } from '../../wire/restore-timing.ts';
+import type { Executor } from '../execution/executor.ts';
 
 /** A client sends several requests at once. With more writes per request, those of a slow cluster time out in its queues. */
 const IN_FLIGHT_MAX = 128;

@@ -3,33 +3,33 @@
  * no state between requests, so each may go to any node, and each is safe to repeat.
  */
 
-import { databaseOf, isUnderPrefix, storedLengthProblem } from '../../base/databases.js';
-import { definite, type KvError, requireKvError } from '../../base/errors.js';
-import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { isCollection } from '../../collections/collection.js';
-import { membershipProblem } from '../../membership/availability.js';
-import { pairOf, type SetArgs } from '../../ops/keys.js';
-import { COUNTER_LIMIT, type Version } from '../../version/version.js';
-import { unpackRecords } from '../../wire/backup-records.js';
-import type { Body } from '../../wire/body.js';
-import { type Marker, RESTORE_RPC } from '../../wire/requests/backup.js';
-import { type RequestOf, readClientRequest, type StepReply } from '../../wire/requests/client-rpc.js';
-import type { RestorePosition } from '../../wire/requests/parts.js';
-import { RESTORE_LEASE_MS, RESTORE_WRITE_MS, restoreTimeMax } from '../../wire/restore-timing.js';
-import type { Authenticator } from '../access/authenticator.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import { READ, WRITE } from '../access/key-access.js';
-import { LOAD_FUNCTION, RESTORE, SET_CONFIG, SET_USER } from '../access/permission.js';
-import { UserAdmin } from '../access/user-admin.js';
-import type { Collections } from '../execution/collections.js';
-import { isCursor } from '../scan/cursor.js';
-import { type ScanBackend, scanInAnyOrder } from '../scan/scan-order.js';
-import type { FunctionLibraries } from '../scripts/function-libraries.js';
-import type { BehaviorSetting } from '../system/behavior-setting.js';
-import type { ClusterSettings } from '../system/cluster-settings.js';
-import { type FoundMarker, readMarker, replaceMarker } from './marker.js';
-import { RESTORE_TERMS, type WriteLease, writeRecords } from './record-writer.js';
+import { databaseOf, isUnderPrefix, storedLengthProblem } from '../../base/databases.ts';
+import { definite, type KvError, requireKvError } from '../../base/errors.ts';
+import { REDIS_BEHAVIOR } from '../../base/redis-version.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { isCollection } from '../../collections/collection.ts';
+import { membershipProblem } from '../../membership/availability.ts';
+import { pairOf, type SetArgs } from '../../ops/keys.ts';
+import { COUNTER_LIMIT, type Version } from '../../version/version.ts';
+import { unpackRecords } from '../../wire/backup-records.ts';
+import type { Body } from '../../wire/body.ts';
+import { type Marker, RESTORE_RPC } from '../../wire/requests/backup.ts';
+import { type RequestOf, readClientRequest, type StepReply } from '../../wire/requests/client-rpc.ts';
+import type { RestorePosition } from '../../wire/requests/parts.ts';
+import { RESTORE_LEASE_MS, RESTORE_WRITE_MS, restoreTimeMax } from '../../wire/restore-timing.ts';
+import type { Authenticator } from '../access/authenticator.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import { READ, WRITE } from '../access/key-access.ts';
+import { LOAD_FUNCTION, RESTORE, SET_CONFIG, SET_USER } from '../access/permission.ts';
+import { UserAdmin } from '../access/user-admin.ts';
+import type { Collections } from '../execution/collections.ts';
+import { isCursor } from '../scan/cursor.ts';
+import { type ScanBackend, scanInAnyOrder } from '../scan/scan-order.ts';
+import type { FunctionLibraries } from '../scripts/function-libraries.ts';
+import type { BehaviorSetting } from '../system/behavior-setting.ts';
+import type { ClusterSettings } from '../system/cluster-settings.ts';
+import { type FoundMarker, readMarker, replaceMarker } from './marker.ts';
+import { RESTORE_TERMS, type WriteLease, writeRecords } from './record-writer.ts';
 
 export interface RestoreBackend extends ScanBackend {
   readonly collections: Collections;

@@ -2,17 +2,17 @@
  * A *barrier* waits until the waiters of all nodes have what some keys hold for them (`src/docs/blocking.md`). It only improves the
  * order, so it never fails, and gives up after a bounded time.
  */
-import { latin1Bytes } from '../../base/bytes.js';
-import type { BlockingCounters } from '../../base/counters.js';
-import type { Clock } from '../../ports/clock.js';
-import { within } from '../../ports/pause.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import type { Waiters } from '../../transactions/yielding.js';
-import { handle } from '../../wire/peer-rpc.js';
-import type { PeerInterests } from './peer-interests.js';
-import { NO_INTEREST, READING, SERVE_WAITERS, TAGS_PER_MESSAGE, TAKING, tagOf } from './rpcs.js';
-import type { WaitedKeys } from './waited-keys.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import type { BlockingCounters } from '../../base/counters.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { within } from '../../ports/pause.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import type { Waiters } from '../../transactions/yielding.ts';
+import { handle } from '../../wire/peer-rpc.ts';
+import type { PeerInterests } from './peer-interests.ts';
+import { NO_INTEREST, READING, SERVE_WAITERS, TAGS_PER_MESSAGE, TAKING, tagOf } from './rpcs.ts';
+import type { WaitedKeys } from './waited-keys.ts';
 
 export interface BarrierParts {
   readonly clock: Clock;

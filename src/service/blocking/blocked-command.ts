@@ -1,24 +1,24 @@
 /** One client's blocking command: its arguments, its access, and its runs on a transaction's view. Keys are user keys in Latin-1. */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { storedKey } from '../../base/databases.js';
-import type { KvError } from '../../base/errors.js';
-import { typeOf } from '../../collections/collection.js';
-import type { CollectionCommand } from '../../ops/collections/command.js';
-import type { CommandArgs } from '../../ops/collections/operations.js';
-import { encodeReply, NIL_ARRAY } from '../../ops/collections/reply.js';
-import type { Source, Undo, Wait } from '../../ops/collections/wait.js';
-import { type RunSettings, Workspace } from '../../ops/collections/workspace.js';
-import { ABSENT, type KeyState } from '../../ops/key-view.js';
-import type { MemoryAccount } from '../../scheduling/memory/account.js';
-import { resultOf, type TransactionOutcome, type TransactionRequest } from '../../transactions/request.js';
-import type { TransactionView } from '../../transactions/view.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import type { Grants } from '../access/grants.js';
-import type { KeyAccess } from '../access/key-access.js';
-import { permissionOfCommand } from '../access/permission.js';
-import { writeBack } from '../execution/write-back.js';
-import type { WaiterGate } from './waiter-gate.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { storedKey } from '../../base/databases.ts';
+import type { KvError } from '../../base/errors.ts';
+import { typeOf } from '../../collections/collection.ts';
+import type { CollectionCommand } from '../../ops/collections/command.ts';
+import type { CommandArgs } from '../../ops/collections/operations.ts';
+import { encodeReply, NIL_ARRAY } from '../../ops/collections/reply.ts';
+import type { Source, Undo, Wait } from '../../ops/collections/wait.ts';
+import { type RunSettings, Workspace } from '../../ops/collections/workspace.ts';
+import { ABSENT, type KeyState } from '../../ops/key-view.ts';
+import type { MemoryAccount } from '../../scheduling/memory/account.ts';
+import { resultOf, type TransactionOutcome, type TransactionRequest } from '../../transactions/request.ts';
+import type { TransactionView } from '../../transactions/view.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import type { Grants } from '../access/grants.ts';
+import type { KeyAccess } from '../access/key-access.ts';
+import { permissionOfCommand } from '../access/permission.ts';
+import { writeBack } from '../execution/write-back.ts';
+import type { WaiterGate } from './waiter-gate.ts';
 
 export type ReplyFormat = Pick<CommandArgs, 'protocol' | 'replyBytesMax'>;
 

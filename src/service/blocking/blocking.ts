@@ -1,20 +1,20 @@
 /** The blocking commands of one node (`src/docs/blocking.md`): admits them, counts their memory, and ends them at shutdown. */
 
-import { BLOCKING_COUNTERS, newCounters } from '../../base/counters.js';
-import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { type Membership, membershipProblem, requireMembership } from '../../membership/availability.js';
-import { within } from '../../ports/pause.js';
-import type { Transactions } from '../../transactions/transactions.js';
-import type { RpcHandler } from '../../wire/peer-rpc.js';
-import type { Collections } from '../execution/collections.js';
-import { type BarrierParts, Barriers } from './barriers.js';
-import { type BlockedCaller, BlockedCommand } from './blocked-command.js';
-import { type BlockRequest, Invocations, type SharedInvocation } from './invocations.js';
-import { OwnSteps } from './own-steps.js';
-import { PeerInterests, type PeerInterestsParts } from './peer-interests.js';
-import { Returns, type ReturnsParts } from './returns.js';
-import { lineBytesOf, WaitedKeys, type WaitedKeysParts } from './waited-keys.js';
-import { type Blocked, Waiter, type WaiterParts } from './waiter.js';
+import { BLOCKING_COUNTERS, newCounters } from '../../base/counters.ts';
+import { definite, type KvError, stoppingError } from '../../base/errors.ts';
+import { type Membership, membershipProblem, requireMembership } from '../../membership/availability.ts';
+import { within } from '../../ports/pause.ts';
+import type { Transactions } from '../../transactions/transactions.ts';
+import type { RpcHandler } from '../../wire/peer-rpc.ts';
+import type { Collections } from '../execution/collections.ts';
+import { type BarrierParts, Barriers } from './barriers.ts';
+import { type BlockedCaller, BlockedCommand } from './blocked-command.ts';
+import { type BlockRequest, Invocations, type SharedInvocation } from './invocations.ts';
+import { OwnSteps } from './own-steps.ts';
+import { PeerInterests, type PeerInterestsParts } from './peer-interests.ts';
+import { Returns, type ReturnsParts } from './returns.ts';
+import { lineBytesOf, WaitedKeys, type WaitedKeysParts } from './waited-keys.ts';
+import { type Blocked, Waiter, type WaiterParts } from './waiter.ts';
 
 export interface BlockingOptions
   extends Pick<ReturnsParts, 'clock' | 'hybridClock' | 'flushFences' | 'log' | 'memory'>,

@@ -1,5 +1,5 @@
 /** Decides which failures a wait outlasts. */
-import { type ErrorCode, KvError } from '../../base/errors.js';
+import { type ErrorCode, KvError } from '../../base/errors.ts';
 
 const TRANSIENT: ReadonlySet<ErrorCode> = new Set([
   'QUORUM_UNAVAILABLE',

@@ -1,13 +1,13 @@
 /** Parses blocking commands. The workers of a queue all send the same one, so equal commands share the result and its memory. */
-import { latin1 } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
-import type { CollectionCommand } from '../../ops/collections/command.js';
-import { requireArity } from '../../ops/collections/operations.js';
-import type { RunSettings } from '../../ops/collections/workspace.js';
-import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import { accessByKeyOf } from '../access/key-access.js';
-import type { Invocation, ReplyFormat } from './blocked-command.js';
+import { latin1 } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import { TRANSACTION_KEYS_MAX } from '../../base/limits.ts';
+import type { CollectionCommand } from '../../ops/collections/command.ts';
+import { requireArity } from '../../ops/collections/operations.ts';
+import type { RunSettings } from '../../ops/collections/workspace.ts';
+import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
+import { accessByKeyOf } from '../access/key-access.ts';
+import type { Invocation, ReplyFormat } from './blocked-command.ts';
 
 export interface BlockRequest extends ReplyFormat {
   readonly command: CollectionCommand;

@@ -4,10 +4,10 @@
  * Invariant: while a line has an idle waiter, it sleeps only after a read that found no supply, and only if nothing has woken it
  * since that read began.
  */
-import { asKvError, type KvError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import { isAbove, NO_VERSION, type Version } from '../../version/version.js';
-import { isTransient } from './failures.js';
+import { asKvError, type KvError } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { isAbove, NO_VERSION, type Version } from '../../version/version.ts';
+import { isTransient } from './failures.ts';
 
 export interface LineMember {
   /** An attempt may start. The member wakes its lines whenever this becomes true. */

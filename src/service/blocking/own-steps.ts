@@ -1,17 +1,17 @@
 /** The steps on one stored key that the node takes for no single client, and so without access checks. */
 
-import { COLLECTION_BYTES_MAX } from '../../base/limits.js';
-import { Semaphore } from '../../base/semaphore.js';
-import type { Source, Undo } from '../../ops/collections/wait.js';
-import { Workspace } from '../../ops/collections/workspace.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import type { MemoryAccount } from '../../scheduling/memory/account.js';
-import { NODE_TERMS, type Payer } from '../../scheduling/request-terms.js';
-import { ResultMemory } from '../../scheduling/result-memory.js';
-import { resultOf, type TransactionRequest } from '../../transactions/request.js';
-import type { Transactions } from '../../transactions/transactions.js';
-import type { TransactionView, ViewAccess } from '../../transactions/view.js';
-import type { Version } from '../../version/version.js';
+import { COLLECTION_BYTES_MAX } from '../../base/limits.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import type { Source, Undo } from '../../ops/collections/wait.ts';
+import { Workspace } from '../../ops/collections/workspace.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import type { MemoryAccount } from '../../scheduling/memory/account.ts';
+import { NODE_TERMS, type Payer } from '../../scheduling/request-terms.ts';
+import { ResultMemory } from '../../scheduling/result-memory.ts';
+import { resultOf, type TransactionRequest } from '../../transactions/request.ts';
+import type { Transactions } from '../../transactions/transactions.ts';
+import type { TransactionView, ViewAccess } from '../../transactions/view.ts';
+import type { Version } from '../../version/version.ts';
 
 const ANY_ACCESS: ViewAccess = { requireRead() {}, requireWrite() {}, requireOperation() {} };
 /** A gap wakes every line at once. */

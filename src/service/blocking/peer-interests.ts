@@ -1,11 +1,11 @@
 /** Tells the peers for which keys this node has waiters, and keeps what they tell. Both hold for one connection. */
-import { definite } from '../../base/errors.js';
-import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
-import type { Clock } from '../../ports/clock.js';
-import type { WatchMember } from '../../replication/watch/channel.js';
-import { handle, type RequestOf } from '../../wire/peer-rpc.js';
-import { NO_INTEREST, TAGS_PER_MESSAGE, WAITED_KEYS } from './rpcs.js';
-import type { WaitedKeys } from './waited-keys.js';
+import { definite } from '../../base/errors.ts';
+import { type AnnouncedLink, Announcements } from '../../links/announcements.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { WatchMember } from '../../replication/watch/channel.ts';
+import { handle, type RequestOf } from '../../wire/peer-rpc.ts';
+import { NO_INTEREST, TAGS_PER_MESSAGE, WAITED_KEYS } from './rpcs.ts';
+import type { WaitedKeys } from './waited-keys.ts';
 
 const TIMEOUT_MS = 3000;
 

@@ -1,17 +1,17 @@
 /** Puts back the elements whose client left while their pop was committing, unless a later flush would have deleted them. */
-import type { BlockingCounters } from '../../base/counters.js';
-import { asKvError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import { pause } from '../../ports/pause.js';
-import type { FlushFences } from '../../replication/coordinator/flush-fences.js';
-import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import type { HybridClock } from '../../version/hybrid-clock.js';
-import { FLUSH_NODE, type Version } from '../../version/version.js';
-import type { Taken } from './blocked-command.js';
-import { isTransient } from './failures.js';
-import type { OwnSteps } from './own-steps.js';
+import type { BlockingCounters } from '../../base/counters.ts';
+import { asKvError } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import { pause } from '../../ports/pause.ts';
+import type { FlushFences } from '../../replication/coordinator/flush-fences.ts';
+import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
+import type { HybridClock } from '../../version/hybrid-clock.ts';
+import { FLUSH_NODE, type Version } from '../../version/version.ts';
+import type { Taken } from './blocked-command.ts';
+import { isTransient } from './failures.ts';
+import type { OwnSteps } from './own-steps.ts';
 
 export interface ReturnsParts {
   readonly clock: Clock;

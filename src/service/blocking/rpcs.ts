@@ -1,5 +1,5 @@
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
 
 /** A node's *interest* in a key: it has no waiters, only some that read, or some that change the key. */
 export const NO_INTEREST = 0;

@@ -1,14 +1,14 @@
 /** The keys that this node's clients wait for. The lines of a key share one subscription (`src/docs/watch.md`). */
-import { latin1Bytes } from '../../base/bytes.js';
-import type { Source } from '../../ops/collections/wait.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Subscriptions, TargetListener } from '../../replication/watch/subscriptions.js';
-import type { Target } from '../../replication/watch/target-index.js';
-import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import type { Version } from '../../version/version.js';
-import { Line } from './line.js';
-import type { OwnSteps } from './own-steps.js';
-import { NO_INTEREST, READING, TAKING } from './rpcs.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import type { Source } from '../../ops/collections/wait.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Subscriptions, TargetListener } from '../../replication/watch/subscriptions.ts';
+import type { Target } from '../../replication/watch/target-index.ts';
+import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
+import type { Version } from '../../version/version.ts';
+import { Line } from './line.ts';
+import type { OwnSteps } from './own-steps.ts';
+import { NO_INTEREST, READING, TAKING } from './rpcs.ts';
 
 export interface WaitedKeysParts {
   readonly clock: Clock;

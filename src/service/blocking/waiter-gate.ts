@@ -2,14 +2,14 @@
  * Puts one session's single-key requests behind the waiters of their keys, and keeps its writes to such a key in order.
  * It also keeps its requests behind a delete, which takes a round more than they may.
  */
-import { copyBytes } from '../../base/bytes.js';
-import { isSparing } from '../../ops/sparing-writes.js';
-import { accessOf, type Operation } from '../../ops/table.js';
-import type { Clock } from '../../ports/clock.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Body } from '../../wire/body.js';
-import type { Barriers } from './barriers.js';
-import { NO_INTEREST, TAKING, tagOf } from './rpcs.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { isSparing } from '../../ops/sparing-writes.ts';
+import { accessOf, type Operation } from '../../ops/table.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Body } from '../../wire/body.ts';
+import type { Barriers } from './barriers.ts';
+import { NO_INTEREST, TAKING, tagOf } from './rpcs.ts';
 
 /** The session's writes to one key that have not ended. */
 interface Writes {

@@ -5,14 +5,14 @@
  * waiter then. Once it has ended, its runs do nothing.
  */
 
-import type { BlockingCounters } from '../../base/counters.js';
-import { definite, isHeldError, KvError } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { BlockedCommand, Proposal } from './blocked-command.js';
-import { isTransient } from './failures.js';
-import type { Line, LineMember } from './line.js';
-import type { Returns } from './returns.js';
-import type { WaitedKeys } from './waited-keys.js';
+import type { BlockingCounters } from '../../base/counters.ts';
+import { definite, isHeldError, KvError } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import type { BlockedCommand, Proposal } from './blocked-command.ts';
+import { isTransient } from './failures.ts';
+import type { Line, LineMember } from './line.ts';
+import type { Returns } from './returns.ts';
+import type { WaitedKeys } from './waited-keys.ts';
 
 export interface Blocked {
   /** In RESP; a nil array after a timeout. A KvError is always definite. */

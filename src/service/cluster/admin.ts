@@ -1,18 +1,18 @@
 /** Administrative requests of all protocols: cluster changes, manual repair, the log level and shutdown. */
-import { definite } from '../../base/errors.js';
-import { planOf } from '../../membership/changes/change-plan.js';
-import { type ClusterConfig, memberNamed } from '../../membership/config/cluster-config.js';
-import { LOG_LEVELS, type Log } from '../../ports/log.js';
-import { pause } from '../../ports/pause.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { Body } from '../../wire/body.js';
-import type { LOG_LEVEL_RPC, REPAIR_RPC } from '../../wire/requests/admin.js';
-import type { ReplyOf } from '../../wire/requests/client-rpc.js';
-import * as s from '../../wire/schema.js';
-import { notAMember } from './cluster-reads.js';
-import type { ClusterParts } from './parts.js';
-import type { Repairs } from './repairs.js';
+import { definite } from '../../base/errors.ts';
+import { planOf } from '../../membership/changes/change-plan.ts';
+import { type ClusterConfig, memberNamed } from '../../membership/config/cluster-config.ts';
+import { LOG_LEVELS, type Log } from '../../ports/log.ts';
+import { pause } from '../../ports/pause.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import type { Body } from '../../wire/body.ts';
+import type { LOG_LEVEL_RPC, REPAIR_RPC } from '../../wire/requests/admin.ts';
+import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { notAMember } from './cluster-reads.ts';
+import type { ClusterParts } from './parts.ts';
+import type { Repairs } from './repairs.ts';
 
 export interface AdminOptions {
   readonly name: string;

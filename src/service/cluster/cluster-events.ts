@@ -1,12 +1,12 @@
 /** Gathers the members' event histories. It needs no quorum. Callers that ask at the same time share the work. */
-import type { ClusterEvent, EventsReport, EventsRequest } from '../../base/cluster-event.js';
-import { spend } from '../../base/work-meter.js';
-import { askMembers, type Members } from '../../links/ask-members.js';
-import { type EventHistory, HISTORY_MAX, RECORDED_EVENT } from '../../monitoring/events/event-history.js';
-import { mergeEvents, selectEvents } from '../../monitoring/events/merge-events.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import { handle, peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import type { ClusterEvent, EventsReport, EventsRequest } from '../../base/cluster-event.ts';
+import { spend } from '../../base/work-meter.ts';
+import { askMembers, type Members } from '../../links/ask-members.ts';
+import { type EventHistory, HISTORY_MAX, RECORDED_EVENT } from '../../monitoring/events/event-history.ts';
+import { mergeEvents, selectEvents } from '../../monitoring/events/merge-events.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import { handle, peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
 
 export const EVENT_HISTORY = peerRpc('EVENT_HISTORY', 0xba, {
   request: s.map({}),

@@ -1,23 +1,23 @@
 /** Cluster-wide queries for all client protocols: pages of a scan or listing, and the replicas of a key. */
 
-import { latin1 } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import { type JoinWait, waitingLine } from '../../base/join-waits.js';
-import type { KeyRange } from '../../base/key-range.js';
-import { copyValue, withoutContents } from '../../collections/collection.js';
-import { type FoundKey, foundByRead } from '../../ops/key-view.js';
-import { pause } from '../../ports/pause.js';
-import { PagesGone } from '../../replication/pages/page-scope.js';
-import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
+import { latin1 } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import { type JoinWait, waitingLine } from '../../base/join-waits.ts';
+import type { KeyRange } from '../../base/key-range.ts';
+import { copyValue, withoutContents } from '../../collections/collection.ts';
+import { type FoundKey, foundByRead } from '../../ops/key-view.ts';
+import { pause } from '../../ports/pause.ts';
+import { PagesGone } from '../../replication/pages/page-scope.ts';
+import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.ts';
 import {
   type ListedRecords,
   type ListedVersions,
   Listings,
   type RangeRequest,
-} from '../../replication/ranges/by-key/listings.js';
-import type { RangePage } from '../../replication/ranges/by-key/page.js';
-import { type PackedRun, REPLICA_LIST, type RunRequest } from '../../replication/ranges/by-key/rpc.js';
-import { RunReader } from '../../replication/ranges/by-key/run-reader.js';
+} from '../../replication/ranges/by-key/listings.ts';
+import type { RangePage } from '../../replication/ranges/by-key/page.ts';
+import { type PackedRun, REPLICA_LIST, type RunRequest } from '../../replication/ranges/by-key/rpc.ts';
+import { RunReader } from '../../replication/ranges/by-key/run-reader.ts';
 import {
   type RecordsRequest,
   type ScanContext,
@@ -29,22 +29,22 @@ import {
   scanVersions,
   type VersionPage,
   type VersionsRequest,
-} from '../../replication/ranges/by-slot/scan-page.js';
-import { obstacleOf } from '../../replication/ranges/errors.js';
-import type { RecordPage } from '../../replication/ranges/record-page.js';
-import type { RangeMember } from '../../replication/ranges/run-quorum.js';
-import { fetchRange } from '../../replication/remote-range.js';
-import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.js';
-import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
-import { slotOfEngineKey, slotRange } from '../../storage/keyspace.js';
-import { withoutDueFields } from '../../transactions/expiry.js';
-import { epochMismatch } from '../../wire/epoch.js';
-import { httpField } from '../../wire/http-field.js';
-import { handle } from '../../wire/peer-rpc.js';
-import type { OWNERS_RPC } from '../../wire/requests/admin.js';
-import type { ReplyOf } from '../../wire/requests/client-rpc.js';
-import type { ClusterParts, ClusterPorts } from './parts.js';
-import type { ReplicaScan } from './replica-scan.js';
+} from '../../replication/ranges/by-slot/scan-page.ts';
+import { obstacleOf } from '../../replication/ranges/errors.ts';
+import type { RecordPage } from '../../replication/ranges/record-page.ts';
+import type { RangeMember } from '../../replication/ranges/run-quorum.ts';
+import { fetchRange } from '../../replication/remote-range.ts';
+import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.ts';
+import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.ts';
+import { slotOfEngineKey, slotRange } from '../../storage/keyspace.ts';
+import { withoutDueFields } from '../../transactions/expiry.ts';
+import { epochMismatch } from '../../wire/epoch.ts';
+import { httpField } from '../../wire/http-field.ts';
+import { handle } from '../../wire/peer-rpc.ts';
+import type { OWNERS_RPC } from '../../wire/requests/admin.ts';
+import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
+import type { ClusterParts, ClusterPorts } from './parts.ts';
+import type { ReplicaScan } from './replica-scan.ts';
 
 /** The retry interval and total timeout of a scan page while slots are moving. */
 const RETRY_MS = 30;

@@ -7,28 +7,28 @@
  * slots are extrapolated from the others, because keys spread evenly.
  */
 
-import { viewOf } from '../../base/bytes.js';
-import { definite, KvError } from '../../base/errors.js';
-import { SYSTEM_KEYS } from '../../base/system-keys.js';
-import { spend } from '../../base/work-meter.js';
-import type { PeerLink } from '../../links/peer-link.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { pause } from '../../ports/pause.js';
-import type { Placement, ReplicaPeer } from '../../replication/peer.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { ALL_SLOTS, SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
+import { viewOf } from '../../base/bytes.ts';
+import { definite, KvError } from '../../base/errors.ts';
+import { SYSTEM_KEYS } from '../../base/system-keys.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { PeerLink } from '../../links/peer-link.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { pause } from '../../ports/pause.ts';
+import type { Placement, ReplicaPeer } from '../../replication/peer.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { ALL_SLOTS, SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
 import {
   COUNT_TABLE_BYTES,
   decodeCountTables,
   SLOT_COUNTS_BYTES,
-} from '../../storage/trees/database-counts.js';
-import { isTombstone } from '../../version/record.js';
-import { requireEpoch, senderEpoch } from '../../wire/epoch.js';
-import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { ClusterParts } from './parts.js';
+} from '../../storage/trees/database-counts.ts';
+import { isTombstone } from '../../version/record.ts';
+import { requireEpoch, senderEpoch } from '../../wire/epoch.ts';
+import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { ClusterParts } from './parts.ts';
 
 /** Short, because clients send INFO when they connect. */
 const TIMEOUT_MS = 500;

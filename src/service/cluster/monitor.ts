@@ -1,23 +1,23 @@
 /** Read-only views of the node and the cluster. Gateways reach them only through a session. */
 
-import type { DetectionCounters, TransactionCounters, WatchCounters } from '../../base/counters.js';
-import { definite, messageOf } from '../../base/errors.js';
-import type { Histogram } from '../../base/histogram.js';
-import { type MoveStatus, readStatus } from '../../base/node-status.js';
-import type { SlotMap } from '../../base/slot-map.js';
-import { describePendingChanges, moveProgress } from '../../membership/changes/move-progress.js';
-import { FLOOR_LEVEL } from '../../membership/config/feature-level.js';
-import { MOVE_PROGRESS } from '../../membership/rpcs.js';
-import type { AntiEntropy } from '../../replication/anti-entropy/schedule.js';
-import type { RequestMeter } from '../../replication/coordinator/request-meter.js';
-import type { RemotePeer } from '../../replication/peer.js';
-import type { Body } from '../../wire/body.js';
-import { httpField } from '../../wire/http-field.js';
-import { notAMember } from './cluster-reads.js';
-import { Overviews, type OverviewsOptions } from './overviews.js';
-import { hasAllQuorums } from './own-reach.js';
-import type { ClusterParts } from './parts.js';
-import { slotMap, slotViews } from './slots.js';
+import type { DetectionCounters, TransactionCounters, WatchCounters } from '../../base/counters.ts';
+import { definite, messageOf } from '../../base/errors.ts';
+import type { Histogram } from '../../base/histogram.ts';
+import { type MoveStatus, readStatus } from '../../base/node-status.ts';
+import type { SlotMap } from '../../base/slot-map.ts';
+import { describePendingChanges, moveProgress } from '../../membership/changes/move-progress.ts';
+import { FLOOR_LEVEL } from '../../membership/config/feature-level.ts';
+import { MOVE_PROGRESS } from '../../membership/rpcs.ts';
+import type { AntiEntropy } from '../../replication/anti-entropy/schedule.ts';
+import type { RequestMeter } from '../../replication/coordinator/request-meter.ts';
+import type { RemotePeer } from '../../replication/peer.ts';
+import type { Body } from '../../wire/body.ts';
+import { httpField } from '../../wire/http-field.ts';
+import { notAMember } from './cluster-reads.ts';
+import { Overviews, type OverviewsOptions } from './overviews.ts';
+import { hasAllQuorums } from './own-reach.ts';
+import type { ClusterParts } from './parts.ts';
+import { slotMap, slotViews } from './slots.ts';
 
 /** The public numbers and histograms of a component, without its methods. */
 type Readings<T> = { readonly [K in keyof T as T[K] extends number | Histogram ? K : never]: T[K] };

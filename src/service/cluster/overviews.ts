@@ -3,19 +3,19 @@
  * request from other members.
  */
 
-import { type NodeStatus, type ReportedStatus, readStatus } from '../../base/node-status.js';
-import type { OverviewLinks } from '../../base/overview.js';
-import { ClusterTraffic } from '../../monitoring/cluster-traffic.js';
-import { linksOf, type MemberReport, type OverviewCore, overviewOf } from '../../monitoring/overview.js';
-import { isNumber, numberOf } from '../../monitoring/status-fields.js';
-import { StatusPoller } from '../../monitoring/status-poller.js';
-import { TrafficHistory, type UsageReading } from '../../monitoring/traffic-history.js';
-import type { Clock } from '../../ports/clock.js';
-import { NonVotingSlots } from '../../replication/replica/non-voting-slots.js';
-import type { Body } from '../../wire/body.js';
-import type { ClientLoad } from '../load/client-load.js';
-import { type ClusterReads, notAMember } from './cluster-reads.js';
-import type { ClusterParts } from './parts.js';
+import { type NodeStatus, type ReportedStatus, readStatus } from '../../base/node-status.ts';
+import type { OverviewLinks } from '../../base/overview.ts';
+import { ClusterTraffic } from '../../monitoring/cluster-traffic.ts';
+import { linksOf, type MemberReport, type OverviewCore, overviewOf } from '../../monitoring/overview.ts';
+import { isNumber, numberOf } from '../../monitoring/status-fields.ts';
+import { StatusPoller } from '../../monitoring/status-poller.ts';
+import { TrafficHistory, type UsageReading } from '../../monitoring/traffic-history.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { NonVotingSlots } from '../../replication/replica/non-voting-slots.ts';
+import type { Body } from '../../wire/body.ts';
+import type { ClientLoad } from '../load/client-load.ts';
+import { type ClusterReads, notAMember } from './cluster-reads.ts';
+import type { ClusterParts } from './parts.ts';
 
 /** A little less than the interval of the event stream, so that a single viewer never gets the same overview twice. */
 const SHARED_MS = 900;

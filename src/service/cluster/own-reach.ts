@@ -1,11 +1,11 @@
 /** Measures this node's reach from its placement and the state of its links. */
-import { holdersOf, majority, quorumOf } from '../../membership/config/cluster-config.js';
-import { firstSlotOf, partOf } from '../../membership/config/move.js';
-import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../../membership/reach.js';
-import { isBehind, type Placement } from '../../replication/peer.js';
-import { ALL_SLOTS, type Slot } from '../../ring/slot.js';
-import type { ClusterParts } from './parts.js';
-import { readinessOf } from './readiness.js';
+import { holdersOf, majority, quorumOf } from '../../membership/config/cluster-config.ts';
+import { firstSlotOf, partOf } from '../../membership/config/move.ts';
+import { FULL_REACH, MAJORITY_REACH, NO_REACH, type Reach } from '../../membership/reach.ts';
+import { isBehind, type Placement } from '../../replication/peer.ts';
+import { ALL_SLOTS, type Slot } from '../../ring/slot.ts';
+import type { ClusterParts } from './parts.ts';
+import { readinessOf } from './readiness.ts';
 
 const samples = new WeakMap<Placement, readonly Slot[]>();
 

@@ -1,22 +1,22 @@
 /** The components of a node that the cluster-wide services use. */
 
-import type { JoinWait } from '../../base/join-waits.js';
-import type { Peers } from '../../links/peers.js';
-import type { SelfPeer } from '../../links/self-peer.js';
-import type { Admission } from '../../membership/changes/admission.js';
-import type { ClusterState } from '../../membership/cluster-state.js';
-import type { SlotOwners } from '../../membership/config/slot-owners.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import type { Random } from '../../ports/random.js';
-import type { BackupViews } from '../../replication/backup/views.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { PageFetcher } from '../../replication/pages/fetcher.js';
-import type { LocalParts } from '../../replication/replica/local-parts.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import type { MemoryMonitor } from '../../storage/space/memory-monitor.js';
-import type { Transactions } from '../../transactions/transactions.js';
-import type { Body } from '../../wire/body.js';
+import type { JoinWait } from '../../base/join-waits.ts';
+import type { Peers } from '../../links/peers.ts';
+import type { SelfPeer } from '../../links/self-peer.ts';
+import type { Admission } from '../../membership/changes/admission.ts';
+import type { ClusterState } from '../../membership/cluster-state.ts';
+import type { SlotOwners } from '../../membership/config/slot-owners.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Random } from '../../ports/random.ts';
+import type { BackupViews } from '../../replication/backup/views.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import type { PageFetcher } from '../../replication/pages/fetcher.ts';
+import type { LocalParts } from '../../replication/replica/local-parts.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import type { MemoryMonitor } from '../../storage/space/memory-monitor.ts';
+import type { Transactions } from '../../transactions/transactions.ts';
+import type { Body } from '../../wire/body.ts';
 
 export interface ClusterPorts {
   readonly clock: Clock;

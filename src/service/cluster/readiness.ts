@@ -1,6 +1,6 @@
 /** The readiness checks that tell load balancers whether this node accepts client requests. */
-import { waitingLine } from '../../base/join-waits.js';
-import type { ClusterParts } from './parts.js';
+import { waitingLine } from '../../base/join-waits.ts';
+import type { ClusterParts } from './parts.ts';
 
 export interface ReadyCheck {
   readonly name: string;

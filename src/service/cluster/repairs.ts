@@ -2,16 +2,16 @@
  * Manual repair: compares all of this node's slots, or one of them, with every live peer. One repair runs at a time,
  * and the node status shows its progress.
  */
-import { definite } from '../../base/errors.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import type { Clock } from '../../ports/clock.js';
-import type { AntiEntropy, RepairProgress } from '../../replication/anti-entropy/schedule.js';
-import type { ReplicaPeer } from '../../replication/peer.js';
-import type { DoubtfulSlots } from '../../replication/recovery/doubtful-slots.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { REPAIR_RPC } from '../../wire/requests/admin.js';
-import type { ReplyOf } from '../../wire/requests/client-rpc.js';
-import type { ClusterParts } from './parts.js';
+import { definite } from '../../base/errors.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { AntiEntropy, RepairProgress } from '../../replication/anti-entropy/schedule.ts';
+import type { ReplicaPeer } from '../../replication/peer.ts';
+import type { DoubtfulSlots } from '../../replication/recovery/doubtful-slots.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import type { REPAIR_RPC } from '../../wire/requests/admin.ts';
+import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
+import type { ClusterParts } from './parts.ts';
 
 interface RepairTasks {
   readonly antiEntropy: AntiEntropy;

@@ -9,10 +9,10 @@
  * - *Returning*, from the start and after being cut off. The node needs a link to every member that is not faulty.
  * - *Linked*, once it has those. Only a link that stays broken while its peer keeps running makes it return again.
  */
-import type { PeerLink } from '../../links/peer-link.js';
-import type { Claim } from '../../membership/swim/member-claim.js';
-import type { ClusterParts } from './parts.js';
-import type { ReadyCheck } from './readiness.js';
+import type { PeerLink } from '../../links/peer-link.ts';
+import type { Claim } from '../../membership/swim/member-claim.ts';
+import type { ClusterParts } from './parts.ts';
+import type { ReadyCheck } from './readiness.ts';
 
 /** A node that was cut off has declared its peers faulty. Their refutations arrive well within this time after its first link. */
 const REFUTATION_MS = 5000;

@@ -1,20 +1,20 @@
 /** Serves ranges of this replica's records to the coordinator of a scan or backup, which is a peer or the local node. */
 
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { Semaphore } from '../../base/semaphore.js';
-import type { Placement } from '../../replication/peer.js';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import type { Placement } from '../../replication/peer.ts';
 import {
   type ScanRangeRequest,
   type ScanRangeResult,
   scanRange,
   slotsInRun,
-} from '../../replication/replica/scan-range.js';
-import { REPLICA_SCAN } from '../../replication/replica/scan-rpc.js';
-import { type Deadline, withDeadline } from '../../scheduling/deadline.js';
-import { SLOT_BYTES } from '../../storage/keyspace.js';
-import { epochMismatch, requireEpoch } from '../../wire/epoch.js';
-import { handle, malformedRequest, type RequestOf } from '../../wire/peer-rpc.js';
-import type { ClusterParts } from './parts.js';
+} from '../../replication/replica/scan-range.ts';
+import { REPLICA_SCAN } from '../../replication/replica/scan-rpc.ts';
+import { type Deadline, withDeadline } from '../../scheduling/deadline.ts';
+import { SLOT_BYTES } from '../../storage/keyspace.ts';
+import { epochMismatch, requireEpoch } from '../../wire/epoch.ts';
+import { handle, malformedRequest, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { ClusterParts } from './parts.ts';
 
 /** Each run holds a few megabytes while it reads. */
 const RUNS_MAX = 8;

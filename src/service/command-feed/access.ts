@@ -1,8 +1,8 @@
 /** Who may read the command feed. */
-import { definite, type KvError } from '../../base/errors.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import { READ } from '../access/key-access.js';
-import { MONITOR, SELECT } from '../access/permission.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import { READ } from '../access/key-access.ts';
+import { MONITOR, SELECT } from '../access/permission.ts';
 
 const NEEDS = 'MONITOR shows all keys, databases and channels, so it needs the rules %R~* +select &*';
 

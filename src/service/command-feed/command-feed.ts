@@ -5,14 +5,14 @@
  * No request waits for the feed. Lines that exceed a bound are skipped, and the monitors are told how many.
  * They are also told of members that do not confirm the announcement.
  */
-import { definite, type KvError } from '../../base/errors.js';
-import { Announcements } from '../../links/announcements.js';
-import { handle } from '../../wire/peer-rpc.js';
-import { type MonitoredCommand, monitorLine, noticeLine } from '../../wire/resp/monitor-line.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import { ACKNOWLEDGE_TIMEOUT_MS, informAll, type Link, type LinkPorts } from '../pubsub/link.js';
-import { feedProblem } from './access.js';
-import { MONITOR_INTEREST, MONITOR_LINES } from './rpcs.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import { Announcements } from '../../links/announcements.ts';
+import { handle } from '../../wire/peer-rpc.ts';
+import { type MonitoredCommand, monitorLine, noticeLine } from '../../wire/resp/monitor-line.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import { ACKNOWLEDGE_TIMEOUT_MS, informAll, type Link, type LinkPorts } from '../pubsub/link.ts';
+import { feedProblem } from './access.ts';
+import { MONITOR_INTEREST, MONITOR_LINES } from './rpcs.ts';
 
 /** Per node. */
 export const MONITORS_MAX = 16;

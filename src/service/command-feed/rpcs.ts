@@ -1,7 +1,7 @@
 /** The peer RPCs of MONITOR. They are separate from those of pub/sub, so no channel can read or forge the feed. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
 
 /** Monitors receive the lines unchanged, so a control character could break their protocol. */
 const lines = s.where(

@@ -1,12 +1,12 @@
 /** Turns the events of committed changes into pub/sub messages. */
-import { latin1Bytes } from '../../base/bytes.js';
-import { databaseOf } from '../../base/databases.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { type EventOnKey, type EventSink, eventBytes, onKey } from '../../ops/key-events.js';
-import { type PubSub, withIds } from '../pubsub/pubsub.js';
-import { type EventForm, type Message, messageOfEvent } from '../pubsub/topics.js';
-import { parseFlags } from './flags.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { databaseOf } from '../../base/databases.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { type EventOnKey, type EventSink, eventBytes, onKey } from '../../ops/key-events.ts';
+import { type PubSub, withIds } from '../pubsub/pubsub.ts';
+import { type EventForm, type Message, messageOfEvent } from '../pubsub/topics.ts';
+import { parseFlags } from './flags.ts';
 
 /** @returns undefined if the flags enable no message. */
 export function eventSinkOf(flags: string, pubsub: PubSub): EventSink | undefined {

@@ -3,23 +3,23 @@
  * counts the reports for itself. Until they have published the event, the replica delays its replies to writes of the key, so that no
  * event of those writes comes first.
  */
-import { isSystemKey } from '../../base/system-keys.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { hasSelf } from '../../replication/peer.js';
-import type { Lapse, LapseListener } from '../../replication/replica/lapses.js';
-import type { Parts } from '../../replication/replica/local-parts.js';
-import { ReplicaClient } from '../../replication/replica/replica-client.js';
-import { Reply } from '../../replication/reply.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { handle, type RpcHandler } from '../../wire/peer-rpc.js';
-import { isResponding, type Link } from '../pubsub/link.js';
-import type { PubSub } from '../pubsub/pubsub.js';
-import { MovedLapses, type MovedLapsesOptions } from './moved-lapses.js';
-import { RecentTable } from './recent-table.js';
-import { ReportCalls } from './report-calls.js';
-import { AWAIT_LAPSE, CALL_TIMEOUT_MS, callsOf, LAPSES, type Report } from './rpcs.js';
-import { Tallies } from './tallies.js';
+import { isSystemKey } from '../../base/system-keys.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { hasSelf } from '../../replication/peer.ts';
+import type { Lapse, LapseListener } from '../../replication/replica/lapses.ts';
+import type { Parts } from '../../replication/replica/local-parts.ts';
+import { ReplicaClient } from '../../replication/replica/replica-client.ts';
+import { Reply } from '../../replication/reply.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { handle, type RpcHandler } from '../../wire/peer-rpc.ts';
+import { isResponding, type Link } from '../pubsub/link.ts';
+import type { PubSub } from '../pubsub/pubsub.ts';
+import { MovedLapses, type MovedLapsesOptions } from './moved-lapses.ts';
+import { RecentTable } from './recent-table.ts';
+import { ReportCalls } from './report-calls.ts';
+import { AWAIT_LAPSE, CALL_TIMEOUT_MS, callsOf, LAPSES, type Report } from './rpcs.ts';
+import { Tallies } from './tallies.ts';
 
 /** The longest delay of a reply. A report that gets no majority always takes it, but then the other replicas form the write's quorum. */
 const DELAY_MS_MAX = 250;

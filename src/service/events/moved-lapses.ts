@@ -2,18 +2,18 @@
  * Completes the reports of a lapse that only some replicas saw before a cutover. A new owner may copy the record that ended the value, and
  * then has nothing to report (`src/docs/expiry.md`).
  */
-import { latin1Bytes } from '../../base/bytes.js';
-import { spend } from '../../base/work-meter.js';
-import { firstSlotOf, PARTS, partOf } from '../../membership/config/move.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import { expiredVersion } from '../../replication/replica/lapses.js';
-import type { Parts } from '../../replication/replica/local-parts.js';
-import { hashedKey } from '../../ring/key-ref.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import { isExpired, recordVersion } from '../../version/record.js';
-import { isSameVersion } from '../../version/version.js';
-import { handle, type RpcMembers } from '../../wire/peer-rpc.js';
-import { CALL_TIMEOUT_MS, CONFIRM_LAPSES, callsOf, type Report } from './rpcs.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { spend } from '../../base/work-meter.ts';
+import { firstSlotOf, PARTS, partOf } from '../../membership/config/move.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import { expiredVersion } from '../../replication/replica/lapses.ts';
+import type { Parts } from '../../replication/replica/local-parts.ts';
+import { hashedKey } from '../../ring/key-ref.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import { isExpired, recordVersion } from '../../version/record.ts';
+import { isSameVersion } from '../../version/version.ts';
+import { handle, type RpcMembers } from '../../wire/peer-rpc.ts';
+import { CALL_TIMEOUT_MS, CONFIRM_LAPSES, callsOf, type Report } from './rpcs.ts';
 
 const STEPS_PER_REPORT = 400;
 

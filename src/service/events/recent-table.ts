@@ -1,6 +1,6 @@
 /** A table that forgets its entries after a fixed time, or earlier when it is full. */
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Clock } from '../../ports/clock.js';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Clock } from '../../ports/clock.ts';
 
 /** About the memory of a report, or of an entry that describes one. */
 export function entryBytes(key: string): number {

@@ -1,7 +1,7 @@
 /** Bounds the reports that are on their way to each node, so that a stalled node costs the others no events. */
-import type { PubSubCounters } from '../../base/counters.js';
-import { entryBytes } from './recent-table.js';
-import type { Report } from './rpcs.js';
+import type { PubSubCounters } from '../../base/counters.ts';
+import { entryBytes } from './recent-table.ts';
+import type { Report } from './rpcs.ts';
 
 const BYTES_PER_TARGET_MAX = 16 * 1024 * 1024;
 

@@ -1,10 +1,10 @@
 /** The peer RPCs behind `expired` events. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { REPLICAS_MAX } from '../../base/limits.js';
-import { slotSchema } from '../../replication/slot-schemas.js';
-import type { Slot } from '../../ring/slot.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { REPLICAS_MAX } from '../../base/limits.ts';
+import { slotSchema } from '../../replication/slot-schemas.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
 
 const REPORTS_PER_CALL = 256;
 export const CALL_TIMEOUT_MS = 3000;

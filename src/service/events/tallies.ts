@@ -1,10 +1,10 @@
 /** Counts the replicas' reports of lapses. One replica may only have missed a renewal, so an expiry needs a majority. */
-import { majority } from '../../membership/config/cluster-config.js';
-import type { EventOnKey } from '../../ops/key-events.js';
-import type { Clock } from '../../ports/clock.js';
-import { versionId } from '../../version/version.js';
-import { RecentTable } from './recent-table.js';
-import type { Report } from './rpcs.js';
+import { majority } from '../../membership/config/cluster-config.ts';
+import type { EventOnKey } from '../../ops/key-events.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { versionId } from '../../version/version.ts';
+import { RecentTable } from './recent-table.ts';
+import type { Report } from './rpcs.ts';
 
 const TALLY_LIFETIME_MS = 60_000;
 /** Holds a round of background expiry from each of about 20 members. */

@@ -1,10 +1,10 @@
 /** The keys that the operator has declared to be a cache: the value of the setting `cache-keys`, such as `1:* 0:page:*`. */
-import { hasPrefix } from '../../base/bytes.js';
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { type KeyRange, prefixRange, storedKeyAt } from '../../base/key-range.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { type CachePattern, covers, parsePattern } from './cache-pattern.js';
+import { hasPrefix } from '../../base/bytes.ts';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { type KeyRange, prefixRange, storedKeyAt } from '../../base/key-range.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { type CachePattern, covers, parsePattern } from './cache-pattern.ts';
 
 export const CACHE_KEYS_SETTING = 'cache-keys';
 

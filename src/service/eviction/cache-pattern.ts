@@ -1,6 +1,6 @@
 /** One pattern of the setting `cache-keys`, such as `0:page:*` or `1:*,volatile,size=2gb`. */
-import { DATABASE_COUNT, parseDatabase } from '../../base/databases.js';
-import { parseBytes } from '../../base/quantity.js';
+import { DATABASE_COUNT, parseDatabase } from '../../base/databases.ts';
+import { parseBytes } from '../../base/quantity.ts';
 
 /** Glob characters and commas must be escaped, so that a pattern in another notation is refused instead of misread. */
 const PATTERN = /^(\d+):((?:[^*?[\\,%]|%[\da-f]{2})*)\*(?=,|$)/i;

@@ -2,15 +2,15 @@
  * Compares the patterns that have a size with that size. Hashing spreads keys evenly, so a node keeps its own slots within their share of
  * the size, and needs no other member's figures.
  */
-import type { ByteSlice } from '../../base/bytes.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import { hasSelf } from '../../replication/peer.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.js';
-import type { ClusterParts } from '../cluster/parts.js';
-import type { CachePattern } from './cache-pattern.js';
-import type { Fill } from './limit.js';
-import { type MeterParts, SizeMeter } from './size-meter.js';
+import type { ByteSlice } from '../../base/bytes.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import { hasSelf } from '../../replication/peer.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { ALL_SLOTS, SLOT_COUNT } from '../../ring/slot.ts';
+import type { ClusterParts } from '../cluster/parts.ts';
+import type { CachePattern } from './cache-pattern.ts';
+import type { Fill } from './limit.ts';
+import { type MeterParts, SizeMeter } from './size-meter.ts';
 
 /** Eviction aims this far below the size, so that its rounds are not tiny. */
 const SLACK_SHARE = 0.01;

@@ -1,12 +1,12 @@
 /** Finds the cache's least recently used keys on this node, by sampling leaves of the ordered index. Keys outside the cache cost nothing. */
-import { type KeyRange, storedKeysAt } from '../../base/key-range.js';
-import type { Parts } from '../../replication/replica/local-parts.js';
-import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import type { CacheKeys } from './cache-keys.js';
-import { costsOf, type FootprintParts } from './footprints.js';
-import type { Measure } from './gauges.js';
-import { LeafSample } from './leaf-sample.js';
-import { ASKED_KEYS_MAX, type Recency, type UsedKey } from './recency.js';
+import { type KeyRange, storedKeysAt } from '../../base/key-range.ts';
+import type { Parts } from '../../replication/replica/local-parts.ts';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.ts';
+import type { CacheKeys } from './cache-keys.ts';
+import { costsOf, type FootprintParts } from './footprints.ts';
+import type { Measure } from './gauges.ts';
+import { LeafSample } from './leaf-sample.ts';
+import { ASKED_KEYS_MAX, type Recency, type UsedKey } from './recency.ts';
 
 /** A search ends after reading or visiting this many leaves at the latest. */
 const SEARCH = { leavesMax: 32, visitsMax: 512 };

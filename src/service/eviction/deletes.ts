@@ -1,16 +1,16 @@
 /** Deletes exactly the victims' versions from the cluster: by early expiry if possible, and otherwise atomically (`src/docs/eviction.md`). */
 
-import { requireKvError } from '../../base/errors.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { ABSENT, type FoundKey } from '../../ops/key-view.js';
-import type { AtomicOperation } from '../../replication/atomic/operation.js';
-import { isBehind, isMoving, type RemotePeer, type ReplicaPeer } from '../../replication/peer.js';
-import { slotOf } from '../../ring/slot.js';
-import { NODE_TERMS } from '../../scheduling/request-terms.js';
-import { isSameVersion } from '../../version/version.js';
-import type { ClusterParts } from '../cluster/parts.js';
-import { EarlyExpiry, type EarlyExpiryParts, EVICT_KEYS, EVICTED_KEYS_MAX, VERDICT } from './early-expiry.js';
-import type { Victim } from './victims.js';
+import { requireKvError } from '../../base/errors.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { ABSENT, type FoundKey } from '../../ops/key-view.ts';
+import type { AtomicOperation } from '../../replication/atomic/operation.ts';
+import { isBehind, isMoving, type RemotePeer, type ReplicaPeer } from '../../replication/peer.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { isSameVersion } from '../../version/version.ts';
+import type { ClusterParts } from '../cluster/parts.ts';
+import { EarlyExpiry, type EarlyExpiryParts, EVICT_KEYS, EVICTED_KEYS_MAX, VERDICT } from './early-expiry.ts';
+import type { Victim } from './victims.ts';
 
 /** A failed delete may still take effect. */
 export type Outcome = 'evicted' | 'spared' | 'failed';

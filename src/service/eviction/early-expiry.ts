@@ -1,9 +1,9 @@
 /** The replica's side of an eviction without Paxos: replaces given versions with their expired forms (`src/docs/expiry.md`). */
-import { spend } from '../../base/work-meter.js';
-import { EARLY_MS } from '../../replication/replica/lapses.js';
-import { Outcomes } from '../../replication/replica/outcomes.js';
-import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
+import { spend } from '../../base/work-meter.ts';
+import { EARLY_MS } from '../../replication/replica/lapses.ts';
+import { Outcomes } from '../../replication/replica/outcomes.ts';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
 import {
   expiredForm,
   hasTransactionFields,
@@ -11,14 +11,14 @@ import {
   recordExpiryMs,
   recordNode,
   recordTime,
-} from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { EXPIRED_BIT, isInChain } from '../../version/version.js';
-import { requireEpoch, senderEpoch } from '../../wire/epoch.js';
-import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
-import { userKey } from '../flush/rpcs.js';
+} from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import { EXPIRED_BIT, isInChain } from '../../version/version.ts';
+import { requireEpoch, senderEpoch } from '../../wire/epoch.ts';
+import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { ClusterParts, ClusterPorts } from '../cluster/parts.ts';
+import { userKey } from '../flush/rpcs.ts';
 
 export const EVICTED_KEYS_MAX = 1024;
 const STEPS_PER_KEY = 400;

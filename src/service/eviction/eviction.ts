@@ -3,27 +3,27 @@
  * (`src/docs/eviction.md`). Without a declaration, it does nothing.
  */
 
-import { latin1 } from '../../base/bytes.js';
-import { EVICTION_COUNTERS, newCounters } from '../../base/counters.js';
-import { type KeyRange, prefixRange } from '../../base/key-range.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import { collectorsOf, hasSelf } from '../../replication/peer.js';
-import { ALL_SLOTS, slotOf } from '../../ring/slot.js';
-import type { Resource } from '../../storage/space/space.js';
-import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
-import type { ClusterSettings } from '../system/cluster-settings.js';
-import { CACHE_KEYS_SETTING, CacheKeys } from './cache-keys.js';
-import { CacheSizes } from './cache-sizes.js';
-import { Candidates } from './candidates.js';
-import { Capacity } from './capacity.js';
-import { Deletes, type Outcome } from './deletes.js';
-import { type GaugeParts, Gauges, type Measure } from './gauges.js';
-import { type Excess, excessOf, highestFill, type Limit, lowerTolerance, tolerateExcess } from './limit.js';
-import { Pacer } from './pacer.js';
-import { Recency, type UsedKey } from './recency.js';
-import { type Victim, Victims } from './victims.js';
+import { latin1 } from '../../base/bytes.ts';
+import { EVICTION_COUNTERS, newCounters } from '../../base/counters.ts';
+import { type KeyRange, prefixRange } from '../../base/key-range.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import { collectorsOf, hasSelf } from '../../replication/peer.ts';
+import { ALL_SLOTS, slotOf } from '../../ring/slot.ts';
+import type { Resource } from '../../storage/space/space.ts';
+import type { ClusterParts, ClusterPorts } from '../cluster/parts.ts';
+import type { ClusterSettings } from '../system/cluster-settings.ts';
+import { CACHE_KEYS_SETTING, CacheKeys } from './cache-keys.ts';
+import { CacheSizes } from './cache-sizes.ts';
+import { Candidates } from './candidates.ts';
+import { Capacity } from './capacity.ts';
+import { Deletes, type Outcome } from './deletes.ts';
+import { type GaugeParts, Gauges, type Measure } from './gauges.ts';
+import { type Excess, excessOf, highestFill, type Limit, lowerTolerance, tolerateExcess } from './limit.ts';
+import { Pacer } from './pacer.ts';
+import { Recency, type UsedKey } from './recency.ts';
+import { type Victim, Victims } from './victims.ts';
 
 /** After a declaration or a start, all keys look unused. The hot ones get this long to show. */
 const WARM_UP_MS = 5000;

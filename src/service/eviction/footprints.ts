@@ -1,13 +1,13 @@
 /** What keys occupy on this node. The indexes in memory usually tell, so that few records are read. */
-import { latin1 } from '../../base/bytes.js';
-import type { Parts } from '../../replication/replica/local-parts.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { engineKey } from '../../storage/keyspace.js';
-import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
-import { type KeySize, readHeads, sizeOf, usageOf } from '../space/key-sizes.js';
-import type { CacheKeys } from './cache-keys.js';
-import type { Footprint, Measure } from './gauges.js';
+import { latin1 } from '../../base/bytes.ts';
+import type { Parts } from '../../replication/replica/local-parts.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { engineKey } from '../../storage/keyspace.ts';
+import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.ts';
+import { type KeySize, readHeads, sizeOf, usageOf } from '../space/key-sizes.ts';
+import type { CacheKeys } from './cache-keys.ts';
+import type { Footprint, Measure } from './gauges.ts';
 
 export type FootprintParts = Parts<'engine' | 'store' | 'pages' | 'dueIndex' | 'clock'>;
 

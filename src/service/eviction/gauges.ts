@@ -1,12 +1,12 @@
 /** Measures the pressure on this node's memory and disk, and the live data that causes it (`capacity.ts`). */
-import { KEY_BYTES } from '../../base/memory-plan.js';
-import type { Hints } from '../../replication/hints/hints.js';
-import type { Parts } from '../../replication/replica/local-parts.js';
-import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.js';
-import type { DiskWatch } from '../../storage/space/disk-watch.js';
-import type { MemoryMonitor } from '../../storage/space/memory-monitor.js';
-import type { Resource } from '../../storage/space/space.js';
-import type { Pressure, Reading } from './capacity.js';
+import { KEY_BYTES } from '../../base/memory-plan.ts';
+import type { Hints } from '../../replication/hints/hints.ts';
+import type { Parts } from '../../replication/replica/local-parts.ts';
+import { TYPICAL_PAGE_BYTES } from '../../storage/pages/ledger.ts';
+import type { DiskWatch } from '../../storage/space/disk-watch.ts';
+import type { MemoryMonitor } from '../../storage/space/memory-monitor.ts';
+import type { Resource } from '../../storage/space/space.ts';
+import type { Pressure, Reading } from './capacity.ts';
 
 /** The live keys' share of the planned capacity. The rest is for the tombstones of evictions. */
 export const LIVE_SHARE = 0.8;

@@ -2,7 +2,7 @@
  * The ages and costs of the keys in recently read leaves, which decide what a candidate is. A key's *cost* is what its eviction frees.
  * Neighbouring keys tend to be used alike, so a whole leaf may be hot, and a key must be compared with many leaves.
  */
-import type { KeyRange } from '../../base/key-range.js';
+import type { KeyRange } from '../../base/key-range.ts';
 
 const OLDEST_SHARE = 1 / 5;
 const SAMPLED_LEAVES = 64;

@@ -1,8 +1,8 @@
 /** One reason to evict: the memory, the disk, or the size of a pattern. Each values keys in its own way, and so has its own candidates. */
-import type { Resource } from '../../storage/space/space.js';
-import type { Candidates } from './candidates.js';
-import type { Footprint, Measure } from './gauges.js';
-import type { UsedKey } from './recency.js';
+import type { Resource } from '../../storage/space/space.ts';
+import type { Candidates } from './candidates.ts';
+import type { Footprint, Measure } from './gauges.ts';
+import type { UsedKey } from './recency.ts';
 
 /** With this much more than a limit, a node no longer gives way to requests. It warns if that lasts. */
 const BEHIND_SHARE = 0.02;

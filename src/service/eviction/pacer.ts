@@ -1,10 +1,10 @@
 /** Chooses the pace of cache writes that this node asks of all coordinators (`src/docs/eviction.md`). */
-import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
-import { type EvictionOutlook, PACE, writesPerSecondAt } from '../../storage/space/eviction-notice.js';
-import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
-import type { CacheKeys } from './cache-keys.js';
-import type { GaugeParts } from './gauges.js';
-import type { Limit } from './limit.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.ts';
+import { type EvictionOutlook, PACE, writesPerSecondAt } from '../../storage/space/eviction-notice.ts';
+import type { ClusterParts, ClusterPorts } from '../cluster/parts.ts';
+import type { CacheKeys } from './cache-keys.ts';
+import type { GaugeParts } from './gauges.ts';
+import type { Limit } from './limit.ts';
 
 type Span = readonly [free: number, slowest: number];
 

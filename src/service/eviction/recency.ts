@@ -2,15 +2,15 @@
  * When the cache's keys were last used through any node. A read reaches only some replicas, but every request has one coordinator. So each
  * node notes the requests that it coordinates, and a node that evicts asks all members about its candidates.
  */
-import { viewOf } from '../../base/bytes.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { RemotePeer } from '../../replication/peer.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { handle, malformedResult, peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { CacheKeys } from './cache-keys.js';
-import { AGE_UNKNOWN, STAMP_MS, UseSketch } from './use-sketch.js';
+import { viewOf } from '../../base/bytes.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import type { RemotePeer } from '../../replication/peer.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { handle, malformedResult, peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { CacheKeys } from './cache-keys.ts';
+import { AGE_UNKNOWN, STAMP_MS, UseSketch } from './use-sketch.ts';
 
 export const ASKED_KEYS_MAX = 8192;
 const HASH_BYTES = 8;

@@ -1,16 +1,16 @@
 /** Follows the size of one prefix on this node, as `kvcli du` counts it. It lists the keys once, and then sees every change of a record. */
-import { type ByteSlice, hasPrefix } from '../../base/bytes.js';
-import { type KeyRange, prefixRange, storedKeyAt, storedKeysAt } from '../../base/key-range.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Parts } from '../../replication/replica/local-parts.js';
-import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { engineKey, SLOT_BYTES } from '../../storage/keyspace.js';
-import type { StoredIndex } from '../../storage/ordered/stored-index.js';
-import { holdsRoot, isTombstone } from '../../version/record.js';
-import { sizeOf, usageOf, wholeHead } from '../space/key-sizes.js';
-import { type FootprintParts, indexedBytesOf, readSizes } from './footprints.js';
-import { idOf, SizeSketch } from './size-sketch.js';
+import { type ByteSlice, hasPrefix } from '../../base/bytes.ts';
+import { type KeyRange, prefixRange, storedKeyAt, storedKeysAt } from '../../base/key-range.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Parts } from '../../replication/replica/local-parts.ts';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { engineKey, SLOT_BYTES } from '../../storage/keyspace.ts';
+import type { StoredIndex } from '../../storage/ordered/stored-index.ts';
+import { holdsRoot, isTombstone } from '../../version/record.ts';
+import { sizeOf, usageOf, wholeHead } from '../space/key-sizes.ts';
+import { type FootprintParts, indexedBytesOf, readSizes } from './footprints.ts';
+import { idOf, SizeSketch } from './size-sketch.ts';
 
 const LISTING = { isReverse: false, tombstones: false, limit: 2048 };
 /** For the scheduler, this many listed keys count as one record read. */

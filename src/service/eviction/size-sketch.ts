@@ -2,8 +2,8 @@
  * The total size of a changing set of keys, in bounded memory. It holds each key with a chance in proportion to its size, so large keys
  * count exactly. The key's hash decides, so a write needs no knowledge of the value that it replaces.
  */
-import type { KeyRef } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
 
 /** With half as many, the standard error is 1.1 %. */
 const ENTRIES_MAX = 16_384;

@@ -2,7 +2,7 @@
  * When each key was last used, in a fixed amount of memory. A use stamps two cells, and the older of a key's cells is its estimate. A
  * collision can therefore make a key look more recent than it is, but never older.
  */
-import { returnableWords } from '../../base/returnable-memory.js';
+import { returnableWords } from '../../base/returnable-memory.ts';
 
 /** The resolution of the stamps. At this one, they last for 17 years. */
 export const STAMP_MS = 250;

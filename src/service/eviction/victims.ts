@@ -1,13 +1,13 @@
 /** Reads the versions of candidates from this node's replica. */
-import { isPaged } from '../../collections/collection.js';
-import { type FoundKey, foundByRead } from '../../ops/key-view.js';
-import { ChunkSize } from '../../storage/chunks.js';
-import { CORRUPT, MISSING } from '../../storage/records/record-store.js';
-import type { Version } from '../../version/version.js';
-import type { ClusterParts } from '../cluster/parts.js';
-import { footprintOf } from './footprints.js';
-import type { Footprint } from './gauges.js';
-import type { UsedKey } from './recency.js';
+import { isPaged } from '../../collections/collection.ts';
+import { type FoundKey, foundByRead } from '../../ops/key-view.ts';
+import { ChunkSize } from '../../storage/chunks.ts';
+import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
+import type { Version } from '../../version/version.ts';
+import type { ClusterParts } from '../cluster/parts.ts';
+import { footprintOf } from './footprints.ts';
+import type { Footprint } from './gauges.ts';
+import type { UsedKey } from './recency.ts';
 
 /** A round ends with records of this size, because its atomic operations hold them in memory. */
 const ROUND_BYTES = 4 * 1024 * 1024;

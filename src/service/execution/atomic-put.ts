@@ -1,12 +1,12 @@
 /** A plain write that runs as an atomic operation, because its key is contended. */
-import { copyBytes } from '../../base/bytes.js';
-import type { KvError } from '../../base/errors.js';
-import type { Operation } from '../../ops/table.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Responder } from '../../replication/peer.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Executed, Execution } from './executor.js';
-import type { Forwarding } from './forwarding.js';
+import { copyBytes } from '../../base/bytes.ts';
+import type { KvError } from '../../base/errors.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Responder } from '../../replication/peer.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Executed, Execution } from './executor.ts';
+import type { Forwarding } from './forwarding.ts';
 
 export interface PlainWrite {
   readonly key: KeyRef;

@@ -1,18 +1,18 @@
 /** Builds the operations on collections for all gateways, with this node's size limit. */
 
-import { prefixOf } from '../../collections/field-order.js';
-import { parseCollection } from '../../collections/parse.js';
-import { type Availability, requireFeature, requireMembership } from '../../membership/availability.js';
-import { FIELD_ORDER_LEVEL } from '../../membership/config/feature-level.js';
-import type { CollectionCommand } from '../../ops/collections/command.js';
-import { requireArity } from '../../ops/collections/operations.js';
-import { type RunSettings, requireWholeSize } from '../../ops/collections/workspace.js';
-import type { SetArgs } from '../../ops/keys.js';
-import type { Operation } from '../../ops/table.js';
-import type { ClusterClock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import { CONSUMER_TIMES } from '../../wire/previous-release.js';
-import type { Handles } from './scan-handles.js';
+import { prefixOf } from '../../collections/field-order.ts';
+import { parseCollection } from '../../collections/parse.ts';
+import { type Availability, requireFeature, requireMembership } from '../../membership/availability.ts';
+import { FIELD_ORDER_LEVEL } from '../../membership/config/feature-level.ts';
+import type { CollectionCommand } from '../../ops/collections/command.ts';
+import { requireArity } from '../../ops/collections/operations.ts';
+import { type RunSettings, requireWholeSize } from '../../ops/collections/workspace.ts';
+import type { SetArgs } from '../../ops/keys.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { ClusterClock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import { CONSUMER_TIMES } from '../../wire/previous-release.ts';
+import type { Handles } from './scan-handles.ts';
 
 export type CommandOperation = Extract<Operation, { readonly op: 'readCollection' | 'changeCollection' }>;
 

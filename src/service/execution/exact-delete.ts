@@ -1,7 +1,7 @@
 /** A delete that runs as an atomic operation, so that exactly one of several concurrent ones finds the key. */
-import { KvError } from '../../base/errors.js';
-import { majority, quorumOf } from '../../membership/config/cluster-config.js';
-import type { Placement } from '../../replication/peer.js';
+import { KvError } from '../../base/errors.ts';
+import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
+import type { Placement } from '../../replication/peer.ts';
 
 /**
  * An atomic operation is acknowledged by a majority. A lower W asks for fewer replicas, and a lower R may rely on a higher W.

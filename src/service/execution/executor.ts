@@ -3,33 +3,33 @@
  * writes as atomic operations.
  */
 
-import { copyBytes, latin1 } from '../../base/bytes.js';
-import { reasonOf } from '../../base/error-reasons.js';
-import { definite, type ErrorCode, errorFor, KvError, messageOf, stackOf } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { PagesMissing } from '../../collections/tree/page-source.js';
-import { evaluate } from '../../ops/evaluate.js';
-import { type KeyEvent, onKey } from '../../ops/key-events.js';
-import type { FoundKey, KeyState } from '../../ops/key-view.js';
-import type { Operation, ResultOf } from '../../ops/table.js';
-import type { ClusterClock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import { type AtomicOperation, GAVE_UP } from '../../replication/atomic/operation.js';
-import type { RequestMeter } from '../../replication/coordinator/request-meter.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import { bytesOfPages } from '../../replication/pages/batches.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import type { RequestTerms } from '../../scheduling/request-terms.js';
-import { ResultMemory } from '../../scheduling/result-memory.js';
-import type { GiveUp } from '../../scheduling/work-budget.js';
-import type { Version } from '../../version/version.js';
-import { type Body, decodeBody, encodeBody } from '../../wire/body.js';
-import { clockField, type RequestId } from '../../wire/request-id.js';
-import type { LongReads } from '../reads/long-reads.js';
-import { Reads } from '../reads/reads.js';
-import type { ReplyStreams } from '../reads/reply-streams.js';
-import { OrderedWrite, type WriteOrder } from './write-order.js';
+import { copyBytes, latin1 } from '../../base/bytes.ts';
+import { reasonOf } from '../../base/error-reasons.ts';
+import { definite, type ErrorCode, errorFor, KvError, messageOf, stackOf } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { PagesMissing } from '../../collections/tree/page-source.ts';
+import { evaluate } from '../../ops/evaluate.ts';
+import { type KeyEvent, onKey } from '../../ops/key-events.ts';
+import type { FoundKey, KeyState } from '../../ops/key-view.ts';
+import type { Operation, ResultOf } from '../../ops/table.ts';
+import type { ClusterClock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import { type AtomicOperation, GAVE_UP } from '../../replication/atomic/operation.ts';
+import type { RequestMeter } from '../../replication/coordinator/request-meter.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import { bytesOfPages } from '../../replication/pages/batches.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import type { RequestTerms } from '../../scheduling/request-terms.ts';
+import { ResultMemory } from '../../scheduling/result-memory.ts';
+import type { GiveUp } from '../../scheduling/work-budget.ts';
+import type { Version } from '../../version/version.ts';
+import { type Body, decodeBody, encodeBody } from '../../wire/body.ts';
+import { clockField, type RequestId } from '../../wire/request-id.ts';
+import type { LongReads } from '../reads/long-reads.ts';
+import { Reads } from '../reads/reads.ts';
+import type { ReplyStreams } from '../reads/reply-streams.ts';
+import { OrderedWrite, type WriteOrder } from './write-order.ts';
 
 export interface Executed<Result = Body> {
   readonly result: Result;

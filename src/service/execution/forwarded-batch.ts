@@ -1,17 +1,17 @@
 /** A batch of operations on one key that one node forwards to another (CHANGES): its target, parsing and execution. */
 
-import { indefinite, KvError } from '../../base/errors.js';
-import { requireKey } from '../../base/limits.js';
-import { areMaps } from '../../ops/sequence.js';
-import { hasSelf, isResponsive, type RemotePeer } from '../../replication/peer.js';
-import { slotOf } from '../../ring/slot.js';
-import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.js';
-import { ticketSchema } from '../../transactions/forwarding/rpcs.js';
-import type { Body } from '../../wire/body.js';
-import { peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
-import { requestIdSchema } from '../../wire/request-id.js';
-import * as s from '../../wire/schema.js';
-import { type Execution, type Executor, type RetryIdentity, replyOf } from './executor.js';
+import { indefinite, KvError } from '../../base/errors.ts';
+import { requireKey } from '../../base/limits.ts';
+import { areMaps } from '../../ops/sequence.ts';
+import { hasSelf, isResponsive, type RemotePeer } from '../../replication/peer.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.ts';
+import { ticketSchema } from '../../transactions/forwarding/rpcs.ts';
+import type { Body } from '../../wire/body.ts';
+import { peerRpc, type RequestOf } from '../../wire/peer-rpc.ts';
+import { requestIdSchema } from '../../wire/request-id.ts';
+import * as s from '../../wire/schema.ts';
+import { type Execution, type Executor, type RetryIdentity, replyOf } from './executor.ts';
 
 const FORWARD_TIMEOUT_MS = 500;
 /** The hop, the batch in flight on the target, and this batch take five, and more after a conflict. */

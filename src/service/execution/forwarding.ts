@@ -6,23 +6,23 @@
  * Writes with an id are never forwarded: the client library sends them to the first replica itself, at once or after a redirect.
  */
 
-import { copyBytes, latin1 } from '../../base/bytes.js';
-import { definite, type ErrorCode, indefinite } from '../../base/errors.js';
-import { isVersionPair } from '../../ops/keys.js';
-import { areMaps, encodedBytesMax } from '../../ops/sequence.js';
-import type { Operation, ResultOf } from '../../ops/table.js';
-import { NODE_TERMS } from '../../scheduling/request-terms.js';
-import { arrayField, type Body } from '../../wire/body.js';
-import { handle } from '../../wire/peer-rpc.js';
-import { type Executed, type Execution, type Executor, RequestRedirected } from './executor.js';
+import { copyBytes, latin1 } from '../../base/bytes.ts';
+import { definite, type ErrorCode, indefinite } from '../../base/errors.ts';
+import { isVersionPair } from '../../ops/keys.ts';
+import { areMaps, encodedBytesMax } from '../../ops/sequence.ts';
+import type { Operation, ResultOf } from '../../ops/table.ts';
+import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { arrayField, type Body } from '../../wire/body.ts';
+import { handle } from '../../wire/peer-rpc.ts';
+import { type Executed, type Execution, type Executor, RequestRedirected } from './executor.ts';
 import {
   ANSWER_BYTES_MAX,
   CHANGES,
   forwardingTarget,
   forwardTimeoutMs,
   treeTarget,
-} from './forwarded-batch.js';
-import type { ReceiptForwarder } from './receipt-forwarder.js';
+} from './forwarded-batch.ts';
+import type { ReceiptForwarder } from './receipt-forwarder.ts';
 
 interface Waiting {
   readonly operation: Operation;

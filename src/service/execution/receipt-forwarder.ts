@@ -1,16 +1,16 @@
 /** Both ends of CHANGES. The sender acts as a client: it gives each batch a request id, and follows the same rules. */
 
-import { indefinite, KvError } from '../../base/errors.js';
-import { within } from '../../ports/pause.js';
-import type { Random } from '../../ports/random.js';
-import { hasGivenUp } from '../../replication/atomic/operation.js';
-import { isResponsive, type RemotePeer } from '../../replication/peer.js';
-import type { Inquiries, SentRequest } from '../../transactions/forwarding/inquiries.js';
-import type { Body } from '../../wire/body.js';
-import type { RequestOf } from '../../wire/peer-rpc.js';
-import type { RequestId } from '../../wire/request-id.js';
-import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../../wire/request-issuer.js';
-import type { Executor, RetryIdentity } from './executor.js';
+import { indefinite, KvError } from '../../base/errors.ts';
+import { within } from '../../ports/pause.ts';
+import type { Random } from '../../ports/random.ts';
+import { hasGivenUp } from '../../replication/atomic/operation.ts';
+import { isResponsive, type RemotePeer } from '../../replication/peer.ts';
+import type { Inquiries, SentRequest } from '../../transactions/forwarding/inquiries.ts';
+import type { Body } from '../../wire/body.ts';
+import type { RequestOf } from '../../wire/peer-rpc.ts';
+import type { RequestId } from '../../wire/request-id.ts';
+import { type OpenRequest, REFUSALS_MAX, RequestIssuer, stampAbove } from '../../wire/request-issuer.ts';
+import type { Executor, RetryIdentity } from './executor.ts';
 import {
   ANSWER_BYTES_MAX,
   batchOf,
@@ -20,7 +20,7 @@ import {
   forwardingTarget,
   retryBatch,
   treeTarget,
-} from './forwarded-batch.js';
+} from './forwarded-batch.ts';
 
 /** Room for the map around the answers. */
 const ENVELOPE_BYTES = 32;

@@ -3,11 +3,11 @@
  * contains a tag of the node that has issued it, which any other node asks for the cursor. If that node has lost it or does not answer,
  * the scan starts over. That only repeats elements, which Redis allows.
  */
-import { RecencyMap } from '../../base/recency-map.js';
-import type { PeerLink } from '../../links/peer-link.js';
-import type { Random } from '../../ports/random.js';
-import { handle as handleRpc, peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { PeerLink } from '../../links/peer-link.ts';
+import type { Random } from '../../ports/random.ts';
+import { handle as handleRpc, peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
 
 export const SCAN_HANDLE = peerRpc('SCAN_HANDLE', 0xab, {
   request: s.map({ handle: s.count }),

@@ -1,7 +1,7 @@
 /** Writes a collection command's changes to a transaction's view, with their keyspace events. */
-import { latin1Bytes } from '../../base/bytes.js';
-import type { Workspace } from '../../ops/collections/workspace.js';
-import type { TransactionView } from '../../transactions/view.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import type { Workspace } from '../../ops/collections/workspace.ts';
+import type { TransactionView } from '../../transactions/view.ts';
 
 interface CommandEffects {
   readonly keys: Workspace;

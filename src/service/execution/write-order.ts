@@ -2,7 +2,7 @@
  * Keeps a connection's atomic writes to one key in order while one of them waits for memory. That write has left its key's queue,
  * so that a client that does not read cannot block the others. Its connection's later writes to the key leave too, and line up behind it.
  */
-import { latin1 } from '../../base/bytes.js';
+import { latin1 } from '../../base/bytes.ts';
 
 /** More than one, so that a line's batches grow again. Waking all would repeat them all at every shortage. */
 const WOKEN_PER_END = 2;

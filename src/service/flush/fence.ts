@@ -1,15 +1,15 @@
 /** The fence of one flush, on the node that runs it (`src/docs/flush.md`): sets it, deletes keys up to it, and ends it. */
-import { definite, indefinite, KvError } from '../../base/errors.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import type { Timer } from '../../ports/clock.js';
-import type { FlushScope } from '../../replication/coordinator/flush-fences.js';
-import type { Placement, ReplicaPeer } from '../../replication/peer.js';
-import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
-import { isObservable } from '../backup/clock-advance.js';
-import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
-import { Hold } from './hold.js';
-import { Coverage, lackOfQuorum, neededOf, type QuorumRounds, Retry } from './quorum-rounds.js';
-import { FLUSH_FENCE, FLUSH_KEYS, isBehindFence } from './rpcs.js';
+import { definite, indefinite, KvError } from '../../base/errors.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import type { Timer } from '../../ports/clock.ts';
+import type { FlushScope } from '../../replication/coordinator/flush-fences.ts';
+import type { Placement, ReplicaPeer } from '../../replication/peer.ts';
+import { SLOT_COUNT, slotOf } from '../../ring/slot.ts';
+import { isObservable } from '../backup/clock-advance.ts';
+import type { ClusterParts, ClusterPorts } from '../cluster/parts.ts';
+import { Hold } from './hold.ts';
+import { Coverage, lackOfQuorum, neededOf, type QuorumRounds, Retry } from './quorum-rounds.ts';
+import { FLUSH_FENCE, FLUSH_KEYS, isBehindFence } from './rpcs.ts';
 
 const RENEWAL_MS = 1000;
 /** One stall can use up the time for retries, and cost an attempt to notice it and another to find the slow members. */

@@ -1,20 +1,20 @@
 /** A member's side of a flush (`src/docs/flush.md`): it reports its highest version, takes the fence, and stores the tombstones. */
-import { requireKvError } from '../../base/errors.js';
-import { spend } from '../../base/work-meter.js';
-import type { PeerLink } from '../../links/peer-link.js';
-import { pause } from '../../ports/pause.js';
-import { type FlushScope, flushVersion, holdMsOf } from '../../replication/coordinator/flush-fences.js';
-import { Outcomes } from '../../replication/replica/outcomes.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { ALL_SLOTS } from '../../ring/slot.js';
-import { encodeRecord, sealRecord } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { requireEpoch } from '../../wire/epoch.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import { requireDurablyPast, requireObserved } from '../backup/clock-advance.js';
-import type { ClusterParts } from '../cluster/parts.js';
-import { type FenceStep, FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from './rpcs.js';
+import { requireKvError } from '../../base/errors.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { PeerLink } from '../../links/peer-link.ts';
+import { pause } from '../../ports/pause.ts';
+import { type FlushScope, flushVersion, holdMsOf } from '../../replication/coordinator/flush-fences.ts';
+import { Outcomes } from '../../replication/replica/outcomes.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { ALL_SLOTS } from '../../ring/slot.ts';
+import { encodeRecord, sealRecord } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import { requireEpoch } from '../../wire/epoch.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import { requireDurablyPast, requireObserved } from '../backup/clock-advance.ts';
+import type { ClusterParts } from '../cluster/parts.ts';
+import { type FenceStep, FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from './rpcs.ts';
 
 /** A peer that takes longer to confirm a fence is disconnected. */
 const RELAY_MS = 2000;

@@ -1,12 +1,12 @@
 /** Finds the keys that a flush must delete: all but those with a committed tombstone. A key may be found twice. */
-import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
-import { requireKvError } from '../../base/errors.js';
-import { rangesPast } from '../../base/key-range.js';
-import { isFlushed } from '../../replication/coordinator/flush-fences.js';
-import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.js';
-import { exceedsDefaultQuorum, type ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import type { ClusterReads } from '../cluster/cluster-reads.js';
+import { DATABASE_COUNT, storedKey } from '../../base/databases.ts';
+import { requireKvError } from '../../base/errors.ts';
+import { rangesPast } from '../../base/key-range.ts';
+import { isFlushed } from '../../replication/coordinator/flush-fences.ts';
+import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.ts';
+import { exceedsDefaultQuorum, type ScanPlacement } from '../../replication/ranges/by-slot/scan-quorum.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import type { ClusterReads } from '../cluster/cluster-reads.ts';
 
 /** In key order, a flush could follow a writer of ascending keys forever. It lists this many, and twice the present store. */
 const LISTED_KEYS_MIN = 25_000;

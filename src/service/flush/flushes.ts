@@ -1,13 +1,13 @@
 /** Deletes all keys of a database, or of the store, and spares later writes (`src/docs/flush.md`). */
-import { latin1 } from '../../base/bytes.js';
-import { indefinite, KvError } from '../../base/errors.js';
-import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.js';
-import type { ClusterParts, ClusterPorts } from '../cluster/parts.js';
-import { Fence } from './fence.js';
-import { FlushMember } from './flush-member.js';
-import { type FlushedKeysOptions, flushedKeys } from './flushed-keys.js';
-import { QuorumRounds } from './quorum-rounds.js';
-import { FLUSHED_KEYS_MAX } from './rpcs.js';
+import { latin1 } from '../../base/bytes.ts';
+import { indefinite, KvError } from '../../base/errors.ts';
+import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.ts';
+import type { ClusterParts, ClusterPorts } from '../cluster/parts.ts';
+import { Fence } from './fence.ts';
+import { FlushMember } from './flush-member.ts';
+import { type FlushedKeysOptions, flushedKeys } from './flushed-keys.ts';
+import { QuorumRounds } from './quorum-rounds.ts';
+import { FLUSHED_KEYS_MAX } from './rpcs.ts';
 
 export interface FlushRequest {
   /** Undefined for all databases. */

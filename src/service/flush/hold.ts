@@ -2,13 +2,13 @@
  * The hold of a flush, on the node that runs it (`src/docs/flush.md`): it finds the fence's time, and confirms that no live member ran
  * an atomic operation between its report and the fence.
  */
-import { definite } from '../../base/errors.js';
-import { type FlushScope, holdMsOf } from '../../replication/coordinator/flush-fences.js';
-import type { Placement, ReplicaPeer } from '../../replication/peer.js';
-import type { ReplyOf } from '../../wire/peer-rpc.js';
-import type { ClusterParts } from '../cluster/parts.js';
-import { Coverage, type QuorumRounds, Retry } from './quorum-rounds.js';
-import { EXTRA_HOLD_MS_MAX, type FenceStep, FLUSH_FENCE, FLUSH_HOLD, isBehindFence } from './rpcs.js';
+import { definite } from '../../base/errors.ts';
+import { type FlushScope, holdMsOf } from '../../replication/coordinator/flush-fences.ts';
+import type { Placement, ReplicaPeer } from '../../replication/peer.ts';
+import type { ReplyOf } from '../../wire/peer-rpc.ts';
+import type { ClusterParts } from '../cluster/parts.ts';
+import { Coverage, type QuorumRounds, Retry } from './quorum-rounds.ts';
+import { EXTRA_HOLD_MS_MAX, type FenceStep, FLUSH_FENCE, FLUSH_HOLD, isBehindFence } from './rpcs.ts';
 
 /** It outlives the attempts of one flush. */
 export class Hold {

@@ -1,13 +1,13 @@
 /** The rounds of a flush. Each asks all live members, and needs a quorum of the owners of some slots, under one configuration. */
-import { definite, type KvError, requireKvError } from '../../base/errors.js';
-import { requireMembership } from '../../membership/availability.js';
-import { quorumOf } from '../../membership/config/cluster-config.js';
-import { pause, within } from '../../ports/pause.js';
-import type { Placement, RemotePeer, ReplicaPeer } from '../../replication/peer.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { callLocally, type PeerRpc, type RpcHandler } from '../../wire/peer-rpc.js';
-import type { ClusterParts } from '../cluster/parts.js';
-import { type FenceStep, FLUSH_FENCE } from './rpcs.js';
+import { definite, type KvError, requireKvError } from '../../base/errors.ts';
+import { requireMembership } from '../../membership/availability.ts';
+import { quorumOf } from '../../membership/config/cluster-config.ts';
+import { pause, within } from '../../ports/pause.ts';
+import type { Placement, RemotePeer, ReplicaPeer } from '../../replication/peer.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import { callLocally, type PeerRpc, type RpcHandler } from '../../wire/peer-rpc.ts';
+import type { ClusterParts } from '../cluster/parts.ts';
+import { type FenceStep, FLUSH_FENCE } from './rpcs.ts';
 
 const CALL_MS = 10_000;
 /** How long a round that has its quorum waits for the other members. */

@@ -1,13 +1,13 @@
 /** The peer RPCs of a flush (`src/docs/flush.md`). */
-import { DATABASE_COUNT } from '../../base/databases.js';
-import type { KvError } from '../../base/errors.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { slotSchema } from '../../replication/slot-schemas.js';
-import { VERSION_TIME_MAX } from '../../version/version.js';
-import { senderEpoch } from '../../wire/epoch.js';
-import { peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import type { KvError } from '../../base/errors.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { slotSchema } from '../../replication/slot-schemas.ts';
+import { VERSION_TIME_MAX } from '../../version/version.ts';
+import { senderEpoch } from '../../wire/epoch.ts';
+import { peerRpc, type RequestOf } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
 
 export const FLUSHED_KEYS_MAX = 1024;
 export const EXTRA_HOLD_MS_MAX = 10_000;

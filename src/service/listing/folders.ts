@@ -2,10 +2,10 @@
  * Lists a prefix like a directory. A key with a delimiter after the prefix stands for a *folder*: its bytes up to and including that
  * delimiter. A page that ends within a folder resumes past it, so the cost follows the rows, and not the keys below them.
  */
-import { compareBytes, equalBytes, latin1, latin1Bytes } from '../../base/bytes.js';
-import { storedKey } from '../../base/databases.js';
-import { positionOf, prefixRange } from '../../base/key-range.js';
-import type { ListEntry, ListPage, ListPagesRequest, ListRequest } from './request.js';
+import { compareBytes, equalBytes, latin1, latin1Bytes } from '../../base/bytes.ts';
+import { storedKey } from '../../base/databases.ts';
+import { positionOf, prefixRange } from '../../base/key-range.ts';
+import type { ListEntry, ListPage, ListPagesRequest, ListRequest } from './request.ts';
 
 /** A page reads this many keys for each row of the page before, so that pages grow among plain keys and shrink among large folders. */
 const KEYS_PER_ROW = 8;

@@ -1,11 +1,11 @@
 /** The requests and pages of a listing in key order, and the range of positions that a request covers. */
-import { latin1 } from '../../base/bytes.js';
-import { storedKey } from '../../base/databases.js';
-import { definite } from '../../base/errors.js';
-import { type KeyRange, positionOf, prefixRange, rangesPast } from '../../base/key-range.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import type { ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
-import type { Version } from '../../version/version.js';
+import { latin1 } from '../../base/bytes.ts';
+import { storedKey } from '../../base/databases.ts';
+import { definite } from '../../base/errors.ts';
+import { type KeyRange, positionOf, prefixRange, rangesPast } from '../../base/key-range.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import type { ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.ts';
+import type { Version } from '../../version/version.ts';
 
 /** The bounds intersect. Like keys, those of a session in database 0 can name another database. */
 export interface ListRange {

@@ -3,17 +3,17 @@
  * pages reveal the keys in between.
  */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { type KeyRange, storedKeyAt } from '../../base/key-range.js';
-import { typeOf } from '../../collections/collection.js';
-import type { RangeRequest } from '../../replication/ranges/by-key/listings.js';
-import type { RangeEntry, RangePage } from '../../replication/ranges/by-key/page.js';
-import type { Payer } from '../../scheduling/request-terms.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import { READ } from '../access/key-access.js';
-import { SELECT } from '../access/permission.js';
-import type { CallContext } from '../call-context.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { type KeyRange, storedKeyAt } from '../../base/key-range.ts';
+import { typeOf } from '../../collections/collection.ts';
+import type { RangeRequest } from '../../replication/ranges/by-key/listings.ts';
+import type { RangeEntry, RangePage } from '../../replication/ranges/by-key/page.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import { READ } from '../access/key-access.ts';
+import { SELECT } from '../access/permission.ts';
+import type { CallContext } from '../call-context.ts';
 import {
   type ListEntry,
   type ListPage,
@@ -22,7 +22,7 @@ import {
   rangeOf,
   remainderOf,
   sharedPrefix,
-} from './request.js';
+} from './request.ts';
 
 const NO_VALUE = new Uint8Array(0);
 

@@ -2,18 +2,18 @@
  * Every gateway reports each request here when it replies. The totals, the load tables and the slow log therefore count what clients
  * have sent, however the node has batched, forwarded or repeated it.
  */
-import { latin1Bytes } from '../../base/bytes.js';
-import { Histogram } from '../../base/histogram.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import { ORIGINS, type Origin, type RequestKind } from '../../base/origin.js';
-import type { Clock } from '../../ports/clock.js';
-import { LoadHistory } from './load-history.js';
-import type { ClientLabel } from './load-table.js';
-import type { RequestTrace } from './request-trace.js';
-import { RuntimeConfig } from './runtime-config.js';
-import { Sampler } from './sampler.js';
-import { groupOf, type Sender } from './sender.js';
-import { SLOW_KEY_BYTES_MAX, SlowLog } from './slow-log.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { Histogram } from '../../base/histogram.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import { ORIGINS, type Origin, type RequestKind } from '../../base/origin.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { LoadHistory } from './load-history.ts';
+import type { ClientLabel } from './load-table.ts';
+import type { RequestTrace } from './request-trace.ts';
+import { RuntimeConfig } from './runtime-config.ts';
+import { Sampler } from './sampler.ts';
+import { groupOf, type Sender } from './sender.ts';
+import { SLOW_KEY_BYTES_MAX, SlowLog } from './slow-log.ts';
 
 /** The requests of one kind since the node started. The arrays are indexed by origin. */
 export class RequestTotals {

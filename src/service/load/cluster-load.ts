@@ -1,17 +1,17 @@
 /** Gathers the members' load tables and waits. Callers that ask the same question at the same time share the work. */
 
-import type { Dimension, MissingMember } from '../../base/load-report.js';
-import { sharedCall } from '../../base/shared-call.js';
-import { spend } from '../../base/work-meter.js';
-import { askMembers, type Members } from '../../links/ask-members.js';
-import type { Clock } from '../../ports/clock.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import { mostWaited, type WaitGraph } from '../../transactions/contention/wait-graph.js';
-import { handle, type ReplyOf } from '../../wire/peer-rpc.js';
-import type { Infer } from '../../wire/schema.js';
-import { type LoadHistory, type NodeLoad, REPORT_BYTES_MAX, ROW_STEPS } from './load-history.js';
-import { LoadTable } from './load-table.js';
-import { type HOLDER, LOAD_TABLE, LOAD_WAITS } from './rpcs.js';
+import type { Dimension, MissingMember } from '../../base/load-report.ts';
+import { sharedCall } from '../../base/shared-call.ts';
+import { spend } from '../../base/work-meter.ts';
+import { askMembers, type Members } from '../../links/ask-members.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import { mostWaited, type WaitGraph } from '../../transactions/contention/wait-graph.ts';
+import { handle, type ReplyOf } from '../../wire/peer-rpc.ts';
+import type { Infer } from '../../wire/schema.ts';
+import { type LoadHistory, type NodeLoad, REPORT_BYTES_MAX, ROW_STEPS } from './load-history.ts';
+import { LoadTable } from './load-table.ts';
+import { type HOLDER, LOAD_TABLE, LOAD_WAITS } from './rpcs.ts';
 
 const SOURCE_BYTES_READ = 400;
 const SOURCE_CHARACTERS_MAX = 100;

@@ -1,9 +1,9 @@
 /** One node's sampled requests of the last minute, in a table for each dimension and step of time. */
-import { DIMENSIONS, type Dimension, WINDOW_MS_MAX } from '../../base/load-report.js';
-import { spend } from '../../base/work-meter.js';
-import * as s from '../../wire/schema.js';
-import { AMOUNT, type Example, LoadTable, TALLY } from './load-table.js';
-import type { RequestTrace } from './request-trace.js';
+import { DIMENSIONS, type Dimension, WINDOW_MS_MAX } from '../../base/load-report.ts';
+import { spend } from '../../base/work-meter.ts';
+import * as s from '../../wire/schema.ts';
+import { AMOUNT, type Example, LoadTable, TALLY } from './load-table.ts';
+import type { RequestTrace } from './request-trace.ts';
 
 const STEP_MS = 2000;
 /** The sizes of a table while its step lasts, afterwards, and in a report. All tables together stay under 7 MB. */

@@ -1,5 +1,5 @@
 /** Weighted sums of requests by name, such as by key. Tables can be added up, over time and over members. */
-import * as s from '../../wire/schema.js';
+import * as s from '../../wire/schema.ts';
 
 export const CLIENT = s.map({ address: s.string, name: s.string, user: s.string });
 export type ClientLabel = s.Infer<typeof CLIENT>;

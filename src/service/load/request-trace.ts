@@ -1,8 +1,8 @@
 /** What a gateway keeps of a client's request until its reply, for the load tables and the slow log. It keeps no value. */
-import { latin1 } from '../../base/bytes.js';
-import { DATABASE_PREFIX_BYTES, storedKey } from '../../base/databases.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import type { RequestKind } from '../../base/origin.js';
+import { latin1 } from '../../base/bytes.ts';
+import { DATABASE_PREFIX_BYTES, storedKey } from '../../base/databases.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import type { RequestKind } from '../../base/origin.ts';
 
 export const TRACED_KEYS_MAX = 16;
 

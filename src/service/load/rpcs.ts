@@ -1,10 +1,10 @@
 /** The requests with which a member gathers a load report. It filters the replies by its caller's permissions. */
-import { DIMENSIONS, WINDOW_MS_MAX } from '../../base/load-report.js';
-import { WAITED_KEYS_MAX } from '../../transactions/contention/wait-graph.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { NODE_LOAD } from './load-history.js';
-import { AMOUNT, CLIENT } from './load-table.js';
+import { DIMENSIONS, WINDOW_MS_MAX } from '../../base/load-report.ts';
+import { WAITED_KEYS_MAX } from '../../transactions/contention/wait-graph.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { NODE_LOAD } from './load-history.ts';
+import { AMOUNT, CLIENT } from './load-table.ts';
 
 const keys = s.array(s.string, WAITED_KEYS_MAX);
 

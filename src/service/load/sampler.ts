@@ -4,8 +4,8 @@
  * A request's *size* is its duration plus the mean duration. Requests are laid end to end, and those that contain a point of a Poisson
  * process are sampled. One slow script among 100,000 fast reads is therefore seen, and the weights give unbiased counts and times.
  */
-import { SeededRandom } from '../../base/seeded-random.js';
-import type { Clock } from '../../ports/clock.js';
+import { SeededRandom } from '../../base/seeded-random.ts';
+import type { Clock } from '../../ports/clock.ts';
 
 export const SAMPLES_PER_SECOND = 400;
 /** The gap is adjusted at least after this many samples, so that a burst is not sampled in full. */

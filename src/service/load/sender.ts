@@ -1,9 +1,9 @@
 /** The client of a request, as reports name it. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import type { Origin } from '../../base/origin.js';
-import { hostOf } from '../access/denial-log.js';
-import type { Caller } from '../access/principal.js';
-import type { ClientLabel } from './load-table.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import type { Origin } from '../../base/origin.ts';
+import { hostOf } from '../access/denial-log.ts';
+import type { Caller } from '../access/principal.ts';
+import type { ClientLabel } from './load-table.ts';
 
 const NAME_LENGTH_MAX = 256;
 /** The requests of younger connections are grouped by host, or a client that connects for each request would never show. */

@@ -5,7 +5,7 @@
  * measures the time from its arrival until its reply is written. Only the command name, its script and the start of its
  * first key are kept, because the other arguments have left the receive buffer by the time a command turns out to be slow.
  */
-import type { RuntimeConfig } from './runtime-config.js';
+import type { RuntimeConfig } from './runtime-config.ts';
 
 /** Bytes of a key that an entry keeps. */
 export const SLOW_KEY_BYTES_MAX = 128;

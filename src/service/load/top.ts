@@ -1,6 +1,6 @@
 /** Turns gathered load into the report for one caller, who sees only the keys and clients that its permissions allow. */
-import { latin1Bytes } from '../../base/bytes.js';
-import { databaseField, userKey } from '../../base/databases.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { databaseField, userKey } from '../../base/databases.ts';
 import {
   type Attribution,
   type Dimension,
@@ -11,15 +11,15 @@ import {
   type TopReport,
   type TopView,
   WINDOW_MS_DEFAULT,
-} from '../../base/load-report.js';
-import { jsonBytes } from '../../base/text-bytes.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import { READ } from '../access/key-access.js';
-import { type Permission, SLOW_LOG, STATUS } from '../access/permission.js';
-import type { ClusterLoad, GatheredHolders } from './cluster-load.js';
-import type { NodeLoad } from './load-history.js';
-import type { ClientLabel, Example, Tally } from './load-table.js';
-import { addressOfGroup } from './sender.js';
+} from '../../base/load-report.ts';
+import { jsonBytes } from '../../base/text-bytes.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import { READ } from '../access/key-access.ts';
+import { type Permission, SLOW_LOG, STATUS } from '../access/permission.ts';
+import type { ClusterLoad, GatheredHolders } from './cluster-load.ts';
+import type { NodeLoad } from './load-history.ts';
+import type { ClientLabel, Example, Tally } from './load-table.ts';
+import { addressOfGroup } from './sender.ts';
 
 export interface TopRequest {
   readonly by: TopView;

@@ -1,20 +1,20 @@
 /** A command that can name several collections, as a transaction. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { COLLECTION_COMMANDS } from '../../ops/collections/all.js';
-import type { CollectionCommand } from '../../ops/collections/command.js';
-import { requireArity } from '../../ops/collections/operations.js';
-import { encodeReply, type Reply } from '../../ops/collections/reply.js';
-import { Workspace } from '../../ops/collections/workspace.js';
-import type { KeyState } from '../../ops/key-view.js';
-import type { TransactionRequest } from '../../transactions/request.js';
-import type { TransactionView } from '../../transactions/view.js';
-import * as s from '../../wire/schema.js';
-import { accessByKeyOf, type KeyAccess, READ } from '../access/key-access.js';
-import { type Permission, permissionOfCommand } from '../access/permission.js';
-import { writeBack } from '../execution/write-back.js';
-import { RESP_VERSION } from './encoding.js';
-import { loaderOf, malformedProgram } from './host.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
+import type { CollectionCommand } from '../../ops/collections/command.ts';
+import { requireArity } from '../../ops/collections/operations.ts';
+import { encodeReply, type Reply } from '../../ops/collections/reply.ts';
+import { Workspace } from '../../ops/collections/workspace.ts';
+import type { KeyState } from '../../ops/key-view.ts';
+import type { TransactionRequest } from '../../transactions/request.ts';
+import type { TransactionView } from '../../transactions/view.ts';
+import * as s from '../../wire/schema.ts';
+import { accessByKeyOf, type KeyAccess, READ } from '../access/key-access.ts';
+import { type Permission, permissionOfCommand } from '../access/permission.ts';
+import { writeBack } from '../execution/write-back.ts';
+import { RESP_VERSION } from './encoding.ts';
+import { loaderOf, malformedProgram } from './host.ts';
 
 export interface CollectionTransaction extends TransactionRequest<Uint8Array> {
   /** What the caller needs for each of `keys`, whatever they hold. */

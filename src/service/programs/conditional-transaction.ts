@@ -3,17 +3,17 @@
  * run in order if all conditions hold. If one of them fails, nothing is written.
  */
 
-import { equalBytes } from '../../base/bytes.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import { type Condition, holds, isCondition } from '../../ops/keys.js';
-import { parseOperation } from '../../ops/table.js';
-import type { TransactionView } from '../../transactions/view.js';
-import type { Body } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import type { ServiceSession } from '../session.js';
-import { COLLECTION_PROGRAM, loadCollectionTransaction } from './collection-transaction.js';
-import { type ProgramKind, programOf } from './encoding.js';
-import { loaderOf, malformedProgram } from './host.js';
+import { equalBytes } from '../../base/bytes.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import { type Condition, holds, isCondition } from '../../ops/keys.ts';
+import { parseOperation } from '../../ops/table.ts';
+import type { TransactionView } from '../../transactions/view.ts';
+import type { Body } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import type { ServiceSession } from '../session.ts';
+import { COLLECTION_PROGRAM, loadCollectionTransaction } from './collection-transaction.ts';
+import { type ProgramKind, programOf } from './encoding.ts';
+import { loaderOf, malformedProgram } from './host.ts';
 import {
   authorizeCondition,
   authorizeStep,
@@ -22,7 +22,7 @@ import {
   keysOf,
   StepRunner,
   type TransactionStep,
-} from './transaction-steps.js';
+} from './transaction-steps.ts';
 
 export interface KeyCondition {
   readonly key: Uint8Array;

@@ -1,16 +1,16 @@
 /** What the programs of all protocols have in common (`wire/PEERS.md`), and the sender's side of them. */
 
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { definite, type ErrorCode, indefinite, type KvError } from '../../base/errors.js';
-import { FROM_FRAME, FROM_HTTP, type Origin } from '../../base/origin.js';
-import { encodedBytesMax } from '../../ops/sequence.js';
-import { PROGRAM_BYTES_MAX } from '../../transactions/program.js';
-import type { Program, WorkerProgram } from '../../transactions/request.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import { type KeyAccess, READ, READ_WRITE } from '../access/key-access.js';
-import type { NodeSettings } from '../program-node.js';
-import type { ServiceSession } from '../session.js';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { definite, type ErrorCode, indefinite, type KvError } from '../../base/errors.ts';
+import { FROM_FRAME, FROM_HTTP, type Origin } from '../../base/origin.ts';
+import { encodedBytesMax } from '../../ops/sequence.ts';
+import { PROGRAM_BYTES_MAX } from '../../transactions/program.ts';
+import type { Program, WorkerProgram } from '../../transactions/request.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import { type KeyAccess, READ, READ_WRITE } from '../access/key-access.ts';
+import type { NodeSettings } from '../program-node.ts';
+import type { ServiceSession } from '../session.ts';
 
 export interface ProgramKind<Input, Result> {
   readonly name: string;

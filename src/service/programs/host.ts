@@ -1,16 +1,16 @@
 /** Runs the programs of other nodes. Apart from its writes and messages, all effects of a program are left to its sender. */
 
-import { definite, FatalError, KvError, messageOf } from '../../base/errors.js';
-import type { Consumer } from '../../scheduling/memory/account.js';
-import { PROGRAM_BYTES_MAX, type ProgramHost } from '../../transactions/program.js';
-import type { Publisher } from '../../transactions/request.js';
-import type { TransactionView } from '../../transactions/view.js';
-import { decodeBody } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import { Grants } from '../access/grants.js';
-import type { Caller, ForwardedRun } from '../access/principal.js';
-import type { Service } from '../service.js';
-import { encodeWithinLimit, PROGRAM, PROGRAM_RESULT, type ProgramKind } from './encoding.js';
+import { definite, FatalError, KvError, messageOf } from '../../base/errors.ts';
+import type { Consumer } from '../../scheduling/memory/account.ts';
+import { PROGRAM_BYTES_MAX, type ProgramHost } from '../../transactions/program.ts';
+import type { Publisher } from '../../transactions/request.ts';
+import type { TransactionView } from '../../transactions/view.ts';
+import { decodeBody } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import { Grants } from '../access/grants.ts';
+import type { Caller, ForwardedRun } from '../access/principal.ts';
+import type { Service } from '../service.ts';
+import { encodeWithinLimit, PROGRAM, PROGRAM_RESULT, type ProgramKind } from './encoding.ts';
 
 type Run<Result> = (view: TransactionView) => Result;
 

@@ -2,20 +2,20 @@
  * A write to one key that is too long for an atomic operation runs again as a transaction, which may lock the key, run on the worker and
  * become large (`src/docs/large-transactions.md`).
  */
-import { copyBytes } from '../../base/bytes.js';
-import { hasReason, KvError } from '../../base/errors.js';
-import { UNKNOWN_VERSION } from '../../ops/key-view.js';
-import { type Operation, parseOperation } from '../../ops/table.js';
-import { hasGivenUp } from '../../replication/atomic/operation.js';
-import { LimitError } from '../../transactions/limits.js';
-import { resultOf } from '../../transactions/request.js';
-import type { Body } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import type { CallContext } from '../call-context.js';
-import type { Executed } from '../execution/executor.js';
-import type { ServiceSession } from '../session.js';
-import { programOf } from './encoding.js';
-import { loaderOf } from './host.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { hasReason, KvError } from '../../base/errors.ts';
+import { UNKNOWN_VERSION } from '../../ops/key-view.ts';
+import { type Operation, parseOperation } from '../../ops/table.ts';
+import { hasGivenUp } from '../../replication/atomic/operation.ts';
+import { LimitError } from '../../transactions/limits.ts';
+import { resultOf } from '../../transactions/request.ts';
+import type { Body } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import type { CallContext } from '../call-context.ts';
+import type { Executed } from '../execution/executor.ts';
+import type { ServiceSession } from '../session.ts';
+import { programOf } from './encoding.ts';
+import { loaderOf } from './host.ts';
 
 export { hasGivenUp };
 

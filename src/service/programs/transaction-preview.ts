@@ -3,21 +3,21 @@
  * it. The node keeps no state: the client sends the writes again at its commit, with the snapshot's versions as conditions.
  */
 
-import { distinctKeys } from '../../base/bytes.js';
-import { KvError } from '../../base/errors.js';
-import { encodedBytesMax } from '../../ops/sequence.js';
-import type { TransactionView } from '../../transactions/view.js';
-import { NO_VERSION } from '../../version/version.js';
-import type { Preview } from '../../wire/requests/transact.js';
-import type { CallContext } from '../call-context.js';
-import type { ServiceSession } from '../session.js';
+import { distinctKeys } from '../../base/bytes.ts';
+import { KvError } from '../../base/errors.ts';
+import { encodedBytesMax } from '../../ops/sequence.ts';
+import type { TransactionView } from '../../transactions/view.ts';
+import { NO_VERSION } from '../../version/version.ts';
+import type { Preview } from '../../wire/requests/transact.ts';
+import type { CallContext } from '../call-context.ts';
+import type { ServiceSession } from '../session.ts';
 import {
   authorizeCondition,
   authorizeStep,
   keysOf,
   StepRunner,
   type TransactionStep,
-} from './transaction-steps.js';
+} from './transaction-steps.ts';
 
 /** It needs the access that its commit will need. @param timeoutMs 0 for the default. @throws KvError */
 export async function runPreview(

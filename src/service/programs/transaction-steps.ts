@@ -1,19 +1,19 @@
 /** The steps of a transaction that is sent as data: their keys, their access checks, and how they run. */
 
-import { storedKey } from '../../base/databases.js';
-import { definite, KvError } from '../../base/errors.js';
-import { FRAME_BYTES_MAX, requireKey, TRANSACTION_STEPS_MAX } from '../../base/limits.js';
-import { pairOf } from '../../ops/keys.js';
-import { encodedBytesMax } from '../../ops/sequence.js';
-import { accessOf, type Operation } from '../../ops/table.js';
-import type { TransactionLimits } from '../../transactions/limits.js';
-import type { TransactionView } from '../../transactions/view.js';
-import type { Body } from '../../wire/body.js';
-import { replyCrcOf } from '../../wire/requests/transact.js';
-import { type KeyAccess, keyAccessOf, READ } from '../access/key-access.js';
-import { GET, type Permission, permissionOf, secondPermissionOf } from '../access/permission.js';
-import type { ServiceSession } from '../session.js';
-import type { CollectionTransaction } from './collection-transaction.js';
+import { storedKey } from '../../base/databases.ts';
+import { definite, KvError } from '../../base/errors.ts';
+import { FRAME_BYTES_MAX, requireKey, TRANSACTION_STEPS_MAX } from '../../base/limits.ts';
+import { pairOf } from '../../ops/keys.ts';
+import { encodedBytesMax } from '../../ops/sequence.ts';
+import { accessOf, type Operation } from '../../ops/table.ts';
+import type { TransactionLimits } from '../../transactions/limits.ts';
+import type { TransactionView } from '../../transactions/view.ts';
+import type { Body } from '../../wire/body.ts';
+import { replyCrcOf } from '../../wire/requests/transact.ts';
+import { type KeyAccess, keyAccessOf, READ } from '../access/key-access.ts';
+import { GET, type Permission, permissionOf, secondPermissionOf } from '../access/permission.ts';
+import type { ServiceSession } from '../session.ts';
+import type { CollectionTransaction } from './collection-transaction.ts';
 
 export interface KeyOperation {
   readonly key: Uint8Array;

@@ -1,19 +1,19 @@
 /** Loads programs on the worker, with stand-ins for the parts of the service that they use. */
-import { assert, definite } from '../../base/errors.js';
-import { FROM_REDIS, type Origin } from '../../base/origin.js';
-import { SeededRandom } from '../../base/seeded-random.js';
-import { spend } from '../../base/work-meter.js';
-import type { Random } from '../../ports/random.js';
-import type { Ask } from '../../ports/worker.js';
-import type { ProgramLoader } from '../../transactions/long/worker-run.js';
-import { CallerAccess } from '../access/caller-access.js';
-import { Grants } from '../access/grants.js';
-import { KeyChecks } from '../access/key-checks.js';
-import { Collections } from '../execution/collections.js';
-import type { NodeServices, NodeSettings, ServiceReply } from '../program-node.js';
-import { type PubSub, requirePublishable } from '../pubsub/pubsub.js';
-import type { WorkerInput } from './encoding.js';
-import type { Loader } from './host.js';
+import { assert, definite } from '../../base/errors.ts';
+import { FROM_REDIS, type Origin } from '../../base/origin.ts';
+import { SeededRandom } from '../../base/seeded-random.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { Random } from '../../ports/random.ts';
+import type { Ask } from '../../ports/worker.ts';
+import type { ProgramLoader } from '../../transactions/long/worker-run.ts';
+import { CallerAccess } from '../access/caller-access.ts';
+import { Grants } from '../access/grants.ts';
+import { KeyChecks } from '../access/key-checks.ts';
+import { Collections } from '../execution/collections.ts';
+import type { NodeServices, NodeSettings, ServiceReply } from '../program-node.ts';
+import { type PubSub, requirePublishable } from '../pubsub/pubsub.ts';
+import type { WorkerInput } from './encoding.ts';
+import type { Loader } from './host.ts';
 
 export interface WorkerService {
   readonly origin: Origin;

@@ -1,5 +1,5 @@
 /** Matches and delivers messages one after the other, within the work budget. On a node with room, that is synchronous. */
-import type { WorkBudget } from '../../scheduling/work-budget.js';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
 
 const BACKLOG_BYTES_MAX = 64 * 1024 * 1024;
 

@@ -2,8 +2,8 @@
  * Lets each message of a forwarded transaction pass once. The arbiter publishes them, and the sender repeats them if the arbiter does not
  * report back. Both copies are in order, so a count for each publication is enough.
  */
-import { RecencyMap } from '../../base/recency-map.js';
-import type { MessageId } from './topics.js';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { MessageId } from './topics.ts';
 
 const PUBLICATIONS_MAX = 32_768;
 

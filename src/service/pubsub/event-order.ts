@@ -2,9 +2,9 @@
  * Notices keyspace events that may have changed places. A write replies once its events are confirmed, so the events of a later write follow
  * them. But it waits only until a deadline. An event that arrives after that may have been overtaken by one from another node.
  */
-import { latin1 } from '../../base/bytes.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Clock } from '../../ports/clock.js';
+import { latin1 } from '../../base/bytes.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Clock } from '../../ports/clock.ts';
 
 const BYTES_MAX = 4 * 1024 * 1024;
 const ENTRY_BYTES = 150;

@@ -1,9 +1,9 @@
 /** A peer link as pub/sub uses it. */
-import type { AnnouncedLink, Announcements } from '../../links/announcements.js';
-import { SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import type { Flusher } from '../../wire/outbox.js';
+import type { AnnouncedLink, Announcements } from '../../links/announcements.ts';
+import { SILENCE_SUSPECT_MS } from '../../membership/heartbeat.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Flusher } from '../../wire/outbox.ts';
 
 /** A stalled peer delays a subscription or a publisher by this much, plus at most one heartbeat interval. */
 export const ACKNOWLEDGE_TIMEOUT_MS = 1000;

@@ -4,13 +4,13 @@
  * A peer sends its position with its messages. This node has all that its subscribers were owed up to there, unless the connection has broken
  * since, or a subscription was confirmed before the peer knew of it. In both cases it asks the peer for the channels after that position.
  */
-import { majority } from '../../membership/config/cluster-config.js';
-import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Link } from './link.js';
-import type { Missed } from './missed-topics.js';
-import { MISSED } from './rpcs.js';
-import type { Position } from './topic-log.js';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Link } from './link.ts';
+import type { Missed } from './missed-topics.ts';
+import { MISSED } from './rpcs.ts';
+import type { Position } from './topic-log.ts';
 
 /** Much longer than a silent link lasts. Without a reply, every channel counts as missed. */
 const QUESTION_TIMEOUT_MS = 30_000;

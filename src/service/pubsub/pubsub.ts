@@ -7,25 +7,25 @@
  * Gateways check a caller's access to a channel before they call this class.
  */
 
-import { newCounters, PUBSUB_COUNTERS } from '../../base/counters.js';
-import { definite } from '../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import { type Membership, requireMembership } from '../../membership/availability.js';
-import type { PublicationId, Reach } from '../../ops/key-events.js';
-import { within } from '../../ports/pause.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import { Announcer } from './announcer.js';
-import { DeliveryQueue } from './delivery-queue.js';
-import type { Link } from './link.js';
-import { LocalSubscribers, type Subscriber, type Topic } from './local-subscribers.js';
-import { LossDetector } from './loss-detector.js';
-import { MissedTopics } from './missed-topics.js';
-import { RemoteNode, type RemoteNodePorts } from './remote-node.js';
-import { INTEREST, MISSED, PUBLISH } from './rpcs.js';
-import { TopicLog } from './topic-log.js';
+import { newCounters, PUBSUB_COUNTERS } from '../../base/counters.ts';
+import { definite } from '../../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.ts';
+import { type Membership, requireMembership } from '../../membership/availability.ts';
+import type { PublicationId, Reach } from '../../ops/key-events.ts';
+import { within } from '../../ports/pause.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import { Announcer } from './announcer.ts';
+import { DeliveryQueue } from './delivery-queue.ts';
+import type { Link } from './link.ts';
+import { LocalSubscribers, type Subscriber, type Topic } from './local-subscribers.ts';
+import { LossDetector } from './loss-detector.ts';
+import { MissedTopics } from './missed-topics.ts';
+import { RemoteNode, type RemoteNodePorts } from './remote-node.ts';
+import { INTEREST, MISSED, PUBLISH } from './rpcs.ts';
+import { TopicLog } from './topic-log.ts';
 import {
   type Address,
   type ChannelKind,
@@ -33,7 +33,7 @@ import {
   requireNameLength,
   sizeOf,
   type TopicKind,
-} from './topics.js';
+} from './topics.ts';
 
 const LISTED_NAME_STEPS = 50;
 /** The longest that a write waits for the confirmation of its events. A forwarded write must not time out on their account. */

@@ -4,12 +4,12 @@
  * of the messages that were lost before it.
  */
 
-import type { PubSubCounters } from '../../base/counters.js';
-import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from './link.js';
-import { type Missed, MissedTopics } from './missed-topics.js';
-import { PUBLISH } from './rpcs.js';
-import type { Position, TopicLog } from './topic-log.js';
-import { type Address, type Message, sizeOf, TopicTable } from './topics.js';
+import type { PubSubCounters } from '../../base/counters.ts';
+import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from './link.ts';
+import { type Missed, MissedTopics } from './missed-topics.ts';
+import { PUBLISH } from './rpcs.ts';
+import type { Position, TopicLog } from './topic-log.ts';
+import { type Address, type Message, sizeOf, TopicTable } from './topics.ts';
 
 /** Beyond this backlog, messages are dropped. The link stays open, because quorums depend on it. */
 export const LINK_BACKLOG_BYTES_MAX = 32 * 1024 * 1024;

@@ -1,9 +1,9 @@
 /** The peer RPCs of pub/sub. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { Missed } from './missed-topics.js';
-import type { Position } from './topic-log.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { Missed } from './missed-topics.ts';
+import type { Position } from './topic-log.ts';
 import {
   type Address,
   EVENT_FORMS,
@@ -12,7 +12,7 @@ import {
   NAME_BYTES_MAX,
   TOPIC_KINDS,
   type TopicKind,
-} from './topics.js';
+} from './topics.ts';
 
 /** The number of a node's subscribers to a channel or pattern. */
 export interface Interest {

@@ -1,7 +1,7 @@
 /** Answers readers one after another, while their pages load together. `shared-read.ts` explains why. */
-import type { Responder } from '../../replication/peer.js';
-import { holdsPagedString, holdsRoot } from '../../version/record.js';
-import { OperationRead } from './operation-read.js';
+import type { Responder } from '../../replication/peer.ts';
+import { holdsPagedString, holdsRoot } from '../../version/record.ts';
+import { OperationRead } from './operation-read.ts';
 
 export interface Reader extends Responder {
   /** For a GET. The result reads a paged string, and replies in place of this reader. It stays the same until the GET is answered. */

@@ -2,33 +2,33 @@
  * Evaluates a read on the worker, if it is too long for the event loop and cannot be streamed. The worker gets the state that the quorum
  * read has found, so the read keeps its instant (rule 2 of `shared-read.ts`), and locks nothing.
  */
-import { assert, definite, requireKvError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { WorkMeter } from '../../base/work-meter.js';
-import { bindValue, isPaged } from '../../collections/collection.js';
-import type { PageRef } from '../../collections/tree/page-source.js';
-import { evaluate } from '../../ops/evaluate.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import { encodedBytesMax } from '../../ops/sequence.js';
-import type { Operation } from '../../ops/table.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Ask, WorkerMain } from '../../ports/worker.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { ResultMemory } from '../../scheduling/result-memory.js';
-import { workLimitError } from '../../scheduling/work-budget.js';
-import { Deadline } from '../../transactions/deadline.js';
-import { BlockingPages } from '../../transactions/long/blocking-pages.js';
+import { assert, definite, requireKvError } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { WorkMeter } from '../../base/work-meter.ts';
+import { bindValue, isPaged } from '../../collections/collection.ts';
+import type { PageRef } from '../../collections/tree/page-source.ts';
+import { evaluate } from '../../ops/evaluate.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import { encodedBytesMax } from '../../ops/sequence.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Ask, WorkerMain } from '../../ports/worker.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import type { ResultMemory } from '../../scheduling/result-memory.ts';
+import { workLimitError } from '../../scheduling/work-budget.ts';
+import { Deadline } from '../../transactions/deadline.ts';
+import { BlockingPages } from '../../transactions/long/blocking-pages.ts';
 import {
   type PlainError,
   type PlainState,
   plainError,
   plainState,
   stateOf,
-} from '../../transactions/long/messages.js';
-import type { LongQueue } from '../../transactions/long/queue.js';
-import type { Body } from '../../wire/body.js';
-import type { PinnedCollection } from './pinned-collection.js';
-import type { ReplyStreams } from './reply-streams.js';
+} from '../../transactions/long/messages.ts';
+import type { LongQueue } from '../../transactions/long/queue.ts';
+import type { Body } from '../../wire/body.ts';
+import type { PinnedCollection } from './pinned-collection.ts';
+import type { ReplyStreams } from './reply-streams.ts';
 
 export interface LongRead {
   readonly key: Uint8Array;

@@ -1,10 +1,10 @@
 /** A reader that applies an operation to the record. It starts no quorum read itself, not even when its pages are gone. */
 
-import { type FoundKey, foundByRead } from '../../ops/key-view.js';
-import type { Responder } from '../../replication/peer.js';
-import { PromiseResponder } from '../../replication/promise-responder.js';
-import type { Answer, PacedEvaluation, ReadCall } from './paced-evaluation.js';
-import { shouldReadAgain } from './rereads.js';
+import { type FoundKey, foundByRead } from '../../ops/key-view.ts';
+import type { Responder } from '../../replication/peer.ts';
+import { PromiseResponder } from '../../replication/promise-responder.ts';
+import type { Answer, PacedEvaluation, ReadCall } from './paced-evaluation.ts';
+import { shouldReadAgain } from './rereads.ts';
 
 export class OperationRead extends PromiseResponder {
   readonly reject: (error: unknown) => void;

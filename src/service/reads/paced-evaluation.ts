@@ -3,28 +3,28 @@
  * record that it found (rule 2 of `shared-read.ts`). All operations that wait on one version of a key share one copy.
  */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { bindValue, type Collection, copyValue, isPaged } from '../../collections/collection.js';
-import { PagesMissing } from '../../collections/tree/page-source.js';
-import type { CommandArgs, CommandResult } from '../../ops/collections/operations.js';
-import { evaluate } from '../../ops/evaluate.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import type { Operation } from '../../ops/table.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { PageScope } from '../../replication/pages/page-scope.js';
-import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
-import type { Payer } from '../../scheduling/request-terms.js';
-import { ResultMemory } from '../../scheduling/result-memory.js';
-import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
-import type { Version } from '../../version/version.js';
-import type { Body } from '../../wire/body.js';
-import type { LongReads } from './long-reads.js';
-import { PagePrefetch } from './prefetch.js';
-import { probe } from './probe.js';
-import type { ReplyStreams } from './reply-streams.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { bindValue, type Collection, copyValue, isPaged } from '../../collections/collection.ts';
+import { PagesMissing } from '../../collections/tree/page-source.ts';
+import type { CommandArgs, CommandResult } from '../../ops/collections/operations.ts';
+import { evaluate } from '../../ops/evaluate.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import type { PageScope } from '../../replication/pages/page-scope.ts';
+import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import { ResultMemory } from '../../scheduling/result-memory.ts';
+import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.ts';
+import type { Version } from '../../version/version.ts';
+import type { Body } from '../../wire/body.ts';
+import type { LongReads } from './long-reads.ts';
+import { PagePrefetch } from './prefetch.ts';
+import { probe } from './probe.ts';
+import type { ReplyStreams } from './reply-streams.ts';
 
 /** More than the result of a `get` adds to its value. */
 const ENTRY_BYTES = 1024;

@@ -3,22 +3,22 @@
  * those members even after the slot has moved, and by default leaves this node's page cache alone.
  */
 
-import { definite } from '../../base/errors.js';
-import type { Collection, Value } from '../../collections/collection.js';
-import { partCounts, readPart } from '../../collections/parts.js';
-import type { PageName, PageRef } from '../../collections/tree/page-source.js';
-import { rootRefs } from '../../collections/tree/refs.js';
-import type { Peers } from '../../links/peers.js';
-import { formatKey } from '../../replication/coordinator/request.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { PageFetcher } from '../../replication/pages/fetcher.js';
-import { type PageReader, PageScope, type PageSupply } from '../../replication/pages/page-scope.js';
-import type { Parts } from '../../replication/replica/local-parts.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Payer } from '../../scheduling/request-terms.js';
-import { ResultMemory } from '../../scheduling/result-memory.js';
-import type { NewPages } from '../../transactions/protocol/transaction-record.js';
-import { flatValueOf } from './whole-values.js';
+import { definite } from '../../base/errors.ts';
+import type { Collection, Value } from '../../collections/collection.ts';
+import { partCounts, readPart } from '../../collections/parts.ts';
+import type { PageName, PageRef } from '../../collections/tree/page-source.ts';
+import { rootRefs } from '../../collections/tree/refs.ts';
+import type { Peers } from '../../links/peers.ts';
+import { formatKey } from '../../replication/coordinator/request.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import type { PageFetcher } from '../../replication/pages/fetcher.ts';
+import { type PageReader, PageScope, type PageSupply } from '../../replication/pages/page-scope.ts';
+import type { Parts } from '../../replication/replica/local-parts.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import { ResultMemory } from '../../scheduling/result-memory.ts';
+import type { NewPages } from '../../transactions/protocol/transaction-record.ts';
+import { flatValueOf } from './whole-values.ts';
 
 export interface PinnedContext extends Parts<'pages'> {
   readonly coordinator: Coordinator;

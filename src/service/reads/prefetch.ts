@@ -3,26 +3,26 @@
  * replica runs the operation on its own record, and returns the pages that it touched. They only fill the cache, so a
  * stale or missing reply cannot change the result.
  */
-import { copyBytes, latin1, latin1Bytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { requireKey } from '../../base/limits.js';
-import { PAGE_NAME_BYTES, type PageName } from '../../collections/tree/page-source.js';
-import { checkPage } from '../../collections/tree/refs.js';
-import { type FoundKey, foundByRead } from '../../ops/key-view.js';
-import { encodedBytesMax } from '../../ops/sequence.js';
-import { type Operation, parseOperation } from '../../ops/table.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import { hasSelf, isResponsive, type RemotePeer } from '../../replication/peer.js';
-import type { Replica } from '../../replication/replica/replica.js';
-import { ReplicaClient } from '../../replication/replica/replica-client.js';
-import type { Reply } from '../../replication/reply.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { holdsCollection, holdsRoot } from '../../version/record.js';
-import { handle, peerRpc, type ReplyOf, type RpcHandler } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { probe } from './probe.js';
+import { copyBytes, latin1, latin1Bytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { requireKey } from '../../base/limits.ts';
+import { PAGE_NAME_BYTES, type PageName } from '../../collections/tree/page-source.ts';
+import { checkPage } from '../../collections/tree/refs.ts';
+import { type FoundKey, foundByRead } from '../../ops/key-view.ts';
+import { encodedBytesMax } from '../../ops/sequence.ts';
+import { type Operation, parseOperation } from '../../ops/table.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import { hasSelf, isResponsive, type RemotePeer } from '../../replication/peer.ts';
+import type { Replica } from '../../replication/replica/replica.ts';
+import { ReplicaClient } from '../../replication/replica/replica-client.ts';
+import type { Reply } from '../../replication/reply.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { holdsCollection, holdsRoot } from '../../version/record.ts';
+import { handle, peerRpc, type ReplyOf, type RpcHandler } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { probe } from './probe.ts';
 
 const OPERATION_BYTES_MAX = 1024;
 /** Further reads fetch their pages together, which takes more round trips and less CPU. */

@@ -1,14 +1,14 @@
 /** A speculative evaluation of a read on a paged collection. It gives up on anything but a small read, and never fails. */
-import { definite, KvError } from '../../base/errors.js';
-import { bindValue } from '../../collections/collection.js';
-import { type PageName, type PageSource, PagesMissing } from '../../collections/tree/page-source.js';
-import { evaluate, type ResultBudget } from '../../ops/evaluate.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import type { Operation } from '../../ops/table.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.js';
-import { POSTPONED, Ticket, TOO_LONG } from '../../scheduling/work-budget.js';
-import type { Body } from '../../wire/body.js';
+import { definite, KvError } from '../../base/errors.ts';
+import { bindValue } from '../../collections/collection.ts';
+import { type PageName, type PageSource, PagesMissing } from '../../collections/tree/page-source.ts';
+import { evaluate, type ResultBudget } from '../../ops/evaluate.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import type { Operation } from '../../ops/table.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.ts';
+import { POSTPONED, Ticket, TOO_LONG } from '../../scheduling/work-budget.ts';
+import type { Body } from '../../wire/body.ts';
 
 const PAGE_BYTES_MAX = 64 * 1024;
 /** No client sees this error. */

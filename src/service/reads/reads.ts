@@ -5,17 +5,17 @@
  * before the next microtask form a group. Its quorum read starts once the group is closed, as rule 1 of `shared-read.ts` requires.
  */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import type { Operation, ResultOf } from '../../ops/table.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { Responder } from '../../replication/peer.js';
-import type { Payer } from '../../scheduling/request-terms.js';
-import type { LongReads } from './long-reads.js';
-import { OperationRead } from './operation-read.js';
-import { type Answer, PacedEvaluation } from './paced-evaluation.js';
-import type { ReplyStreams } from './reply-streams.js';
-import { SharedRead } from './shared-read.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import type { Operation, ResultOf } from '../../ops/table.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import type { Responder } from '../../replication/peer.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import type { LongReads } from './long-reads.ts';
+import { OperationRead } from './operation-read.ts';
+import { type Answer, PacedEvaluation } from './paced-evaluation.ts';
+import type { ReplyStreams } from './reply-streams.ts';
+import { SharedRead } from './shared-read.ts';
 
 const GROUP_READERS_MAX = 128;
 /** A client sends its remaining time, so the timeouts in a group may differ by this much. */

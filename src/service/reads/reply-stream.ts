@@ -1,12 +1,12 @@
 /** One long reply, which is made piece by piece from a pinned root as its reader asks. It keeps no pages between two pieces. */
 
-import { assert, definite, type KvError } from '../../base/errors.js';
-import type { Semaphore } from '../../base/semaphore.js';
-import type { CommandArgs, NextPiece } from '../../ops/collections/operations.js';
-import { clientGoneError, type MemoryAccount } from '../../scheduling/memory/account.js';
-import type { Payer } from '../../scheduling/request-terms.js';
-import { ResultMemory } from '../../scheduling/result-memory.js';
-import type { PinnedCollection } from './pinned-collection.js';
+import { assert, definite, type KvError } from '../../base/errors.ts';
+import type { Semaphore } from '../../base/semaphore.ts';
+import type { CommandArgs, NextPiece } from '../../ops/collections/operations.ts';
+import { clientGoneError, type MemoryAccount } from '../../scheduling/memory/account.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import { ResultMemory } from '../../scheduling/result-memory.ts';
+import type { PinnedCollection } from './pinned-collection.ts';
 
 export interface StreamedRead {
   readonly operation: CommandArgs;

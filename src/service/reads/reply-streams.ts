@@ -1,22 +1,22 @@
 /** The streamed replies of a node, and the roots that they pin (`src/docs/large-transactions.md`). */
-import { latin1 } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { Semaphore } from '../../base/semaphore.js';
-import type { Collection } from '../../collections/collection.js';
-import { PIECE_BYTES_DEFAULT } from '../../ops/collections/long-replies.js';
-import type { CommandResult } from '../../ops/collections/operations.js';
-import { encodedBytesMax } from '../../ops/sequence.js';
-import type { Random } from '../../ports/random.js';
-import { randomId } from '../../ports/random-id.js';
-import { PagesGone } from '../../replication/pages/page-scope.js';
-import { holders } from '../../replication/peer.js';
-import { type LeaseContext, LeasedTree, lostTransfer } from '../../replication/transfers/leased-tree.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { MemoryAccount } from '../../scheduling/memory/account.js';
-import { TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
-import { PinnedCollection, type PinnedContext } from './pinned-collection.js';
-import { ReplyStream, type StreamedRead } from './reply-stream.js';
+import { latin1 } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import type { Collection } from '../../collections/collection.ts';
+import { PIECE_BYTES_DEFAULT } from '../../ops/collections/long-replies.ts';
+import type { CommandResult } from '../../ops/collections/operations.ts';
+import { encodedBytesMax } from '../../ops/sequence.ts';
+import type { Random } from '../../ports/random.ts';
+import { randomId } from '../../ports/random-id.ts';
+import { PagesGone } from '../../replication/pages/page-scope.ts';
+import { holders } from '../../replication/peer.ts';
+import { type LeaseContext, LeasedTree, lostTransfer } from '../../replication/transfers/leased-tree.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { MemoryAccount } from '../../scheduling/memory/account.ts';
+import { TRANSFER_LEASE_MS } from '../../wire/requests/parts.ts';
+import { PinnedCollection, type PinnedContext } from './pinned-collection.ts';
+import { ReplyStream, type StreamedRead } from './reply-stream.ts';
 
 /** The result of a read with `pieceBytes`. If it has a stream, that is the reply, and the caller must complete or close it. */
 export type ReadResult = CommandResult & { readonly stream?: ReplyStream };

@@ -1,5 +1,5 @@
 /** When a request whose pages are gone reads its keys again. */
-import { PagesGone } from '../../replication/pages/page-scope.js';
+import { PagesGone } from '../../replication/pages/page-scope.ts';
 
 /** If the pages of a fresh root keep being gone, they are lost or out of reach. */
 const REREADS_MAX = 3;

@@ -14,17 +14,17 @@
  *    The owner keeps its other commands off the key until the last reader has ended. No reader joins the new read.
  */
 
-import { copyBytes } from '../../base/bytes.js';
-import { assert, type ErrorCode, requireKvError } from '../../base/errors.js';
-import { spendOnCopy } from '../../base/work-meter.js';
-import { type FoundKey, foundByRead } from '../../ops/key-view.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { Responder } from '../../replication/peer.js';
-import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.js';
-import { ResultMemory } from '../../scheduling/result-memory.js';
-import { holdsRoot } from '../../version/record.js';
-import { answerInOrder } from './in-order.js';
-import { OperationRead, prefetchFor } from './operation-read.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { assert, type ErrorCode, requireKvError } from '../../base/errors.ts';
+import { spendOnCopy } from '../../base/work-meter.ts';
+import { type FoundKey, foundByRead } from '../../ops/key-view.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import type { Responder } from '../../replication/peer.ts';
+import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.ts';
+import { ResultMemory } from '../../scheduling/result-memory.ts';
+import { holdsRoot } from '../../version/record.ts';
+import { answerInOrder } from './in-order.ts';
+import { OperationRead, prefetchFor } from './operation-read.ts';
 
 /** Replies that are larger together are written within the work and memory budgets. */
 const SMALL_BYTES_MAX = 128 * 1024;

@@ -1,9 +1,9 @@
 /** Turns the collections that scans, listings and watches find into values that a client can receive. */
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
-import { Collection, isCollection, type Value, withoutContents } from '../../collections/collection.js';
-import { unpaged } from '../../collections/paged-string.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { PageReader } from '../../replication/pages/page-scope.js';
+import { VALUE_BYTES_MAX } from '../../base/limits.ts';
+import { Collection, isCollection, type Value, withoutContents } from '../../collections/collection.ts';
+import { unpaged } from '../../collections/paged-string.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import type { PageReader } from '../../replication/pages/page-scope.ts';
 
 export type WholeValueParts = Pick<Coordinator, 'pages' | 'work'>;
 

@@ -4,10 +4,10 @@
  * Any node that reaches a quorum is a correct target, so the nodes need no agreement. A node's first target is itself. The target changes
  * only when it is no longer fit, never because another node has recovered, so healthy clients stay where they are.
  */
-import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.js';
-import { NO_REACH, type Reach } from '../../membership/reach.js';
-import type { Clock } from '../../ports/clock.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.ts';
+import { NO_REACH, type Reach } from '../../membership/reach.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
 
 export interface RoutedNode {
   readonly name: string;

@@ -5,14 +5,14 @@
  * Only a node sets its own rank, and it sends each change to its peers. Nodes that reach each other therefore choose alike, without a vote.
  * A disagreement is harmless, because every fit node is a correct master. A node sends nothing until it has such a client, or a sentinel port.
  */
-import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
-import { addressProblem } from '../../membership/config/cluster-config.js';
-import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.js';
-import { NO_REACH } from '../../membership/reach.js';
-import type { Clock } from '../../ports/clock.js';
-import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { ClientRouting, RoutedNode } from './client-routing.js';
+import { type AnnouncedLink, Announcements } from '../../links/announcements.ts';
+import { addressProblem } from '../../membership/config/cluster-config.ts';
+import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.ts';
+import { NO_REACH } from '../../membership/reach.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { ClientRouting, RoutedNode } from './client-routing.ts';
 
 export const SENTINEL_STATE = peerRpc('SENTINEL_STATE', 0xa8, {
   request: s.map({

@@ -4,10 +4,10 @@
  *
  *     0xfe · u32 keysLeft · u32 length of the boundary · boundary · optional slot cursor
  */
-import { latin1, latin1Bytes, setU32At, u32At } from '../../base/bytes.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.js';
+import { latin1, latin1Bytes, setU32At, u32At } from '../../base/bytes.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { engineKey, SLOT_BYTES, slotOfEngineKey } from '../../storage/keyspace.ts';
 
 const KEY_CURSOR = 0xfe;
 const HEADER_BYTES = 9;

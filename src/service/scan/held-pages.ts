@@ -1,7 +1,7 @@
 /** A page of a scan or listing that has met a held key starts over, so that it keeps no memory for as long as the key is held. */
 
-import { isHeldError } from '../../base/errors.js';
-import type { Payer } from '../../scheduling/request-terms.js';
+import { isHeldError } from '../../base/errors.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
 
 /** Each failed read has waited for a request timeout. @throws KvError */
 export async function repeatWhileHeld<Page>(terms: Payer, read: () => Promise<Page>): Promise<Page> {

@@ -3,16 +3,16 @@
  * prefix, but must read all of it. Slot order can stop after a part, and needs no index.
  */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { isUnderPrefix, storedKey, userKey } from '../../base/databases.js';
-import { requireKvError } from '../../base/errors.js';
-import { Glob } from '../../base/glob.js';
-import { type KeyRange, prefixRange, rangesPast } from '../../base/key-range.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { spend } from '../../base/work-meter.js';
-import type { Log } from '../../ports/log.js';
-import { AT_LEAST_MAJORITY } from '../../replication/coordinator/blocked-requests.js';
-import type { RecordPage } from '../../replication/ranges/record-page.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { isUnderPrefix, storedKey, userKey } from '../../base/databases.ts';
+import { requireKvError } from '../../base/errors.ts';
+import { Glob } from '../../base/glob.ts';
+import { type KeyRange, prefixRange, rangesPast } from '../../base/key-range.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { Log } from '../../ports/log.ts';
+import { AT_LEAST_MAJORITY } from '../../replication/coordinator/blocked-requests.ts';
+import type { RecordPage } from '../../replication/ranges/record-page.ts';
 import {
   keyPosition,
   partAt,
@@ -20,17 +20,17 @@ import {
   type SlotPart,
   slotAt,
   slotPosition,
-} from '../../ring/scan-position.js';
-import { slotOfEngineKey } from '../../storage/keyspace.js';
-import type { Lister, ListingQuery, Match, Pass, Source } from '../../transactions/listings/listing.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import type { ClusterReads } from '../cluster/cluster-reads.js';
-import type { Executor } from '../execution/executor.js';
-import type { ScanHandles } from '../execution/scan-handles.js';
-import { mayReadRange } from '../listing/session-listing.js';
-import { slotCursor } from './cursor.js';
-import { PAGE_KEYS_MIN } from './pages.js';
-import { mayUseKeyOrder, orderedKeysMax } from './scan-order.js';
+} from '../../ring/scan-position.ts';
+import { slotOfEngineKey } from '../../storage/keyspace.ts';
+import type { Lister, ListingQuery, Match, Pass, Source } from '../../transactions/listings/listing.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import type { ClusterReads } from '../cluster/cluster-reads.ts';
+import type { Executor } from '../execution/executor.ts';
+import type { ScanHandles } from '../execution/scan-handles.ts';
+import { mayReadRange } from '../listing/session-listing.ts';
+import { slotCursor } from './cursor.ts';
+import { PAGE_KEYS_MIN } from './pages.ts';
+import { mayUseKeyOrder, orderedKeysMax } from './scan-order.ts';
 
 const PAGE_KEYS = 1000;
 /** For a part, at the usual effort. */

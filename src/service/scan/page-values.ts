@@ -3,13 +3,13 @@
  * only once it has been read, so recent pages predict it.
  */
 
-import { storedKey } from '../../base/databases.js';
-import { allOf } from '../../base/key-window.js';
-import type { ScanPage, ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
-import type { Payer } from '../../scheduling/request-terms.js';
-import { ResultMemory } from '../../scheduling/result-memory.js';
-import { shouldReadAgain } from '../reads/rereads.js';
-import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../reads/whole-values.js';
+import { storedKey } from '../../base/databases.ts';
+import { allOf } from '../../base/key-window.ts';
+import type { ScanPage, ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.ts';
+import type { Payer } from '../../scheduling/request-terms.ts';
+import { ResultMemory } from '../../scheduling/result-memory.ts';
+import { shouldReadAgain } from '../reads/rereads.ts';
+import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../reads/whole-values.ts';
 
 export class PageValues {
   readonly #parts: WholeValueParts;

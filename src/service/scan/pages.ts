@@ -1,11 +1,11 @@
 /** Iterates over the pages of a scan. Gateways pass cursors on, but never build one or look inside it. */
-import type { ScanPage } from '../../replication/ranges/by-slot/scan-page.js';
-import type { Slot } from '../../ring/slot.js';
-import { slotOfEngineKey } from '../../storage/keyspace.js';
-import { decodeCursor, slotCursor } from './cursor.js';
-import type { ScanRequest } from './scan-order.js';
+import type { ScanPage } from '../../replication/ranges/by-slot/scan-page.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { slotOfEngineKey } from '../../storage/keyspace.ts';
+import { decodeCursor, slotCursor } from './cursor.ts';
+import type { ScanRequest } from './scan-order.ts';
 
-export type { ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.js';
+export type { ScanPageEntry } from '../../replication/ranges/by-slot/scan-page.ts';
 
 /** A smaller page is not worth a round trip, since most of the scanned records may be tombstones. */
 export const PAGE_KEYS_MIN = 64;

@@ -3,21 +3,21 @@
  * that is impossible for some page, it continues in slot order for good, and skips the keys before the boundary that it had reached. Every
  * key belongs to exactly one of the two parts.
  */
-import { latin1 } from '../../base/bytes.js';
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { definite, requireKvError } from '../../base/errors.js';
-import { type KeyRange, positionOf, prefixRange, rangesPast } from '../../base/key-range.js';
-import type { Log } from '../../ports/log.js';
-import type { Placement } from '../../replication/peer.js';
-import type { ScanPage, ScanPageRequest } from '../../replication/ranges/by-slot/scan-page.js';
-import { exceedsDefaultQuorum } from '../../replication/ranges/by-slot/scan-quorum.js';
-import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
-import { engineKey } from '../../storage/keyspace.js';
-import type { ClusterReads } from '../cluster/cluster-reads.js';
-import type { Executor } from '../execution/executor.js';
-import { rangeOf } from '../listing/request.js';
-import { pageOf } from '../listing/session-listing.js';
-import { decodeCursor, encodeCursor, type ScanProgress } from './cursor.js';
+import { latin1 } from '../../base/bytes.ts';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { definite, requireKvError } from '../../base/errors.ts';
+import { type KeyRange, positionOf, prefixRange, rangesPast } from '../../base/key-range.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Placement } from '../../replication/peer.ts';
+import type { ScanPage, ScanPageRequest } from '../../replication/ranges/by-slot/scan-page.ts';
+import { exceedsDefaultQuorum } from '../../replication/ranges/by-slot/scan-quorum.ts';
+import { SLOT_COUNT, slotOf } from '../../ring/slot.ts';
+import { engineKey } from '../../storage/keyspace.ts';
+import type { ClusterReads } from '../cluster/cluster-reads.ts';
+import type { Executor } from '../execution/executor.ts';
+import { rangeOf } from '../listing/request.ts';
+import { pageOf } from '../listing/session-listing.ts';
+import { decodeCursor, encodeCursor, type ScanProgress } from './cursor.ts';
 
 /** Covers the stores that are too small for an estimate of their size. */
 const ORDERED_KEYS_MIN = 10_000;

@@ -6,17 +6,17 @@
  * hidden keys may have is applied here and not on the replicas, because the end of the page would tell whether any key has it.
  */
 
-import { compareBytes } from '../../base/bytes.js';
-import { databaseOf, hasUserPrefix, isUnderPrefix, storedKey, userKey } from '../../base/databases.js';
-import type { ScanPage, ScanPageRequest } from '../../replication/ranges/by-slot/scan-page.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import { engineKey, slotOfEngineKey } from '../../storage/keyspace.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import { READ } from '../access/key-access.js';
-import { SELECT } from '../access/permission.js';
-import { mayReadRange } from '../listing/session-listing.js';
-import { slotCursor } from './cursor.js';
-import { type ScanBackend, type ScanRequest, scanInAnyOrder } from './scan-order.js';
+import { compareBytes } from '../../base/bytes.ts';
+import { databaseOf, hasUserPrefix, isUnderPrefix, storedKey, userKey } from '../../base/databases.ts';
+import type { ScanPage, ScanPageRequest } from '../../replication/ranges/by-slot/scan-page.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import { engineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import { READ } from '../access/key-access.ts';
+import { SELECT } from '../access/permission.ts';
+import { mayReadRange } from '../listing/session-listing.ts';
+import { slotCursor } from './cursor.ts';
+import { type ScanBackend, type ScanRequest, scanInAnyOrder } from './scan-order.ts';
 
 interface VisibleScan {
   readonly scan: (request: ScanPageRequest) => Promise<ScanPage>;

@@ -2,13 +2,13 @@
  * This node's copy of the cluster's function libraries. A change returns once the live members have read it, so a call needs no read of its
  * own. A member can miss that request, and therefore uses a copy only while it is recent.
  */
-import { equalBytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Executor } from '../execution/executor.js';
-import type { RecordSync } from '../system/record-sync.js';
-import { SystemRecord } from '../system/system-record.js';
-import { type FunctionLibrary, LIBRARIES, LibrarySet } from './library-record.js';
+import { equalBytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Executor } from '../execution/executor.ts';
+import type { RecordSync } from '../system/record-sync.ts';
+import { SystemRecord } from '../system/system-record.ts';
+import { type FunctionLibrary, LIBRARIES, LibrarySet } from './library-record.ts';
 
 /** `cli/docs/functions.md` states this time. */
 export const COPY_AGE_MS_MAX = 2000;

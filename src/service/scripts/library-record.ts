@@ -1,13 +1,13 @@
 /** The cluster's function libraries as a value, and the system record that stores it (`storage/FORMAT.md`). */
-import { copyBytes } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { FUNCTIONS_KEY } from '../../base/system-keys.js';
-import { CompileError, FUNCTION_FLAGS, type RegisteredFunction } from '../../scripting/script.js';
-import { isValidName, parseLibraryShebang } from '../../scripting/shebang.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import type { RecordType } from '../system/system-record.js';
-import { SCRIPT_BYTES_MAX } from './script-cache.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { FUNCTIONS_KEY } from '../../base/system-keys.ts';
+import { CompileError, FUNCTION_FLAGS, type RegisteredFunction } from '../../scripting/script.ts';
+import { isValidName, parseLibraryShebang } from '../../scripting/shebang.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import type { RecordType } from '../system/system-record.ts';
+import { SCRIPT_BYTES_MAX } from './script-cache.ts';
 
 const FORMAT = 1;
 const RECORD_BYTES_MAX = 4 * 1024 * 1024;

@@ -2,8 +2,8 @@
  * The scripts that a node knows, by SHA-1. Each of two pools drops its least recently used scripts, so an
  * application that generates scripts for EVAL cannot evict those that another has loaded.
  */
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Script } from '../../scripting/script.js';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Script } from '../../scripting/script.ts';
 
 export const SCRIPT_BYTES_MAX = 1024 * 1024;
 /** The limits of each pool. */

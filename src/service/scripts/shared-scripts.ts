@@ -3,11 +3,11 @@
  * a client that gets NOSCRIPT sends the source again.
  */
 
-import { definite } from '../../base/errors.js';
-import type { AskedMember, Stragglers } from '../../replication/stragglers.js';
-import { handle, peerRpc, type ReplyOf, type RequestOf, type RpcPeer } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { type CachedScript, SCRIPT_BYTES_MAX, ScriptCache } from './script-cache.js';
+import { definite } from '../../base/errors.ts';
+import type { AskedMember, Stragglers } from '../../replication/stragglers.ts';
+import { handle, peerRpc, type ReplyOf, type RequestOf, type RpcPeer } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { type CachedScript, SCRIPT_BYTES_MAX, ScriptCache } from './script-cache.ts';
 
 const TIMEOUT_MS = 1000;
 const FLUSH_TIMEOUT_MS = 5000;

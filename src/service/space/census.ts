@@ -3,11 +3,11 @@
  * database, so that a large folder hides no other. A second pass completes as many folders as it can, the smallest first. What remains
  * are the *gaps*, which the survey samples.
  */
-import type { KeyRange } from '../../base/key-range.js';
-import { spend } from '../../base/work-meter.js';
-import type { OrderedKeys } from '../../storage/ordered/ordered-keys.js';
-import { folderAt, rangesOf } from './query.js';
-import type { SpaceQuery } from './rpc.js';
+import type { KeyRange } from '../../base/key-range.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { OrderedKeys } from '../../storage/ordered/ordered-keys.ts';
+import { folderAt, rangesOf } from './query.ts';
+import type { SpaceQuery } from './rpc.ts';
 
 /** The first pass has room for this many large folders. */
 const FOLDERS = 80;

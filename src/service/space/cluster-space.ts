@@ -1,14 +1,14 @@
 /** Measures space across the cluster. One replica answers for each slot, so the figures describe one copy of the data, and need no quorum. */
-import { definite } from '../../base/errors.js';
-import { requireMembership } from '../../membership/availability.js';
-import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { callLocally, type PeerRpc } from '../../wire/peer-rpc.js';
-import type { SpaceReport } from '../../wire/requests/space.js';
-import type { ClusterParts } from '../cluster/parts.js';
-import { type Answers, askOneReplicaEach } from './one-replica.js';
-import type { ReplicaSpace } from './replica-space.js';
-import { reportOf } from './report.js';
-import { type SpaceQuery, SURVEY_SPACE, VALUE_SIZES } from './rpc.js';
+import { definite } from '../../base/errors.ts';
+import { requireMembership } from '../../membership/availability.ts';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { callLocally, type PeerRpc } from '../../wire/peer-rpc.ts';
+import type { SpaceReport } from '../../wire/requests/space.ts';
+import type { ClusterParts } from '../cluster/parts.ts';
+import { type Answers, askOneReplicaEach } from './one-replica.ts';
+import type { ReplicaSpace } from './replica-space.ts';
+import { reportOf } from './report.ts';
+import { type SpaceQuery, SURVEY_SPACE, VALUE_SIZES } from './rpc.ts';
 
 /** A survey of cold data takes thousands of disk reads. */
 const SURVEY_TIMEOUT_MS = 12_000;

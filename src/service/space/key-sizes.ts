@@ -1,20 +1,20 @@
 /** Measures this node's copies of keys. It reads no pages and only the start of a large record. It caches nothing. */
-import { userKey } from '../../base/databases.js';
-import { KvError } from '../../base/errors.js';
-import { isSystemKey } from '../../base/system-keys.js';
+import { userKey } from '../../base/databases.ts';
+import { KvError } from '../../base/errors.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
 import {
   isCollection,
   storedBytesOf,
   typeOf,
   type Value,
   type ValueType,
-} from '../../collections/collection.js';
-import type { EntryHead } from '../../ports/entry-sizes.js';
-import type { Parts } from '../../replication/replica/local-parts.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import { ChunkSize } from '../../storage/chunks.js';
-import { keyOfEngineKey, SLOT_BYTES } from '../../storage/keyspace.js';
-import { decodeIntent } from '../../transactions/protocol/intent.js';
+} from '../../collections/collection.ts';
+import type { EntryHead } from '../../ports/entry-sizes.ts';
+import type { Parts } from '../../replication/replica/local-parts.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import { ChunkSize } from '../../storage/chunks.ts';
+import { keyOfEngineKey, SLOT_BYTES } from '../../storage/keyspace.ts';
+import { decodeIntent } from '../../transactions/protocol/intent.ts';
 import {
   isProvisional,
   isRecordShape,
@@ -23,7 +23,7 @@ import {
   recordExpiryMs,
   recordValue,
   typedValue,
-} from '../../version/record.js';
+} from '../../version/record.ts';
 
 /** For the work budget: reading an entry, and adding it up. */
 export const STEPS_PER_ENTRY = 1000;

@@ -1,7 +1,7 @@
 /** Gets an answer for each slot from one of its replicas. They are tried in preference order, so every node asks the same ones. */
-import { requireKvError } from '../../base/errors.js';
-import type { Placement } from '../../replication/peer.js';
-import type { Slot } from '../../ring/slot.js';
+import { requireKvError } from '../../base/errors.ts';
+import type { Placement } from '../../replication/peer.ts';
+import type { Slot } from '../../ring/slot.ts';
 
 export interface Answers<Reply> {
   readonly replies: { readonly member: string; readonly reply: Reply }[];

@@ -1,7 +1,7 @@
 /** The key ranges and folders of a space query. */
-import { latin1 } from '../../base/bytes.js';
-import { type KeyRange, prefixRange } from '../../base/key-range.js';
-import type { SpaceQuery } from './rpc.js';
+import { latin1 } from '../../base/bytes.ts';
+import { type KeyRange, prefixRange } from '../../base/key-range.ts';
+import type { SpaceQuery } from './rpc.ts';
 
 /** A delimiter that comes later after the prefix ends no folder. This bounds the memory of the rows. */
 const FOLDER_BYTES_MAX = 128;

@@ -1,14 +1,14 @@
 /** Serves the space RPCs from this node's records, for the slots on which it votes. */
-import { latin1 } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { spend } from '../../base/work-meter.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import { engineKey } from '../../storage/keyspace.js';
-import { handle, type ReplyOf } from '../../wire/peer-rpc.js';
-import type { ClusterParts } from '../cluster/parts.js';
-import { readHeads, type SpaceParts, STEPS_PER_ENTRY, sizeOf } from './key-sizes.js';
-import { SURVEY_SPACE, type Survey, type SurveyRequest, VALUE_SIZES } from './rpc.js';
-import { type SurveyLimits, survey } from './survey.js';
+import { latin1 } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { spend } from '../../base/work-meter.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import { engineKey } from '../../storage/keyspace.ts';
+import { handle, type ReplyOf } from '../../wire/peer-rpc.ts';
+import type { ClusterParts } from '../cluster/parts.ts';
+import { readHeads, type SpaceParts, STEPS_PER_ENTRY, sizeOf } from './key-sizes.ts';
+import { SURVEY_SPACE, type Survey, type SurveyRequest, VALUE_SIZES } from './rpc.ts';
+import { type SurveyLimits, survey } from './survey.ts';
 
 /** Surveys run one at a time, which bounds their memory. This includes the running one. */
 const QUEUED_MAX = 8;

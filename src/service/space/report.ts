@@ -1,17 +1,17 @@
 /** Merges the members' surveys into the report that clients get. */
-import { compareBytes, latin1, latin1Bytes, toBytes } from '../../base/bytes.js';
-import { crc32 } from '../../base/crc32.js';
-import { databaseOf, userKey } from '../../base/databases.js';
-import { type KeyRange, prefixRange } from '../../base/key-range.js';
-import { formatShare } from '../../base/quantity.js';
-import { jsonBytes } from '../../base/text-bytes.js';
-import { spend } from '../../base/work-meter.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { LARGEST_KEYS, type LargeKey, type SpaceReport, type SpaceRow } from '../../wire/requests/space.js';
-import type { Answers } from './one-replica.js';
-import { folderAt } from './query.js';
-import type { SpaceQuery, Survey } from './rpc.js';
-import { addSums, bytesOf, marginOf, NO_SUMS, type Sums, usageOf } from './sums.js';
+import { compareBytes, latin1, latin1Bytes, toBytes } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
+import { databaseOf, userKey } from '../../base/databases.ts';
+import { type KeyRange, prefixRange } from '../../base/key-range.ts';
+import { formatShare } from '../../base/quantity.ts';
+import { jsonBytes } from '../../base/text-bytes.ts';
+import { spend } from '../../base/work-meter.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import { LARGEST_KEYS, type LargeKey, type SpaceReport, type SpaceRow } from '../../wire/requests/space.ts';
+import type { Answers } from './one-replica.ts';
+import { folderAt } from './query.ts';
+import type { SpaceQuery, Survey } from './rpc.ts';
+import { addSums, bytesOf, marginOf, NO_SUMS, type Sums, usageOf } from './sums.ts';
 
 /** A row with a wider margin rests on fewer than about ten sampled keys. Among a million small folders, some get a few by chance. */
 const MARGIN_SHARE_MAX = 0.63;

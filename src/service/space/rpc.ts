@@ -1,12 +1,12 @@
 /** The peer RPCs that measure space. Each names the slots that the member should answer for. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { VALUE_TYPES } from '../../collections/types.js';
-import { isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import { LIST_LIMIT_MAX } from '../../wire/requests/list.js';
-import { databaseNumber, delimiterSet, keyPrefix, LARGEST_KEYS } from '../../wire/requests/space.js';
-import * as s from '../../wire/schema.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { VALUE_TYPES } from '../../collections/types.ts';
+import { isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import { LIST_LIMIT_MAX } from '../../wire/requests/list.ts';
+import { databaseNumber, delimiterSet, keyPrefix, LARGEST_KEYS } from '../../wire/requests/space.ts';
+import * as s from '../../wire/schema.ts';
 
 const slots = s.array(
   s.matching((wire): wire is Slot => typeof wire === 'number' && isSlot(wire)),

@@ -1,12 +1,12 @@
 /** A session's space reports. As for a listing, the caller must be allowed to read every key with the prefix, because sums reveal keys too. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { SPACE_ROWS_DEFAULT, type SpaceReport, type SpaceRequest } from '../../wire/requests/space.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import { SELECT } from '../access/permission.js';
-import { mayReadRange } from '../listing/session-listing.js';
-import type { ClusterSpace } from './cluster-space.js';
-import { rangesOf } from './query.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { SPACE_ROWS_DEFAULT, type SpaceReport, type SpaceRequest } from '../../wire/requests/space.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import { SELECT } from '../access/permission.ts';
+import { mayReadRange } from '../listing/session-listing.ts';
+import type { ClusterSpace } from './cluster-space.ts';
+import { rangesOf } from './query.ts';
 
 const ALL_DATABASES = Array.from({ length: DATABASE_COUNT }, (_, database) => database);
 const DELIMITERS_DEFAULT = latin1Bytes('/:');

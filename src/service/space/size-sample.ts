@@ -2,12 +2,12 @@
  * Samples keys in proportion to their size, which the engine's index has for every entry. A large key is certain to be chosen, and so
  * counts exactly once. A paged collection has a small record, and is chosen if one of its pages is.
  */
-import { latin1 } from '../../base/bytes.js';
-import { spend } from '../../base/work-meter.js';
-import type { EntryHead, SampleInterval } from '../../ports/entry-sizes.js';
-import type { Slot } from '../../ring/slot.js';
-import { engineKey, pageRange, parsePageKey, slotOfPageKey, slotRange } from '../../storage/keyspace.js';
-import { type KeySize, readHeads, type SpaceParts, STEPS_PER_ENTRY } from './key-sizes.js';
+import { latin1 } from '../../base/bytes.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { EntryHead, SampleInterval } from '../../ports/entry-sizes.ts';
+import type { Slot } from '../../ring/slot.ts';
+import { engineKey, pageRange, parsePageKey, slotOfPageKey, slotRange } from '../../storage/keyspace.ts';
+import { type KeySize, readHeads, type SpaceParts, STEPS_PER_ENTRY } from './key-sizes.ts';
 
 const PAGES_PER_SAMPLED_KEY = 1 / 4;
 /** A higher chance counts as certainty. */

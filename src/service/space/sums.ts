@@ -2,7 +2,7 @@
  * Sums over keys. A key that was sampled with the chance p counts 1/p times, which makes the sums unbiased (Horvitz and Thompson 1952).
  * A key that was certain to be measured counts once.
  */
-import type { SpaceUsage } from '../../wire/requests/space.js';
+import type { SpaceUsage } from '../../wire/requests/space.ts';
 
 export type Sums = readonly [
   keys: number,

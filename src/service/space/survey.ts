@@ -1,14 +1,14 @@
 /** A member's part of a space report: it measures the keys of a census in its slots, and samples the census's gaps. */
-import { type KeyRange, positionOf, storedKeyAt } from '../../base/key-range.js';
-import { spend } from '../../base/work-meter.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import { engineKey } from '../../storage/keyspace.js';
-import { takeCensus } from './census.js';
-import { readHeads, type SpaceParts, STEPS_PER_ENTRY, sizeOf } from './key-sizes.js';
-import { isInRanges, rangesOf } from './query.js';
-import type { Survey, SurveyRequest } from './rpc.js';
-import { type SampleOutcome, type Sampling, sampleBySize } from './size-sample.js';
-import { Tally } from './tally.js';
+import { type KeyRange, positionOf, storedKeyAt } from '../../base/key-range.ts';
+import { spend } from '../../base/work-meter.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import { engineKey } from '../../storage/keyspace.ts';
+import { takeCensus } from './census.ts';
+import { readHeads, type SpaceParts, STEPS_PER_ENTRY, sizeOf } from './key-sizes.ts';
+import { isInRanges, rangesOf } from './query.ts';
+import type { Survey, SurveyRequest } from './rpc.ts';
+import { type SampleOutcome, type Sampling, sampleBySize } from './size-sample.ts';
+import { Tally } from './tally.ts';
 
 export interface SurveyLimits {
   /** A prefix with at most this many keys is measured exactly. */

@@ -1,11 +1,11 @@
 /** Adds up the keys that a member has measured, by folder, and keeps the largest. */
-import { copyBytes, latin1 } from '../../base/bytes.js';
-import { userKey } from '../../base/databases.js';
-import { LARGEST_KEYS } from '../../wire/requests/space.js';
-import { type KeySize, usageOf } from './key-sizes.js';
-import { folderLength } from './query.js';
-import type { SpaceQuery, Survey } from './rpc.js';
-import { addSums, bytesOf, marginOf, NO_SUMS, type Sums, sumsOfKey } from './sums.js';
+import { copyBytes, latin1 } from '../../base/bytes.ts';
+import { userKey } from '../../base/databases.ts';
+import { LARGEST_KEYS } from '../../wire/requests/space.ts';
+import { type KeySize, usageOf } from './key-sizes.ts';
+import { folderLength } from './query.ts';
+import type { SpaceQuery, Survey } from './rpc.ts';
+import { addSums, bytesOf, marginOf, NO_SUMS, type Sums, sumsOfKey } from './sums.ts';
 
 /** Of a member's reply. */
 const ROWS_MAX = 2048;

@@ -1,8 +1,8 @@
 /** The setting `redis-behavior`, which has one value. Members of 0.8.0 follow it only if the configuration names it. */
-import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
-import { requireMembership } from '../../membership/availability.js';
-import type { ClusterConfig } from '../../membership/config/cluster-config.js';
-import { successor } from '../../membership/config/config-changes.js';
+import { REDIS_BEHAVIOR } from '../../base/redis-version.ts';
+import { requireMembership } from '../../membership/availability.ts';
+import type { ClusterConfig } from '../../membership/config/cluster-config.ts';
+import { successor } from '../../membership/config/config-changes.ts';
 
 export interface BehaviorParts {
   readonly state: { readonly config: ClusterConfig | undefined };

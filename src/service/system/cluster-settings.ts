@@ -1,11 +1,11 @@
 /** The parameters that CONFIG SET stores for the whole cluster. A value is Latin-1 text, and is empty by default. */
-import { definite, type KvError } from '../../base/errors.js';
-import { SETTINGS_KEY } from '../../base/system-keys.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import * as s from '../../wire/schema.js';
-import type { Executor } from '../execution/executor.js';
-import type { RecordSync } from './record-sync.js';
-import { type RecordType, SystemRecord } from './system-record.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import { SETTINGS_KEY } from '../../base/system-keys.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import * as s from '../../wire/schema.ts';
+import type { Executor } from '../execution/executor.ts';
+import type { RecordSync } from './record-sync.ts';
+import { type RecordType, SystemRecord } from './system-record.ts';
 
 /** It keeps the names that only a later release knows. */
 export type Settings = ReadonlyMap<string, string>;

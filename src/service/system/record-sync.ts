@@ -5,11 +5,11 @@
  * record exists from such a request or from its own replica, so a change spreads even if its writer dies or all nodes restart. The value
  * itself always comes from a majority read, by this node or by the peer that sends a copy.
  */
-import { type AnnouncedLink, Announcements } from '../../links/announcements.js';
-import { NO_VERSION } from '../../version/version.js';
-import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import type { SystemRecord } from './system-record.js';
+import { type AnnouncedLink, Announcements } from '../../links/announcements.ts';
+import { NO_VERSION } from '../../version/version.ts';
+import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import type { SystemRecord } from './system-record.ts';
 
 export const RELOAD = peerRpc('RELOAD', 0xa0, {
   mayWait: true,

@@ -3,14 +3,14 @@
  * record.
  */
 
-import { definite } from '../../base/errors.js';
-import { requireMembership } from '../../membership/availability.js';
-import { majority } from '../../membership/config/cluster-config.js';
-import { type Condition, pairOf } from '../../ops/keys.js';
-import { slotOf } from '../../ring/slot.js';
-import { NODE_TERMS } from '../../scheduling/request-terms.js';
-import { compareVersions, NO_VERSION, type Version } from '../../version/version.js';
-import type { Executor } from '../execution/executor.js';
+import { definite } from '../../base/errors.ts';
+import { requireMembership } from '../../membership/availability.ts';
+import { majority } from '../../membership/config/cluster-config.ts';
+import { type Condition, pairOf } from '../../ops/keys.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { compareVersions, NO_VERSION, type Version } from '../../version/version.ts';
+import type { Executor } from '../execution/executor.ts';
 
 const ATTEMPTS_MAX = 32;
 const EXECUTION = { terms: NODE_TERMS, timeoutMs: 0 };

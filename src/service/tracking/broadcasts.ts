@@ -2,15 +2,15 @@
  * Reports every changed key under some prefixes, in all databases (`src/docs/tracking.md`). It remembers only the versions that it
  * has reported recently, to filter the notifications of further replicas. Forgetting one costs at most another report.
  */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { DATABASE_COUNT, storedKey } from '../../base/databases.js';
-import { definite } from '../../base/errors.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import { UNKNOWN_VERSION } from '../../ops/key-view.js';
-import { pause, within } from '../../ports/pause.js';
-import { type Target, TargetIndex } from '../../replication/watch/target-index.js';
-import { isAbove, type Version } from '../../version/version.js';
-import { CheckedKey, type CheckOwner, Checks } from './checks.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { DATABASE_COUNT, storedKey } from '../../base/databases.ts';
+import { definite } from '../../base/errors.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import { UNKNOWN_VERSION } from '../../ops/key-view.ts';
+import { pause, within } from '../../ports/pause.ts';
+import { type Target, TargetIndex } from '../../replication/watch/target-index.ts';
+import { isAbove, type Version } from '../../version/version.ts';
+import { CheckedKey, type CheckOwner, Checks } from './checks.ts';
 import {
   ENTRY_BYTES,
   HOLDER_BYTES,
@@ -19,8 +19,8 @@ import {
   SYNC_MS_MAX,
   SYNC_RETRY_MS,
   TARGET_BYTES,
-} from './limits.js';
-import type { Cache, OwnWrite, TrackingParts } from './parts.js';
+} from './limits.ts';
+import type { Cache, OwnWrite, TrackingParts } from './parts.ts';
 
 interface Prefix {
   readonly caches: Set<Cache>;

@@ -3,15 +3,15 @@
  * retried: if it fails or is late, the key counts as changed.
  */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import { requireKvError } from '../../base/errors.js';
-import { wakeMsOf } from '../../ops/field-expiry.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Transactions } from '../../transactions/transactions.js';
-import { isAbove, type Version } from '../../version/version.js';
-import { Expiries, type Expiring } from '../watch/expiries.js';
-import { CHECK_MS_MAX, CHECKS_IN_FLIGHT_MAX, KEYS_PER_TURN } from './limits.js';
-import { contentsOf } from './seen.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { requireKvError } from '../../base/errors.ts';
+import { wakeMsOf } from '../../ops/field-expiry.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Transactions } from '../../transactions/transactions.ts';
+import { isAbove, type Version } from '../../version/version.ts';
+import { Expiries, type Expiring } from '../watch/expiries.ts';
+import { CHECK_MS_MAX, CHECKS_IN_FLIGHT_MAX, KEYS_PER_TURN } from './limits.ts';
+import { contentsOf } from './seen.ts';
 
 /** Only a read that starts later satisfies a request for this version. */
 const LATEST: Version = { time: Number.POSITIVE_INFINITY, node: 0 };

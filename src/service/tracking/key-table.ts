@@ -1,12 +1,12 @@
 /** The keys that this node's clients have cached, each with the version that they read (`src/docs/tracking.md`). */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { databaseOf, storedKey } from '../../base/databases.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import { UNKNOWN_VERSION } from '../../ops/key-view.js';
-import type { Target } from '../../replication/watch/target-index.js';
-import { isSameVersion, type Version } from '../../version/version.js';
-import { CheckedKey, type CheckOwner, Checks } from './checks.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { databaseOf, storedKey } from '../../base/databases.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import { UNKNOWN_VERSION } from '../../ops/key-view.ts';
+import type { Target } from '../../replication/watch/target-index.ts';
+import { isSameVersion, type Version } from '../../version/version.ts';
+import { CheckedKey, type CheckOwner, Checks } from './checks.ts';
 import {
   ENTRY_BYTES,
   HOLDER_BYTES,
@@ -15,9 +15,9 @@ import {
   KEYS_PER_TURN,
   TABLE_SHARE,
   TARGET_BYTES,
-} from './limits.js';
-import type { Cache, OwnWrite, TrackingParts } from './parts.js';
-import { isSameSeen, type Seen } from './seen.js';
+} from './limits.ts';
+import type { Cache, OwnWrite, TrackingParts } from './parts.ts';
+import { isSameSeen, type Seen } from './seen.ts';
 
 /** A subscription to one key, or to a whole database. */
 interface Source extends Target {

@@ -1,22 +1,22 @@
 /** Reports the versions that a session's requests read, and the keys that they write, before the caller gets their results. */
 
-import { equalBytes, latin1 } from '../../base/bytes.js';
-import { KvError } from '../../base/errors.js';
-import { majority, quorumOf } from '../../membership/config/cluster-config.js';
-import { accessOf, type Operation } from '../../ops/table.js';
-import type { Placement, Responder } from '../../replication/peer.js';
-import type { KeyRef } from '../../ring/key-ref.js';
+import { equalBytes, latin1 } from '../../base/bytes.ts';
+import { KvError } from '../../base/errors.ts';
+import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
+import { accessOf, type Operation } from '../../ops/table.ts';
+import type { Placement, Responder } from '../../replication/peer.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
 import type {
   Program,
   Publisher,
   TransactionOutcome,
   TransactionRequest,
-} from '../../transactions/request.js';
-import { recordKeptVersion, recordVersion } from '../../version/record.js';
-import { NO_VERSION, type Version } from '../../version/version.js';
-import type { Executed, Execution } from '../execution/executor.js';
-import type { OwnWrite } from './parts.js';
-import { contentsOf, type Seen } from './seen.js';
+} from '../../transactions/request.ts';
+import { recordKeptVersion, recordVersion } from '../../version/record.ts';
+import { NO_VERSION, type Version } from '../../version/version.ts';
+import type { Executed, Execution } from '../execution/executor.ts';
+import type { OwnWrite } from './parts.ts';
+import { contentsOf, type Seen } from './seen.ts';
 
 /** Keys are stored keys in Latin-1. */
 export interface KeyObserver {

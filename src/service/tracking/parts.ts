@@ -1,8 +1,8 @@
 /** What tracking needs of its node and of its clients. */
-import type { Subscriptions } from '../../replication/watch/subscriptions.js';
-import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import type { Version } from '../../version/version.js';
-import type { CheckParts } from './checks.js';
+import type { Subscriptions } from '../../replication/watch/subscriptions.ts';
+import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
+import type { Version } from '../../version/version.ts';
+import type { CheckParts } from './checks.ts';
 
 export interface TrackingParts extends CheckParts {
   readonly subscriptions: Pick<Subscriptions, 'add' | 'delete' | 'drain'>;

@@ -1,8 +1,8 @@
 /** What a client has seen of a key. A transaction does not learn the versions of its own writes, so their contents stand in. */
-import { latin1 } from '../../base/bytes.js';
-import { isCollection } from '../../collections/collection.js';
-import type { KeyState } from '../../ops/key-view.js';
-import { isSameVersion, type Version } from '../../version/version.js';
+import { latin1 } from '../../base/bytes.ts';
+import { isCollection } from '../../collections/collection.ts';
+import type { KeyState } from '../../ops/key-view.ts';
+import { isSameVersion, type Version } from '../../version/version.ts';
 
 /** A version, or a result of {@link contentsOf}. */
 export type Seen = Version | string;

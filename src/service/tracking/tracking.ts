@@ -1,8 +1,8 @@
 /** The clients of one node that cache keys, and the two ways in which they learn of changes (`src/docs/tracking.md`). */
-import { type Membership, requireMembership } from '../../membership/availability.js';
-import { Broadcasts } from './broadcasts.js';
-import { KeyTable } from './key-table.js';
-import type { Cache, OwnWrite, TrackingParts } from './parts.js';
+import { type Membership, requireMembership } from '../../membership/availability.ts';
+import { Broadcasts } from './broadcasts.ts';
+import { KeyTable } from './key-table.ts';
+import type { Cache, OwnWrite, TrackingParts } from './parts.ts';
 
 export interface TrackingOptions extends TrackingParts {
   readonly placement: () => Membership;

@@ -1,13 +1,13 @@
 /** The open downloads and uploads of this node's clients, with their limits and leases. */
-import { definite } from '../../base/errors.js';
-import type { Random } from '../../ports/random.js';
-import { randomId } from '../../ports/random-id.js';
-import { type LeaseContext, LeasedTree, lostTransfer } from '../../replication/transfers/leased-tree.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { type RestorePosition, TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import type { PinnedCollection, PinnedContext } from '../reads/pinned-collection.js';
-import type { Upload } from './upload.js';
+import { definite } from '../../base/errors.ts';
+import type { Random } from '../../ports/random.ts';
+import { randomId } from '../../ports/random-id.ts';
+import { type LeaseContext, LeasedTree, lostTransfer } from '../../replication/transfers/leased-tree.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { type RestorePosition, TRANSFER_LEASE_MS } from '../../wire/requests/parts.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import type { PinnedCollection, PinnedContext } from '../reads/pinned-collection.ts';
+import type { Upload } from './upload.ts';
 
 export interface TransferContext extends Pick<LeaseContext, 'clock' | 'leases'>, PinnedContext {
   readonly random: Random;

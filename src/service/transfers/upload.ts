@@ -6,14 +6,14 @@
  * The latest step may be repeated. A failure to add a part is final, because the builder cannot go back.
  */
 
-import { definite, KvError } from '../../base/errors.js';
-import { PART_HEADER_BYTES } from '../../collections/parts.js';
-import { lengthAt, varintBytes } from '../../collections/strings.js';
-import type { TreeBuilder } from '../../collections/tree-builder.js';
-import { requireCollectionSize } from '../../ops/collections/workspace.js';
-import type { LeasedTree } from '../../replication/transfers/leased-tree.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { Version } from '../../version/version.js';
+import { definite, KvError } from '../../base/errors.ts';
+import { PART_HEADER_BYTES } from '../../collections/parts.ts';
+import { lengthAt, varintBytes } from '../../collections/strings.ts';
+import type { TreeBuilder } from '../../collections/tree-builder.ts';
+import { requireCollectionSize } from '../../ops/collections/workspace.ts';
+import type { LeasedTree } from '../../replication/transfers/leased-tree.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import type { Version } from '../../version/version.ts';
 
 export interface UploadOptions {
   readonly builder: TreeBuilder;

@@ -1,14 +1,14 @@
 /** Authorizes a watch, at its start and whenever its user's rules change. A key needs the permission of GET, and a prefix that of SCAN. */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import { databaseOf, userKey } from '../../base/databases.js';
-import type { KvError } from '../../base/errors.js';
-import { keyLengthProblem } from '../../base/limits.js';
-import type { Target } from '../../replication/watch/target-index.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import type { Grants } from '../access/grants.js';
-import { READ } from '../access/key-access.js';
-import { GET, SCAN, SELECT } from '../access/permission.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { databaseOf, userKey } from '../../base/databases.ts';
+import type { KvError } from '../../base/errors.ts';
+import { keyLengthProblem } from '../../base/limits.ts';
+import type { Target } from '../../replication/watch/target-index.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import type { Grants } from '../access/grants.ts';
+import { READ } from '../access/key-access.ts';
+import { GET, SCAN, SELECT } from '../access/permission.ts';
 
 export class WatchAccess {
   readonly #caller: CallerAccess;

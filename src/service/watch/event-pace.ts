@@ -1,8 +1,8 @@
 /** Counts the events of all watchers against the work budget. While it rests, watchers wait in line, and their changes are merged. */
-import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.js';
-import { ChargedWork } from '../../scheduling/charged-work.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { WatchEvent } from './events.js';
+import { COPIED_BYTES_PER_STEP, spend } from '../../base/work-meter.ts';
+import { ChargedWork } from '../../scheduling/charged-work.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import type { WatchEvent } from './events.ts';
 
 const EVENT_STEPS = 150;
 

@@ -1,7 +1,7 @@
 /** The interface between a watch and the gateway that delivers it (`src/docs/watch.md`). */
-import type { KvError } from '../../base/errors.js';
-import type { Value } from '../../collections/collection.js';
-import type { Version } from '../../version/version.js';
+import type { KvError } from '../../base/errors.ts';
+import type { Value } from '../../collections/collection.ts';
+import type { Version } from '../../version/version.ts';
 
 /** Stored keys (`base/databases.ts`). A prefix covers only its own database. */
 export type WatchTarget = { readonly key: Uint8Array } | { readonly prefix: Uint8Array };

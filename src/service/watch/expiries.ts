@@ -1,5 +1,5 @@
 /** Reports watched keys when they or their fields expire, because no replica stores anything at that moment. A binary heap with one timer. */
-import type { Clock, Timer } from '../../ports/clock.js';
+import type { Clock, Timer } from '../../ports/clock.ts';
 
 /** The wall clock may jump, so the timer checks it at least this often. */
 const TIMER_MS_MAX = 500;

@@ -6,31 +6,31 @@
  * round, or for a *catch-up*, which brings a prefix without a gap up to date from its notifications alone.
  */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
 import {
   copyValue,
   typeOf,
   type Value,
   type ValueType,
   withoutContents,
-} from '../../collections/collection.js';
-import { wakeMsOf } from '../../ops/field-expiry.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import type { PageReader } from '../../replication/pages/page-scope.js';
-import type { Subscriptions, TargetListener } from '../../replication/watch/subscriptions.js';
-import type { Target } from '../../replication/watch/target-index.js';
-import { clientGoneError } from '../../scheduling/memory/account.js';
-import type { Transactions } from '../../transactions/transactions.js';
-import { isAbove, NO_VERSION, type Version } from '../../version/version.js';
-import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../reads/whole-values.js';
-import type { Expiries } from './expiries.js';
-import { type KeyReader, KeyReads, type ReadState, type ReadTurns } from './key-reads.js';
-import { FAILING_MS_MAX, FEED_BYTES, type WatchLimits } from './limits.js';
-import type { Lister } from './lister.js';
-import { Entry, StateLog } from './state-log.js';
-import type { ValueCache } from './value-cache.js';
-import type { Watcher, WatchSource } from './watcher.js';
+} from '../../collections/collection.ts';
+import { wakeMsOf } from '../../ops/field-expiry.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import type { PageReader } from '../../replication/pages/page-scope.ts';
+import type { Subscriptions, TargetListener } from '../../replication/watch/subscriptions.ts';
+import type { Target } from '../../replication/watch/target-index.ts';
+import { clientGoneError } from '../../scheduling/memory/account.ts';
+import type { Transactions } from '../../transactions/transactions.ts';
+import { isAbove, NO_VERSION, type Version } from '../../version/version.ts';
+import { flatten, needsFlattening, sentBytesOf, type WholeValueParts } from '../reads/whole-values.ts';
+import type { Expiries } from './expiries.ts';
+import { type KeyReader, KeyReads, type ReadState, type ReadTurns } from './key-reads.ts';
+import { FAILING_MS_MAX, FEED_BYTES, type WatchLimits } from './limits.ts';
+import type { Lister } from './lister.ts';
+import { Entry, StateLog } from './state-log.ts';
+import type { ValueCache } from './value-cache.ts';
+import type { Watcher, WatchSource } from './watcher.ts';
 
 /** What the feeds of a node share. */
 export interface FeedContext extends WholeValueParts {

@@ -5,11 +5,11 @@
  * A read that fails is retried when another succeeds, or at the next tick.
  */
 
-import { asKvError, isHeldError, type KvError } from '../../base/errors.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import { isAbove, type Version } from '../../version/version.js';
-import { ENTRY_BYTES, FAILING_MS_MAX } from './limits.js';
-import type { Entry } from './state-log.js';
+import { asKvError, isHeldError, type KvError } from '../../base/errors.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import { isAbove, type Version } from '../../version/version.ts';
+import { ENTRY_BYTES, FAILING_MS_MAX } from './limits.ts';
+import type { Entry } from './state-log.ts';
 
 /** The reads in flight for the node, and for one feed. A feed whose keys are locked thus delays no other. */
 const NODE_READS_MAX = 128;

@@ -2,22 +2,22 @@
  * Lists the keys under watched prefixes. While the ordered keys are unavailable, that takes a scan of the whole store. The
  * prefixes that are waiting therefore share passes, and the node runs one pass at a time.
  */
-import { latin1 } from '../../base/bytes.js';
-import { asKvError, type KvError } from '../../base/errors.js';
-import { type KeyRange, rangesPast } from '../../base/key-range.js';
-import type { Clock } from '../../ports/clock.js';
-import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.js';
-import { isIndexUnavailable } from '../../replication/ranges/errors.js';
+import { latin1 } from '../../base/bytes.ts';
+import { asKvError, type KvError } from '../../base/errors.ts';
+import { type KeyRange, rangesPast } from '../../base/key-range.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { VersionPage } from '../../replication/ranges/by-slot/scan-page.ts';
+import { isIndexUnavailable } from '../../replication/ranges/errors.ts';
 import {
   inPasses,
   type ListedPrefixes,
   listedPrefixes,
   listedRanges,
-} from '../../replication/watch/listed-prefixes.js';
-import { type Target, TargetIndex } from '../../replication/watch/target-index.js';
-import type { Version } from '../../version/version.js';
-import type { ClusterReads } from '../cluster/cluster-reads.js';
-import { FAILING_MS_MAX } from './limits.js';
+} from '../../replication/watch/listed-prefixes.ts';
+import { type Target, TargetIndex } from '../../replication/watch/target-index.ts';
+import type { Version } from '../../version/version.ts';
+import type { ClusterReads } from '../cluster/cluster-reads.ts';
+import { FAILING_MS_MAX } from './limits.ts';
 
 export interface Listing {
   readonly target: Target;

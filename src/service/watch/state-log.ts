@@ -2,10 +2,10 @@
  * The latest known state of each key of one feed, as a compacted log. Each change gets the next sequence number and
  * replaces the key's previous one. A watcher is only a position in this log, so a slow one holds no memory.
  */
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Value } from '../../collections/collection.js';
-import { NO_VERSION } from '../../version/version.js';
-import { ENTRY_BYTES } from './limits.js';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Value } from '../../collections/collection.ts';
+import { NO_VERSION } from '../../version/version.ts';
+import { ENTRY_BYTES } from './limits.ts';
 
 export class Entry {
   /** One character per byte. */

@@ -1,10 +1,10 @@
 /** Holds the values that watchers have yet to receive, within one limit for the node. It evicts the oldest first. */
 
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Value } from '../../collections/collection.js';
-import type { Version } from '../../version/version.js';
-import { ENTRY_BYTES } from './limits.js';
-import type { Entry } from './state-log.js';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Value } from '../../collections/collection.ts';
+import type { Version } from '../../version/version.ts';
+import { ENTRY_BYTES } from './limits.ts';
+import type { Entry } from './state-log.ts';
 
 const SMALL_BYTES_MAX = 16 * 1024;
 

@@ -5,15 +5,15 @@
  * change. It can end in any state.
  */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import type { WatchCounters } from '../../base/counters.js';
-import type { KvError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Target } from '../../replication/watch/target-index.js';
-import type { WatchAccess } from './access.js';
-import type { EventPace } from './event-pace.js';
-import type { StateEvent, Watch, WatchEvent, WatchSink } from './events.js';
-import type { Entry, Order, Position, StateLog } from './state-log.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import type { WatchCounters } from '../../base/counters.ts';
+import type { KvError } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Target } from '../../replication/watch/target-index.ts';
+import type { WatchAccess } from './access.ts';
+import type { EventPace } from './event-pace.ts';
+import type { StateEvent, Watch, WatchEvent, WatchSink } from './events.ts';
+import type { Entry, Order, Position, StateLog } from './state-log.ts';
 
 /** How far a watcher reads ahead for values that are not cached. */
 const FETCH_KEYS_MAX = 32;

@@ -1,24 +1,24 @@
 /** The watches of one node (`src/docs/watch.md`): admits them, and shares one feed among those with the same target. */
 
-import { latin1 } from '../../base/bytes.js';
-import { newCounters, WATCH_COUNTERS } from '../../base/counters.js';
-import { definite, type KvError, stoppingError } from '../../base/errors.js';
-import { type Membership, membershipProblem, requireMembership } from '../../membership/availability.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Subscriptions } from '../../replication/watch/subscriptions.js';
-import { type Target, targetId } from '../../replication/watch/target-index.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { CallerAccess } from '../access/caller-access.js';
-import { WatchAccess } from './access.js';
-import { EventPace } from './event-pace.js';
-import type { Watch, WatchOptions, WatchSink, WatchTarget } from './events.js';
-import { Expiries } from './expiries.js';
-import { Feed, type FeedContext } from './feed.js';
-import { ReadTurns } from './key-reads.js';
-import { WATCH_LIMITS, type WatchLimits } from './limits.js';
-import { Lister, type ListerOptions } from './lister.js';
-import { ValueCache } from './value-cache.js';
-import { Watcher } from './watcher.js';
+import { latin1 } from '../../base/bytes.ts';
+import { newCounters, WATCH_COUNTERS } from '../../base/counters.ts';
+import { definite, type KvError, stoppingError } from '../../base/errors.ts';
+import { type Membership, membershipProblem, requireMembership } from '../../membership/availability.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Subscriptions } from '../../replication/watch/subscriptions.ts';
+import { type Target, targetId } from '../../replication/watch/target-index.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import type { CallerAccess } from '../access/caller-access.ts';
+import { WatchAccess } from './access.ts';
+import { EventPace } from './event-pace.ts';
+import type { Watch, WatchOptions, WatchSink, WatchTarget } from './events.ts';
+import { Expiries } from './expiries.ts';
+import { Feed, type FeedContext } from './feed.ts';
+import { ReadTurns } from './key-reads.ts';
+import { WATCH_LIMITS, type WatchLimits } from './limits.ts';
+import { Lister, type ListerOptions } from './lister.ts';
+import { ValueCache } from './value-cache.ts';
+import { Watcher } from './watcher.ts';
 
 export interface WatchesOptions
   extends Pick<ListerOptions, 'clock' | 'reads'>,

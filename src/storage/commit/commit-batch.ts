@@ -2,9 +2,9 @@
  * One batch of the group committer: the operations to write, and the waiters to notify. Objects and arrays are reused
  * between batches, so a waiting write costs three array stores and no allocation.
  */
-import { assert } from '../../base/errors.js';
-import { FLOAT_ZERO } from '../../base/float-zero.js';
-import type { EngineBatch, EngineCallback, NamelessEntry } from '../../ports/storage-engine.js';
+import { assert } from '../../base/errors.ts';
+import { FLOAT_ZERO } from '../../base/float-zero.ts';
+import type { EngineBatch, EngineCallback, NamelessEntry } from '../../ports/storage-engine.ts';
 
 /** Notified once per `wait`. `a` and `b` are the values passed to `wait`, which avoids a closure per write. */
 export interface CommitListener {

@@ -4,10 +4,10 @@
  * before it acknowledges the batch. A store whose number is below the counter has lost the tail of its log.
  */
 
-import { readU64, viewOf, wholeOf, writeU64 } from '../../base/bytes.js';
-import type { EngineBatch, StorageEngine } from '../../ports/storage-engine.js';
-import { COMMIT_KEY } from '../keyspace.js';
-import { readMetadata } from '../read-metadata.js';
+import { readU64, viewOf, wholeOf, writeU64 } from '../../base/bytes.ts';
+import type { EngineBatch, StorageEngine } from '../../ports/storage-engine.ts';
+import { COMMIT_KEY } from '../keyspace.ts';
+import { readMetadata } from '../read-metadata.ts';
 
 const BYTES = 8;
 const value = wholeOf(new Uint8Array(BYTES));

@@ -8,12 +8,12 @@
  *
  * A removed directory or an unmounted disk looks like an empty store, so the owner checks the files before the open, and the content after it.
  */
-import { messageOf } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import { SYNC_KEY } from '../keyspace.js';
+import { messageOf } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { crashOnAssertion } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import { SYNC_KEY } from '../keyspace.ts';
 
 /** Delay before the first attempt, in milliseconds. It doubles after each failed attempt. */
 export const REOPEN_DELAY_MS = 250;

@@ -7,22 +7,22 @@
  * reports a failed fsync only once. A failed batch may or may not be in the log. Sequence numbers continue after a failure, so
  * `committedSeq` passes numbers that never committed.
  */
-import type { ByteSlice } from '../../base/bytes.js';
-import { assert, definite, type KvError } from '../../base/errors.js';
-import { Histogram } from '../../base/histogram.js';
-import type { Clock, Timer } from '../../ports/clock.js';
+import type { ByteSlice } from '../../base/bytes.ts';
+import { assert, definite, type KvError } from '../../base/errors.ts';
+import { Histogram } from '../../base/histogram.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
 import type {
   EngineCallback,
   EngineEntry,
   NamelessEntry,
   StorageEngine,
-} from '../../ports/storage-engine.js';
-import { isRecordKey, SYNC_KEY } from '../keyspace.js';
-import { CommitBatch, type CommitListener } from './commit-batch.js';
-import { lastStamp, stampBatch } from './commit-stamp.js';
-import { DiskLatency } from './disk-latency.js';
+} from '../../ports/storage-engine.ts';
+import { isRecordKey, SYNC_KEY } from '../keyspace.ts';
+import { CommitBatch, type CommitListener } from './commit-batch.ts';
+import { lastStamp, stampBatch } from './commit-stamp.ts';
+import { DiskLatency } from './disk-latency.ts';
 
-export type { CommitListener } from './commit-batch.js';
+export type { CommitListener } from './commit-batch.ts';
 
 /**
  * - `always`: fsync before the acknowledgement.

@@ -6,8 +6,8 @@
  * reads the slot, which also refills the index (`replication/tombstones/slot-survey.ts`). An entry may be stale, so the
  * caller checks each record before it acts.
  */
-import type { KeyRef } from '../../ring/key-ref.js';
-import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.ts';
 import {
   hasDueTime,
   hasFieldTtls,
@@ -15,11 +15,11 @@ import {
   isTransient,
   recordDueMs,
   recordNode,
-} from '../../version/record.js';
-import { EXPIRED_BIT } from '../../version/version.js';
-import { ProvisionalIndex } from '../trees/provisional-index.js';
-import type { SlotTrees } from '../trees/slot-trees.js';
-import { type DueParts, DueQueue, isDueByFields } from './due-queue.js';
+} from '../../version/record.ts';
+import { EXPIRED_BIT } from '../../version/version.ts';
+import { ProvisionalIndex } from '../trees/provisional-index.ts';
+import type { SlotTrees } from '../trees/slot-trees.ts';
+import { type DueParts, DueQueue, isDueByFields } from './due-queue.ts';
 
 export class DueIndex {
   /** Due by version time. */

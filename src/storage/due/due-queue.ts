@@ -2,12 +2,12 @@
  * The tombstones of all slots, or their expiring records, and whether all of a slot's are known. The engine's index has a due mark for
  * each key, so a queue takes no memory, and sees only committed records.
  */
-import { copyBytes } from '../../base/bytes.js';
-import { type DueKind, type DueQuery, FIELD_TTL, KEY_TTL, TOMBSTONE } from '../../ports/due-entries.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { type DueKind, type DueQuery, FIELD_TTL, KEY_TTL, TOMBSTONE } from '../../ports/due-entries.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { SLOT_COUNT, slotOf } from '../../ring/slot.ts';
 import {
   hasDueTime,
   hasFieldTtls,
@@ -16,10 +16,10 @@ import {
   recordExpiryMs,
   recordNode,
   recordTime,
-} from '../../version/record.js';
-import { timeToWallMs } from '../../version/version.js';
-import { EngineKey, keyOfEngineKey } from '../keyspace.js';
-import type { SlotTrees } from '../trees/slot-trees.js';
+} from '../../version/record.ts';
+import { timeToWallMs } from '../../version/version.ts';
+import { EngineKey, keyOfEngineKey } from '../keyspace.ts';
+import type { SlotTrees } from '../trees/slot-trees.ts';
 
 /** A key whose record was due when it was listed. */
 export class DueKey extends KeyRef {

@@ -17,12 +17,12 @@
  *
  * The stored times do not change while the storage has failed. The task that asks for it ends with its generation.
  */
-import { encodeU64, readU64, viewOf } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
-import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
-import { ALL_SLOTS, isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { readChunks } from '../chunks.js';
-import type { CommitWriter } from '../commit/group-committer.js';
+import { encodeU64, readU64, viewOf } from '../../base/bytes.ts';
+import { assert } from '../../base/errors.ts';
+import type { EngineRange, StorageEngine } from '../../ports/storage-engine.ts';
+import { ALL_SLOTS, isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { readChunks } from '../chunks.ts';
+import type { CommitWriter } from '../commit/group-committer.ts';
 import {
   EXCLUSION_RANGE,
   exclusionKey,
@@ -31,9 +31,9 @@ import {
   slotOfFloorKey,
   WATERMARK_RANGE,
   watermarkKey,
-} from '../keyspace.js';
-import { readMetadata } from '../read-metadata.js';
-import type { Storage } from '../storage.js';
+} from '../keyspace.ts';
+import { readMetadata } from '../read-metadata.ts';
+import type { Storage } from '../storage.ts';
 
 /**
  * A round without an excused member (`src/docs/outages.md`). The replica holds every record up to the horizon that was committed

@@ -12,17 +12,17 @@
  *
  * States: created → loaded (stored hints have been read) → unloaded (storage has failed) → loaded …
  */
-import { assert } from '../../base/errors.js';
-import { planMemory } from '../../base/memory-plan.js';
-import type { EngineIterator } from '../../ports/storage-engine.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import type { Work } from '../../scheduling/scheduler.js';
-import type { CommitWriter } from '../commit/group-committer.js';
-import { hintKey, hintPrefix, hintRange, parseHintKey } from '../keyspace.js';
-import type { Space } from '../space/space.js';
-import type { Storage } from '../storage.js';
-import { HintHashes } from './hint-hashes.js';
+import { assert } from '../../base/errors.ts';
+import { planMemory } from '../../base/memory-plan.ts';
+import type { EngineIterator } from '../../ports/storage-engine.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import type { Work } from '../../scheduling/scheduler.ts';
+import type { CommitWriter } from '../commit/group-committer.ts';
+import { hintKey, hintPrefix, hintRange, parseHintKey } from '../keyspace.ts';
+import type { Space } from '../space/space.ts';
+import type { Storage } from '../storage.ts';
+import { HintHashes } from './hint-hashes.ts';
 
 /** Limit across all targets. */
 export const HINTS_MAX_DEFAULT = 1_000_000;

@@ -5,9 +5,9 @@
  * reached. The old store is only read. Unreadable data is skipped and reported, so that the node recovers those slots
  * from the other replicas.
  */
-import { definite } from '../../base/errors.js';
-import type { EngineEntry, EngineIterator, EngineRange, StorageEngine } from '../../ports/storage-engine.js';
-import { isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.js';
+import { definite } from '../../base/errors.ts';
+import type { EngineEntry, EngineIterator, EngineRange, StorageEngine } from '../../ports/storage-engine.ts';
+import { isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
 import {
   after,
   firstBytes,
@@ -18,7 +18,7 @@ import {
   slotRange,
   TAKEOVER_KEY,
   TAKEOVER_SOURCE_KEY,
-} from '../keyspace.js';
+} from '../keyspace.ts';
 
 /** Entries per read. A corrupt partition is read one entry at a time. */
 const CHUNK = 1024;

@@ -6,10 +6,10 @@
  *
  * A store may have neither count.
  */
-import { readU64, viewOf, writeU64 } from '../../base/bytes.js';
-import { crc32 } from '../../base/crc32.js';
-import type { Directory } from '../../ports/directory.js';
-import { syncFile } from '../log/words.js';
+import { readU64, viewOf, writeU64 } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
+import type { Directory } from '../../ports/directory.ts';
+import { syncFile } from '../log/words.ts';
 
 const FILE = 'synced';
 const COUNT_AT = 4;

@@ -2,12 +2,12 @@
  * Reads a LevelDB store for its migration. This is the only file that imports classic-level, and only when a store is opened,
  * because it is an optional, native module. `../FORMAT.md` lists the LevelDB behaviour that it depends on.
  */
-import { definite, type KvError, messageOf } from '../../base/errors.js';
-import { type Directory, inUseError } from '../../ports/directory.js';
-import type { EngineEntry, EngineRange } from '../../ports/storage-engine.js';
-import { SYNCED_KEY } from '../keyspace.js';
-import type { MigrationSource, SourceIterator } from './engine-migration.js';
-import { checkFsyncMarker } from './level-fsync-marker.js';
+import { definite, type KvError, messageOf } from '../../base/errors.ts';
+import { type Directory, inUseError } from '../../ports/directory.ts';
+import type { EngineEntry, EngineRange } from '../../ports/storage-engine.ts';
+import { SYNCED_KEY } from '../keyspace.ts';
+import type { MigrationSource, SourceIterator } from './engine-migration.ts';
+import { checkFsyncMarker } from './level-fsync-marker.ts';
 
 type Db = Awaited<ReturnType<typeof openDb>>;
 

@@ -1,10 +1,10 @@
 /** Decides whether a store fits into the log engine, which needs memory for each key and, unlike LevelDB, does not compress. */
-import { definite } from '../../base/errors.js';
-import { planMemory } from '../../base/memory-plan.js';
-import { formatBytes, plural } from '../../base/quantity.js';
-import type { DiskSpace } from '../../ports/disk.js';
-import { reserveOf } from '../space/disk-budget.js';
-import type { StoreSize } from './engine-migration.js';
+import { definite } from '../../base/errors.ts';
+import { planMemory } from '../../base/memory-plan.ts';
+import { formatBytes, plural } from '../../base/quantity.ts';
+import type { DiskSpace } from '../../ports/disk.ts';
+import { reserveOf } from '../space/disk-budget.ts';
+import type { StoreSize } from './engine-migration.ts';
 
 export interface Room {
   readonly memoryBytes: number;

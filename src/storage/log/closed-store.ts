@@ -1,9 +1,9 @@
 /** What a session has left in its directory, so that a reopen can tell beforehand whether that is still there. */
-import type { Directory } from '../../ports/directory.js';
-import type { FoundFiles } from '../../ports/storage-engine.js';
-import { dataName } from './data-file.js';
-import type { LogState } from './log-state.js';
-import { ManifestFiles } from './manifest.js';
+import type { Directory } from '../../ports/directory.ts';
+import type { FoundFiles } from '../../ports/storage-engine.ts';
+import { dataName } from './data-file.ts';
+import type { LogState } from './log-state.ts';
+import { ManifestFiles } from './manifest.ts';
 
 export class ClosedStore {
   readonly #place: string | undefined;

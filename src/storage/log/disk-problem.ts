@@ -1,5 +1,5 @@
 /** Translates disk errors into a cause and a next step for the operator. */
-import { messageOf } from '../../base/errors.js';
+import { messageOf } from '../../base/errors.ts';
 
 const CORRUPT =
   'the file system is corrupt: check the system log, and repair it with fsck or start the node with an empty directory and --join';

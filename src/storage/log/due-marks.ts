@@ -2,7 +2,7 @@
  * A *due mark* is one word beside each entry of the index: the record's {@link DueKind} in the top two bits, and below them the step of
  * time in which it becomes due. It is 0 if the record is never due, or has not been read since the start. Marks are never stored.
  */
-import { type DueKind, FIELD_TTL, KEY_TTL, TOMBSTONE } from '../../ports/due-entries.js';
+import { type DueKind, FIELD_TTL, KEY_TTL, TOMBSTONE } from '../../ports/due-entries.ts';
 import {
   hasDueTime,
   isTombstone,
@@ -10,10 +10,10 @@ import {
   recordDueMs,
   recordExpiryMs,
   recordTime,
-} from '../../version/record.js';
-import { timeToWallMs, VERSION_EPOCH_MS } from '../../version/version.js';
-import { SLOT_GROUPS } from './key-index.js';
-import type { KeyTable, MarkObserver } from './key-table.js';
+} from '../../version/record.ts';
+import { timeToWallMs, VERSION_EPOCH_MS } from '../../version/version.ts';
+import { SLOT_GROUPS } from './key-index.ts';
+import type { KeyTable, MarkObserver } from './key-table.ts';
 
 const KIND_SHIFT = 30;
 const STEP_MAX = 2 ** KIND_SHIFT - 1;

@@ -1,7 +1,7 @@
 /** Divides the entries of a large group into batches that are each read at once, and that bound the memory of their reader. */
-import { HEAD_WORDS, type IndexEntry, indexEntryAt } from './entry-reader.js';
-import { ENTRY_WORDS, EXTENT_AT, LOCATION_AT } from './key-table.js';
-import { FILE_WORDS_MAX, fileAt, lengthAt, offsetAt } from './location.js';
+import { HEAD_WORDS, type IndexEntry, indexEntryAt } from './entry-reader.ts';
+import { ENTRY_WORDS, EXTENT_AT, LOCATION_AT } from './key-table.ts';
+import { FILE_WORDS_MAX, fileAt, lengthAt, offsetAt } from './location.ts';
 
 /** 512 KiB. */
 const BATCH_WORDS = 128 * 1024;

@@ -6,10 +6,10 @@
  * checksum. Otherwise `key` stays unset.
  */
 
-import type { EntryHead } from '../../ports/entry-sizes.js';
-import type { DataFile, DataFiles } from './data-file.js';
-import type { KeyHash } from './key-hash.js';
-import { fileAt, lengthAt, offsetAt } from './location.js';
+import type { EntryHead } from '../../ports/entry-sizes.ts';
+import type { DataFile, DataFiles } from './data-file.ts';
+import type { KeyHash } from './key-hash.ts';
+import { fileAt, lengthAt, offsetAt } from './location.ts';
 import {
   entryLength,
   HEADER_WORDS,
@@ -19,8 +19,8 @@ import {
   keyLengthAt,
   valueLengthAt,
   valueStartAt,
-} from './log-entry.js';
-import { fillWords, readWords } from './words.js';
+} from './log-entry.ts';
+import { fillWords, readWords } from './words.ts';
 
 /** An index entry, and the data that has been read for it. */
 export interface IndexEntry {

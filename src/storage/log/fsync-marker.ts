@@ -7,10 +7,10 @@
  * up to it. It is fsynced itself only before a session's first write. It survives a process crash, and a power loss
  * usually sets it back by a few seconds.
  */
-import type { Directory, FileCallback, StoredFile } from '../../ports/directory.js';
-import { FILE_HEADER_WORDS } from './data-file.js';
-import { sumOf } from './log-entry.js';
-import { readFileWords, syncFile } from './words.js';
+import type { Directory, FileCallback, StoredFile } from '../../ports/directory.ts';
+import { FILE_HEADER_WORDS } from './data-file.ts';
+import { sumOf } from './log-entry.ts';
+import { readFileWords, syncFile } from './words.ts';
 
 const NAME = 'synced';
 const WORDS = 3;

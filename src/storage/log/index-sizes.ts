@@ -1,11 +1,11 @@
 /** The log engine's {@link EntrySizes}. The index has the length of every entry, so a sample can favour the large ones. */
-import type { EntryHead, EntrySizes, SampledEntry, SampleInterval } from '../../ports/entry-sizes.js';
-import { type EntryReader, headOf, type IndexEntry, indexEntryAt } from './entry-reader.js';
-import type { FilePins } from './file-pins.js';
-import type { KeyReader } from './key-reader.js';
-import { ENTRY_WORDS, type KeyTable } from './key-table.js';
-import { lengthAt } from './location.js';
-import type { LogState } from './log-state.js';
+import type { EntryHead, EntrySizes, SampledEntry, SampleInterval } from '../../ports/entry-sizes.ts';
+import { type EntryReader, headOf, type IndexEntry, indexEntryAt } from './entry-reader.ts';
+import type { FilePins } from './file-pins.ts';
+import type { KeyReader } from './key-reader.ts';
+import { ENTRY_WORDS, type KeyTable } from './key-table.ts';
+import { lengthAt } from './location.ts';
+import type { LogState } from './log-state.ts';
 
 /** Their heads take at most 2 MiB. */
 const ENTRIES_PER_READ = 128;

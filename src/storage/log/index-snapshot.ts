@@ -3,11 +3,11 @@
  * saved as many as the group holds, it saves the whole group instead. So a change costs constant amortized time, and the memory grows
  * with the changes, up to about the size of the index.
  */
-import { assert } from '../../base/errors.js';
-import { type IndexEntry, indexEntryAt } from './entry-reader.js';
-import type { KeyIndex } from './key-index.js';
-import { ENTRY_WORDS, EXTENT_AT, LOCATION_AT } from './key-table.js';
-import { lengthAt } from './location.js';
+import { assert } from '../../base/errors.ts';
+import { type IndexEntry, indexEntryAt } from './entry-reader.ts';
+import type { KeyIndex } from './key-index.ts';
+import { ENTRY_WORDS, EXTENT_AT, LOCATION_AT } from './key-table.ts';
+import { lengthAt } from './location.ts';
 
 const NONE = new Int32Array(0);
 const CAPACITY_MIN = 5;

@@ -1,11 +1,11 @@
 /** The log engine's {@link DueEntries}. It finds records by their due marks, and reads their names from the log. */
-import type { DueEntries, DueKind, DueQuery } from '../../ports/due-entries.js';
-import type { EntryHead } from '../../ports/entry-sizes.js';
-import { kindOfMark, markOf } from './due-marks.js';
-import { compareLocations, type EntryReader, headOf, type IndexEntry, indexEntryAt } from './entry-reader.js';
-import type { FilePins } from './file-pins.js';
-import type { KeyReader } from './key-reader.js';
-import type { LogState } from './log-state.js';
+import type { DueEntries, DueKind, DueQuery } from '../../ports/due-entries.ts';
+import type { EntryHead } from '../../ports/entry-sizes.ts';
+import { kindOfMark, markOf } from './due-marks.ts';
+import { compareLocations, type EntryReader, headOf, type IndexEntry, indexEntryAt } from './entry-reader.ts';
+import type { FilePins } from './file-pins.ts';
+import type { KeyReader } from './key-reader.ts';
+import type { LogState } from './log-state.ts';
 
 /** Their heads take at most 2 MiB. */
 const ENTRIES_PER_READ = 128;

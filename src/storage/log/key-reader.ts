@@ -3,12 +3,12 @@
  * reads small entries into one reused buffer, because allocating a buffer and its views costs as much as the read.
  */
 
-import { type ByteSlice, copyRange } from '../../base/bytes.js';
-import { RecordRef } from '../../version/record-ref.js';
-import type { DataFile } from './data-file.js';
-import { type IndexEntry, indexEntryAt } from './entry-reader.js';
-import type { KeyTable } from './key-table.js';
-import { fileAt, lengthAt, offsetAt } from './location.js';
+import { type ByteSlice, copyRange } from '../../base/bytes.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import type { DataFile } from './data-file.ts';
+import { type IndexEntry, indexEntryAt } from './entry-reader.ts';
+import type { KeyTable } from './key-table.ts';
+import { fileAt, lengthAt, offsetAt } from './location.ts';
 import {
   checkOf,
   entryLength,
@@ -17,8 +17,8 @@ import {
   keyLengthAt,
   valueLengthAt,
   valueStartAt,
-} from './log-entry.js';
-import type { LogState } from './log-state.js';
+} from './log-entry.ts';
+import type { LogState } from './log-state.ts';
 
 const BUFFER_BYTES = 32 * 1024;
 

@@ -2,11 +2,11 @@
  * Sorts the keys of a large group, in short steps and in bounded memory. It reads only the beginning of each entry, and keeps only a
  * part of each key. Keys whose parts are equal are read again for their next parts, which takes long keys with a long common prefix.
  */
-import { latin1 } from '../../base/bytes.js';
-import { LocatedEntries, takeBatch } from './entry-batches.js';
-import { type EntryReader, HEAD_WORDS, type IndexEntry } from './entry-reader.js';
-import { ENTRY_WORDS } from './key-table.js';
-import type { KeyHashWords, SortedKeys } from './slot-orders.js';
+import { latin1 } from '../../base/bytes.ts';
+import { LocatedEntries, takeBatch } from './entry-batches.ts';
+import { type EntryReader, HEAD_WORDS, type IndexEntry } from './entry-reader.ts';
+import { ENTRY_WORDS } from './key-table.ts';
+import type { KeyHashWords, SortedKeys } from './slot-orders.ts';
 
 /** The parts of all keys together, unless that leaves each less than the minimum. */
 const PARTS_BYTES = 4 * 1024 * 1024;

@@ -13,8 +13,8 @@
  * corrupt, misplaced, or a copy embedded in a value. `sum` detects corruption of the value. Neither is a CRC, because
  * calling the CRC function costs more than a whole put.
  */
-import { type ByteSlice, IS_LITTLE_ENDIAN } from '../../base/bytes.js';
-import type { KeyHash } from './key-hash.js';
+import { type ByteSlice, IS_LITTLE_ENDIAN } from '../../base/bytes.ts';
+import type { KeyHash } from './key-hash.ts';
 
 export const HEADER_WORDS = 4;
 /** The positions of those words. The header word holds the flags and the key length. */

@@ -8,10 +8,10 @@
  *     u32 magic "QKNT" · total words · n × (u32 key length · value length · key · value, each padded) · u32 sum
  */
 
-import { latin1 } from '../../base/bytes.js';
-import type { Directory, FileCallback, StoredFile } from '../../ports/directory.js';
-import { sumOf } from './log-entry.js';
-import { readFileWords, syncFile, writeWords, zeroPadded } from './words.js';
+import { latin1 } from '../../base/bytes.ts';
+import type { Directory, FileCallback, StoredFile } from '../../ports/directory.ts';
+import { sumOf } from './log-entry.ts';
+import { readFileWords, syncFile, writeWords, zeroPadded } from './words.ts';
 
 const NAME = 'notes';
 const MAGIC = 0x544e4b51;

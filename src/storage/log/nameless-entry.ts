@@ -1,9 +1,9 @@
 /** An entry whose key is unreadable. The index still has the key's hash, by which the entry can be recognized and deleted. */
-import type { IndexEntry } from './entry-reader.js';
-import { SLOT_GROUPS } from './key-index.js';
-import type { KeyReader } from './key-reader.js';
-import { EXTENT_AT, LOCATION_AT } from './key-table.js';
-import type { BatchOwner, LogNamelessEntry } from './log-batch.js';
+import type { IndexEntry } from './entry-reader.ts';
+import { SLOT_GROUPS } from './key-index.ts';
+import type { KeyReader } from './key-reader.ts';
+import { EXTENT_AT, LOCATION_AT } from './key-table.ts';
+import type { BatchOwner, LogNamelessEntry } from './log-batch.ts';
 
 interface SessionParts {
   readonly owner: BatchOwner;

@@ -5,11 +5,11 @@
  * Until it is activated, the next log is empty and the manifest lists it as open. Recovery must therefore expect two
  * open logs.
  */
-import type { Directory, StoredFile } from '../../ports/directory.js';
-import { dataName, encodeHeader, FILE_HEADER_WORDS, type FileHeader } from './data-file.js';
-import { MARK_WORDS, putMark } from './log-entry.js';
-import type { LogState } from './log-state.js';
-import { syncFile, writeWords } from './words.js';
+import type { Directory, StoredFile } from '../../ports/directory.ts';
+import { dataName, encodeHeader, FILE_HEADER_WORDS, type FileHeader } from './data-file.ts';
+import { MARK_WORDS, putMark } from './log-entry.ts';
+import type { LogState } from './log-state.ts';
+import { syncFile, writeWords } from './words.ts';
 
 export class NextLog {
   readonly #state: LogState;

@@ -2,7 +2,7 @@
  * The index operations of one data file, in order. The writer keeps them for the active log, so that closing the log
  * does not require reading it back. For a file without an index file, a scan rebuilds them.
  */
-import { recycleWords, takeWords } from '../../base/spare-memory.js';
+import { recycleWords, takeWords } from '../../base/spare-memory.ts';
 
 /**
  * Words per operation: group · key hash (2) · offset and deletion flag · length. For a deletion, the last word is the

@@ -1,8 +1,8 @@
 /** Reads a range of one group in key order, by its {@link KeyOrder}. It reads only the entries that it returns, and a few to find the first. */
-import { compareBytes, latin1 } from '../../base/bytes.js';
-import { takeBatch } from './entry-batches.js';
-import type { EntryReader, IndexEntry } from './entry-reader.js';
-import type { AddedKey, KeyHashWords, KeyOrder, SortedKeys } from './slot-orders.js';
+import { compareBytes, latin1 } from '../../base/bytes.ts';
+import { takeBatch } from './entry-batches.ts';
+import type { EntryReader, IndexEntry } from './entry-reader.ts';
+import type { AddedKey, KeyHashWords, KeyOrder, SortedKeys } from './slot-orders.ts';
 
 export interface GroupRange {
   readonly reader: EntryReader;

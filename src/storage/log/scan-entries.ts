@@ -11,9 +11,9 @@
  * freed it. Such a *gap* is no corruption.
  */
 
-import { FILE_HEADER_WORDS } from './data-file.js';
-import type { KeyHash } from './key-hash.js';
-import type { KeyIndex } from './key-index.js';
+import { FILE_HEADER_WORDS } from './data-file.ts';
+import type { KeyHash } from './key-hash.ts';
+import type { KeyIndex } from './key-index.ts';
 import {
   DELETION,
   END,
@@ -30,8 +30,8 @@ import {
   MARK_WORDS,
   putMark,
   valueLengthAt,
-} from './log-entry.js';
-import { DELETED, Operations } from './operations.js';
+} from './log-entry.ts';
+import { DELETED, Operations } from './operations.ts';
 
 const STEP = 8192;
 const SECTOR_WORDS = 128;

@@ -5,8 +5,8 @@
  * An order holds the hashes of the keys, not their locations, so overwrites and merges leave it valid. A reader skips the keys that its
  * snapshot lacks. New keys are kept beside the order, until there are so many that sorting again is cheaper.
  */
-import { latin1 } from '../../base/bytes.js';
-import type { IndexEntry } from './entry-reader.js';
+import { latin1 } from '../../base/bytes.ts';
+import type { IndexEntry } from './entry-reader.ts';
 
 /** Enough for many concurrent scans, at under 1 % of the size of the index. */
 const ORDERS_MAX = 64;

@@ -3,9 +3,9 @@
  * wait for a merge. A busy store on a roomy disk tolerates garbage, because waiting makes each merge cheaper. An idle
  * store gains nothing by waiting, and a store on a full disk cannot wait.
  */
-import type { DiskRoom } from '../../ports/storage-engine.js';
-import type { LogState } from './log-state.js';
-import type { MergeLimits } from './merge-policy.js';
+import type { DiskRoom } from '../../ports/storage-engine.ts';
+import type { LogState } from './log-state.ts';
+import type { MergeLimits } from './merge-policy.ts';
 
 /** 8 MiB. Files are larger only if the store would otherwise have more than 64 of them. */
 const FILE_WORDS_USUAL = 2 * 1024 * 1024;

@@ -1,6 +1,6 @@
 /** Promise-based file I/O in 4-byte words. Everything but log appends and synchronous record reads uses it. */
-import { takeWords } from '../../base/spare-memory.js';
-import type { Directory, StoredFile } from '../../ports/directory.js';
+import { takeWords } from '../../base/spare-memory.ts';
+import type { Directory, StoredFile } from '../../ports/directory.ts';
 
 /** Maximum size of one read or write call. */
 const PIECE_BYTES = 1024 * 1024;

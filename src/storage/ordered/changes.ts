@@ -2,9 +2,9 @@
  * Changes of keys in the order in which they happened, as the journal stores them and as a leaf keeps them until its next
  * rewrite. Each is `u16 (state << 14 | length) · position`.
  */
-import { copyKey } from '../../base/bytes.js';
-import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
+import { copyKey } from '../../base/bytes.ts';
+import { DATABASE_PREFIX_BYTES, databaseOf } from '../../base/databases.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
 
 /** Any record but a tombstone, including an intent and an expired record. */
 export const LIVE = 0;

@@ -1,8 +1,8 @@
 /** Finds the leaf that covers a position: the last one whose fence is not above it. */
-import { KEY_LOOP_BYTES_MAX, latin1 } from '../../base/bytes.js';
-import type { KeyRange } from '../../base/key-range.js';
-import { CHANGE_HEADER_BYTES, positionLengthAt } from './changes.js';
-import type { Leaf } from './leaf-store.js';
+import { KEY_LOOP_BYTES_MAX, latin1 } from '../../base/bytes.ts';
+import type { KeyRange } from '../../base/key-range.ts';
+import { CHANGE_HEADER_BYTES, positionLengthAt } from './changes.ts';
+import type { Leaf } from './leaf-store.ts';
 
 export function indexOfPosition(leaves: readonly Leaf[], position: string): number {
   let low = 0;

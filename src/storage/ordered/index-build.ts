@@ -2,11 +2,11 @@
  * The progress of a build, which reads the records of a few slots at a time from a snapshot. A key that changes in the meantime
  * reaches the index through the journal, and the snapshot's older state must not replace that.
  */
-import { latin1 } from '../../base/bytes.js';
-import type { EngineRange } from '../../ports/storage-engine.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
-import { slotRange } from '../keyspace.js';
+import { latin1 } from '../../base/bytes.ts';
+import type { EngineRange } from '../../ports/storage-engine.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.ts';
+import { slotRange } from '../keyspace.ts';
 
 const SNAPSHOT_SLOTS = 64;
 

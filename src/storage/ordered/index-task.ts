@@ -3,23 +3,23 @@
  * adds the key of every record, and stores the head after a last pass. After a restart it begins again.
  */
 
-import { definite } from '../../base/errors.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { EngineEntry, EngineRange } from '../../ports/storage-engine.js';
-import type { Slot } from '../../ring/slot.js';
-import type { Scheduler, Work } from '../../scheduling/scheduler.js';
-import { isTombstone } from '../../version/record.js';
-import type { ChunksRead } from '../chunks.js';
-import { keyOfEngineKey, ORDERED_RANGE } from '../keyspace.js';
-import type { Space } from '../space/space.js';
-import type { Storage } from '../storage.js';
-import { LIVE, TOMBSTONE } from './changes.js';
-import type { IndexBuild } from './index-build.js';
-import type { OrderedKeys } from './ordered-keys.js';
-import type { StoredIndex } from './stored-index.js';
-import { type IndexStorage, UnreadableIndex } from './stored-values.js';
+import { definite } from '../../base/errors.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { EngineEntry, EngineRange } from '../../ports/storage-engine.ts';
+import type { Slot } from '../../ring/slot.ts';
+import type { Scheduler, Work } from '../../scheduling/scheduler.ts';
+import { isTombstone } from '../../version/record.ts';
+import type { ChunksRead } from '../chunks.ts';
+import { keyOfEngineKey, ORDERED_RANGE } from '../keyspace.ts';
+import type { Space } from '../space/space.ts';
+import type { Storage } from '../storage.ts';
+import { LIVE, TOMBSTONE } from './changes.ts';
+import type { IndexBuild } from './index-build.ts';
+import type { OrderedKeys } from './ordered-keys.ts';
+import type { StoredIndex } from './stored-index.ts';
+import { type IndexStorage, UnreadableIndex } from './stored-values.ts';
 
 /** The delay before a build reads unreadable slots again. They may be repaired in the meantime. */
 const RETRY_MS = 5000;

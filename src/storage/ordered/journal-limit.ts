@@ -2,7 +2,7 @@
  * The size of the journal at which a rewrite pass begins. The journal's changes also wait in memory, so the limit trades memory for
  * the number of times that a key is rewritten.
  */
-import { planMemory } from '../../base/memory-plan.js';
+import { planMemory } from '../../base/memory-plan.ts';
 
 const BYTES_MIN = 256 * 1024;
 /** A pass writes all leaves, so with a fixed share of their size a key is rewritten equally often whatever its length. */

@@ -2,18 +2,18 @@
  * The recent changes of the ordered index, from which a start restores the pending changes of the leaves. Each batch that
  * changes keys ends with one numbered entry, so the index and the records commit together.
  */
-import { copyKey } from '../../base/bytes.js';
-import type { EngineEntry } from '../../ports/storage-engine.js';
-import type { BatchTrailer } from '../commit/group-committer.js';
-import { journalKey } from '../keyspace.js';
-import { changeBytesAt, withRoom } from './changes.js';
+import { copyKey } from '../../base/bytes.ts';
+import type { EngineEntry } from '../../ports/storage-engine.ts';
+import type { BatchTrailer } from '../commit/group-committer.ts';
+import { journalKey } from '../keyspace.ts';
+import { changeBytesAt, withRoom } from './changes.ts';
 import {
   CRC_BYTES,
   type IndexStorage,
   NumberedValues,
   UnreadableIndex,
   withChecksum,
-} from './stored-values.js';
+} from './stored-values.ts';
 
 /** About what an entry takes in the log engine's memory. */
 const ENTRY_BYTES = 30;

@@ -3,9 +3,9 @@
  * here looks at a shared prefix again for each entry, so the work follows the stored size even if keys are long.
  */
 
-import { copyKey, latin1 } from '../../base/bytes.js';
-import { type KeyState, LIVE, POSITION_BYTES_MAX, withRoom } from './changes.js';
-import { copyContent } from './leaf-memory.js';
+import { copyKey, latin1 } from '../../base/bytes.ts';
+import { type KeyState, LIVE, POSITION_BYTES_MAX, withRoom } from './changes.ts';
+import { copyContent } from './leaf-memory.ts';
 
 export interface LeafContent {
   readonly bytes: Uint8Array;

@@ -9,15 +9,15 @@ import {
   positionLengthAt,
   stateAt,
   withRoom,
-} from './changes.js';
+} from './changes.ts';
 import {
   ENTRY_HEADER_BYTES_MAX,
   EntryCursor,
   headerBytes,
   type LeafContent,
   writeHeader,
-} from './leaf-content.js';
-import { copyContent } from './leaf-memory.js';
+} from './leaf-content.ts';
+import { copyContent } from './leaf-memory.ts';
 
 export class LeafSplicer {
   /** The content, the changes and the result, in one buffer because `copyWithin` allocates no view. */

@@ -3,13 +3,13 @@
  * reads. The descriptors form a linked list in key order, so a start needs no sort, and notices a missing one.
  */
 
-import { latin1, latin1Bytes, setU32At, u32At, u64At, viewOf, writeU64 } from '../../base/bytes.js';
-import { crc32 } from '../../base/crc32.js';
-import type { CommitListener } from '../commit/group-committer.js';
-import { descriptorKey, leafKey } from '../keyspace.js';
-import type { Changes } from './changes.js';
-import { recycleContent } from './leaf-memory.js';
-import { type IndexStorage, NumberedValues, UnreadableIndex, withChecksum } from './stored-values.js';
+import { latin1, latin1Bytes, setU32At, u32At, u64At, viewOf, writeU64 } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
+import type { CommitListener } from '../commit/group-committer.ts';
+import { descriptorKey, leafKey } from '../keyspace.ts';
+import type { Changes } from './changes.ts';
+import { recycleContent } from './leaf-memory.ts';
+import { type IndexStorage, NumberedValues, UnreadableIndex, withChecksum } from './stored-values.ts';
 
 export interface Leaf {
   readonly id: number;

@@ -4,19 +4,19 @@
  *
  * Every method that reads a leaf can throw `UnreadableIndex`.
  */
-import { crc32 } from '../../base/crc32.js';
-import type { CommitWriter } from '../commit/group-committer.js';
-import { Changes, changeBytesAt, positionLengthAt, REMOVED, stateAt } from './changes.js';
-import { indexOfChange, indexOfPosition } from './fences.js';
-import type { Journal } from './journal.js';
-import { joinContents, type LeafContent, LeafWriter, splitContent } from './leaf-content.js';
-import { recycleContent } from './leaf-memory.js';
-import { LeafSplicer } from './leaf-splice.js';
-import { type Leaf, LeafStore } from './leaf-store.js';
-import { MergedEntries } from './merged-entries.js';
-import { addShortForm, changesOf, ownChangesOf, pendingMemoryOf } from './pending.js';
-import { Removals } from './removals.js';
-import type { IndexStorage } from './stored-values.js';
+import { crc32 } from '../../base/crc32.ts';
+import type { CommitWriter } from '../commit/group-committer.ts';
+import { Changes, changeBytesAt, positionLengthAt, REMOVED, stateAt } from './changes.ts';
+import { indexOfChange, indexOfPosition } from './fences.ts';
+import type { Journal } from './journal.ts';
+import { joinContents, type LeafContent, LeafWriter, splitContent } from './leaf-content.ts';
+import { recycleContent } from './leaf-memory.ts';
+import { LeafSplicer } from './leaf-splice.ts';
+import { type Leaf, LeafStore } from './leaf-store.ts';
+import { MergedEntries } from './merged-entries.ts';
+import { addShortForm, changesOf, ownChangesOf, pendingMemoryOf } from './pending.ts';
+import { Removals } from './removals.ts';
+import type { IndexStorage } from './stored-values.ts';
 
 const LEAF_BYTES = 16 * 1024;
 /** Halfway between a leaf that has just been split and a full one. */

@@ -8,9 +8,9 @@ import {
   positionLengthAt,
   REMOVED,
   stateAt,
-} from './changes.js';
-import { type Entry, LeafReader } from './leaf-content.js';
-import type { Removals } from './removals.js';
+} from './changes.ts';
+import { type Entry, LeafReader } from './leaf-content.ts';
+import type { Removals } from './removals.ts';
 
 const NO_CHANGES = new Changes();
 

@@ -4,21 +4,21 @@
  *
  * States: off (until the node is a member) → building → complete, and back to building after a loss.
  */
-import { assert, messageOf } from '../../base/errors.js';
-import type { KeyRange } from '../../base/key-range.js';
-import type { NodeStatus } from '../../base/node-status.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import type { Log } from '../../ports/log.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import { ORDERED_HEAD_KEY, ORDERED_RANGE, slotRange } from '../keyspace.js';
-import type { Opening, Storage } from '../storage.js';
-import type { KeyState } from './changes.js';
-import { leafAt } from './fences.js';
-import { IndexBuild } from './index-build.js';
-import { type IndexPage, RangeRead, type ReadOptions } from './range-read.js';
-import { StoredIndex } from './stored-index.js';
-import { type IndexStorage, isRangeEmpty, UnreadableIndex } from './stored-values.js';
+import { assert, messageOf } from '../../base/errors.ts';
+import type { KeyRange } from '../../base/key-range.ts';
+import type { NodeStatus } from '../../base/node-status.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import type { Log } from '../../ports/log.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { ORDERED_HEAD_KEY, ORDERED_RANGE, slotRange } from '../keyspace.ts';
+import type { Opening, Storage } from '../storage.ts';
+import type { KeyState } from './changes.ts';
+import { leafAt } from './fences.ts';
+import { IndexBuild } from './index-build.ts';
+import { type IndexPage, RangeRead, type ReadOptions } from './range-read.ts';
+import { StoredIndex } from './stored-index.ts';
+import { type IndexStorage, isRangeEmpty, UnreadableIndex } from './stored-values.ts';
 
 export interface OrderedKeysOptions extends Omit<IndexStorage, 'committer'> {
   readonly storage: Storage;

@@ -2,9 +2,9 @@
  * A leaf's pending changes. Tombstone GC leaves a few short forms at every leaf, and long keys need many leaves. So those are packed into a
  * string, because the objects of {@link Changes} would take several times their size.
  */
-import { latin1, writeLatin1 } from '../../base/bytes.js';
-import { Changes, changeBytesAt } from './changes.js';
-import type { Leaf } from './leaf-store.js';
+import { latin1, writeLatin1 } from '../../base/bytes.ts';
+import { Changes, changeBytesAt } from './changes.ts';
+import type { Leaf } from './leaf-store.ts';
 
 /** Holds the short forms of all keys in a leaf of long ones. */
 const PACKED_BYTES_MAX = 384;

@@ -1,13 +1,13 @@
 /** One bounded read of the ordered index. It visits each leaf once, however many of the ranges lie in it. */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { boundaryPast, type KeyRange } from '../../base/key-range.js';
-import { LIVE } from './changes.js';
-import type { Entry } from './leaf-content.js';
-import type { Leaf } from './leaf-store.js';
-import type { Leaves } from './leaves.js';
-import { Bound } from './merged-entries.js';
-import { changesOf } from './pending.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { boundaryPast, type KeyRange } from '../../base/key-range.ts';
+import { LIVE } from './changes.ts';
+import type { Entry } from './leaf-content.ts';
+import type { Leaf } from './leaf-store.ts';
+import type { Leaves } from './leaves.ts';
+import { Bound } from './merged-entries.ts';
+import { changesOf } from './pending.ts';
 
 export interface ReadOptions {
   readonly isReverse: boolean;

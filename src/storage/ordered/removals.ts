@@ -4,9 +4,9 @@
  *
  * The short form is never stored. Its hash has a secret key, as that of the log engine does.
  */
-import { setU32At, u32At } from '../../base/bytes.js';
-import type { Random } from '../../ports/random.js';
-import { SecretHash } from '../secret-hash.js';
+import { setU32At, u32At } from '../../base/bytes.ts';
+import type { Random } from '../../ports/random.ts';
+import { SecretHash } from '../secret-hash.ts';
 import {
   CHANGE_HEADER_BYTES,
   type Changes,
@@ -14,8 +14,8 @@ import {
   isShortFormAt,
   positionLengthAt,
   SHORT_FORM,
-} from './changes.js';
-import type { Entry } from './leaf-content.js';
+} from './changes.ts';
+import type { Entry } from './leaf-content.ts';
 
 /** The offsets of the fields in a change. */
 const AT = { length: 2, a: 4, b: 8, end: 12 };

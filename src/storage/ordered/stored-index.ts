@@ -5,15 +5,15 @@
  * Every method that reads a leaf can throw `UnreadableIndex`.
  */
 
-import { u64At, viewOf, writeU64 } from '../../base/bytes.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { ORDERED_HEAD_KEY } from '../keyspace.js';
-import { changeBytesAt, encodeChange, type KeyState } from './changes.js';
-import { Journal } from './journal.js';
-import { journalLimit } from './journal-limit.js';
-import type { Leaf } from './leaf-store.js';
-import { Leaves } from './leaves.js';
-import { CRC_BYTES, type IndexStorage, isCorrupt, UnreadableIndex, withChecksum } from './stored-values.js';
+import { u64At, viewOf, writeU64 } from '../../base/bytes.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { ORDERED_HEAD_KEY } from '../keyspace.ts';
+import { changeBytesAt, encodeChange, type KeyState } from './changes.ts';
+import { Journal } from './journal.ts';
+import { journalLimit } from './journal-limit.ts';
+import type { Leaf } from './leaf-store.ts';
+import { Leaves } from './leaves.ts';
+import { CRC_BYTES, type IndexStorage, isCorrupt, UnreadableIndex, withChecksum } from './stored-values.ts';
 
 /** Up to this much, the journal may exceed its limit by what short forms keep out of memory. A start reads all of it. */
 const SAVED_BYTES_PER_KEY = 256;

@@ -1,11 +1,11 @@
 /** What the parts of the ordered index share: their storage, their size limits, and checksums for their values. */
-import { setU32At, u32At } from '../../base/bytes.js';
-import { crc32 } from '../../base/crc32.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import type { EngineRange, StorageEngine } from '../../ports/storage-engine.js';
-import { ChunkSize } from '../chunks.js';
-import type { CommitWriter } from '../commit/group-committer.js';
+import { setU32At, u32At } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import type { EngineRange, StorageEngine } from '../../ports/storage-engine.ts';
+import { ChunkSize } from '../chunks.ts';
+import type { CommitWriter } from '../commit/group-committer.ts';
 
 export interface OrderedLimits {
   /** The size above which a leaf is split; 16 KiB by default. */

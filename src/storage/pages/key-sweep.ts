@@ -4,13 +4,13 @@
  * A step deletes only after it has finished marking the newest record's tree, every pinned tree, and every page put since
  * the cut. Its deletions therefore follow that record in the log. Marks accumulate, so a step walks only new inner pages.
  */
-import type { PageName, PageRef } from '../../collections/tree/page-source.js';
-import { childRefs, rootRefs } from '../../collections/tree/refs.js';
-import { slotOf } from '../../ring/slot.js';
-import { type Ledger, TYPICAL_PAGE_BYTES } from './ledger.js';
-import type { FoundRoot } from './ledgers.js';
-import { NameFlags } from './names.js';
-import type { PageStore } from './page-store.js';
+import type { PageName, PageRef } from '../../collections/tree/page-source.ts';
+import { childRefs, rootRefs } from '../../collections/tree/refs.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { type Ledger, TYPICAL_PAGE_BYTES } from './ledger.ts';
+import type { FoundRoot } from './ledgers.ts';
+import { NameFlags } from './names.ts';
+import type { PageStore } from './page-store.ts';
 
 /** In a tree that must stay. Its children are marked, or will be before the next deletion. */
 const MARKED = 1;

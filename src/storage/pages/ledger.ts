@@ -2,10 +2,10 @@
  * Tracks the possible garbage of one key, so that a sweep needs no listing. Each stored page of the key is in the tree of
  * `base`, or in one of the three lists. A name that is listed needlessly does no harm, because a sweep marks before it deletes.
  */
-import type { PageName } from '../../collections/tree/page-source.js';
-import { treeBytes } from '../../collections/tree/refs.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { NameList } from './names.js';
+import type { PageName } from '../../collections/tree/page-source.ts';
+import { treeBytes } from '../../collections/tree/refs.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { NameList } from './names.ts';
 
 /** The assumed size of a page of which only the name is known. */
 export const TYPICAL_PAGE_BYTES = 1536;

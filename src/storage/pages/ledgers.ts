@@ -1,15 +1,15 @@
 /** The ledgers of the keys that have changed since their last sweep, or are pinned or held. Other keys take no memory. */
 
-import { copyBytes } from '../../base/bytes.js';
-import type { Clock } from '../../ports/clock.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import { checkRecord, recordRoot } from '../../version/record.js';
-import { engineKey } from '../keyspace.js';
-import type { RecordStore } from '../records/record-store.js';
-import { Ledger } from './ledger.js';
-import type { PageSlots } from './page-slots.js';
+import { copyBytes } from '../../base/bytes.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import { checkRecord, recordRoot } from '../../version/record.ts';
+import { engineKey } from '../keyspace.ts';
+import type { RecordStore } from '../records/record-store.ts';
+import { Ledger } from './ledger.ts';
+import type { PageSlots } from './page-slots.ts';
 
 /** Undefined if the key has no tree. */
 export type FoundRoot = Uint8Array | undefined | 'unreadable';

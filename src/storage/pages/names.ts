@@ -1,5 +1,5 @@
 /** Containers of page names outside the JavaScript heap. A name takes three words here, and about 70 bytes in a `Set`. */
-import type { PageName } from '../../collections/tree/page-source.js';
+import type { PageName } from '../../collections/tree/page-source.ts';
 
 const NAME_WORDS = 3;
 const NONE = new Int32Array(0);

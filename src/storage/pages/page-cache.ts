@@ -3,11 +3,11 @@
  * never moves a record that a caller has just found. A node without pages never allocates it.
  */
 
-import { type ByteSlice, u32At } from '../../base/bytes.js';
-import { PAGE_CACHE_SHARE } from '../../base/memory-plan.js';
-import type { Commits } from '../commit/group-committer.js';
-import { CacheRing } from '../records/cache-ring.js';
-import type { RecordCache } from '../records/record-cache.js';
+import { type ByteSlice, u32At } from '../../base/bytes.ts';
+import { PAGE_CACHE_SHARE } from '../../base/memory-plan.ts';
+import type { Commits } from '../commit/group-committer.ts';
+import { CacheRing } from '../records/cache-ring.ts';
+import type { RecordCache } from '../records/record-cache.ts';
 
 export class PageCache {
   /** The room that the record cache does not need, because most of the data is in pages. */

@@ -2,18 +2,18 @@
  * Finds the pages that no ledger knows: after a start or a storage failure, below an unreadable page, after the ledgers were full,
  * and once a day. It only adds their names to the ledgers, and leaves the decision to the sweep.
  */
-import type { Clock } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { hashedKey } from '../../ring/key-ref.js';
-import type { Slot } from '../../ring/slot.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
-import { pageRange, parsePageKey } from '../keyspace.js';
-import type { Storage } from '../storage.js';
-import { TYPICAL_PAGE_BYTES } from './ledger.js';
-import { TRACKED_KEYS_MAX } from './ledgers.js';
-import type { PageStore } from './page-store.js';
+import type { Clock } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { hashedKey } from '../../ring/key-ref.ts';
+import type { Slot } from '../../ring/slot.ts';
+import type { Scheduler } from '../../scheduling/scheduler.ts';
+import { pageRange, parsePageKey } from '../keyspace.ts';
+import type { Storage } from '../storage.ts';
+import { TYPICAL_PAGE_BYTES } from './ledger.ts';
+import { TRACKED_KEYS_MAX } from './ledgers.ts';
+import type { PageStore } from './page-store.ts';
 
 const PASS_MS = 24 * 3_600_000;
 const RETRY_MS = 60_000;

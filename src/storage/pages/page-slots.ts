@@ -1,8 +1,8 @@
 /** Which slots have ever had pages, and which of them may have pages that no ledger knows. */
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { CommitWriter } from '../commit/group-committer.js';
-import { PAGE_SLOTS_KEY, pageRange } from '../keyspace.js';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import type { CommitWriter } from '../commit/group-committer.ts';
+import { PAGE_SLOTS_KEY, pageRange } from '../keyspace.ts';
 
 export class PageSlots {
   readonly #committer: CommitWriter;

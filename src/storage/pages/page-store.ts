@@ -2,18 +2,18 @@
  * A node's pages (`src/docs/pages.md`). Storing a page is always harmless: `page-sweeper.ts` frees those that no
  * record, pin or hold needs. Every method copies the arguments that it keeps, and leaves the record store's last result valid.
  */
-import type { NodeStatus } from '../../base/node-status.js';
-import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { CommitWriter } from '../commit/group-committer.js';
-import type { RecordCache } from '../records/record-cache.js';
-import type { Storage } from '../storage.js';
-import { Ledgers, type LedgersOptions } from './ledgers.js';
-import { PageCache } from './page-cache.js';
-import { PageSlots } from './page-slots.js';
-import { SnapshotPins } from './snapshot-pins.js';
-import { type PageRead, StoredPages } from './stored-pages.js';
+import type { NodeStatus } from '../../base/node-status.ts';
+import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { CommitWriter } from '../commit/group-committer.ts';
+import type { RecordCache } from '../records/record-cache.ts';
+import type { Storage } from '../storage.ts';
+import { Ledgers, type LedgersOptions } from './ledgers.ts';
+import { PageCache } from './page-cache.ts';
+import { PageSlots } from './page-slots.ts';
+import { SnapshotPins } from './snapshot-pins.ts';
+import { type PageRead, StoredPages } from './stored-pages.ts';
 
 /** The bytes that are read and verified per event-loop turn. */
 const TURN_BYTES = 1024 * 1024;

@@ -3,19 +3,19 @@
  * Its sweep starts after a grace period, in which readers of replaced roots finish and new pages get their record.
  * One sweep runs at a time, which bounds the memory for marks.
  */
-import { copyBytes } from '../../base/bytes.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
-import { holdsRoot, recordRoot } from '../../version/record.js';
-import type { Commits } from '../commit/group-committer.js';
-import { COLD, CORRUPT, MISSING, type RecordStore } from '../records/record-store.js';
-import type { Space } from '../space/space.js';
-import type { Storage } from '../storage.js';
-import { BLOCKING_READ_COST, KeySweep, type SweepContext } from './key-sweep.js';
-import type { Ledger } from './ledger.js';
-import type { FoundRoot } from './ledgers.js';
-import type { PageStore } from './page-store.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Scheduler } from '../../scheduling/scheduler.ts';
+import { holdsRoot, recordRoot } from '../../version/record.ts';
+import type { Commits } from '../commit/group-committer.ts';
+import { COLD, CORRUPT, MISSING, type RecordStore } from '../records/record-store.ts';
+import type { Space } from '../space/space.ts';
+import type { Storage } from '../storage.ts';
+import { BLOCKING_READ_COST, KeySweep, type SweepContext } from './key-sweep.ts';
+import type { Ledger } from './ledger.ts';
+import type { FoundRoot } from './ledgers.ts';
+import type { PageStore } from './page-store.ts';
 
 export const GRACE_MS = 3000;
 /** The pause after a sweep has met an unreadable record or page. */

@@ -1,6 +1,6 @@
 /** The puts and deletions of pages that the engine does not show yet. They are kept by batch, so a commit frees them at once. */
-import type { PageName } from '../../collections/tree/page-source.js';
-import type { Commits } from '../commit/group-committer.js';
+import type { PageName } from '../../collections/tree/page-source.ts';
+import type { Commits } from '../commit/group-committer.ts';
 
 /** The bytes are kept here only if the cache had no room for them. */
 type Change = Uint8Array | 'cached' | 'deleted';

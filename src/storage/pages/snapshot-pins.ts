@@ -2,10 +2,10 @@
  * Keeps the trees of a backup's view. A record that has not changed keeps its own tree, so only the first change of each key
  * needs a pin. The pages that a busy key writes and replaces during the backup are freed as usual.
  */
-import { treeBytes } from '../../collections/tree/refs.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { Commits } from '../commit/group-committer.js';
-import type { Ledgers } from './ledgers.js';
+import { treeBytes } from '../../collections/tree/refs.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { Commits } from '../commit/group-committer.ts';
+import type { Ledgers } from './ledgers.ts';
 
 /** Bounds the memory for roots. Beyond it, no page is freed until the snapshot ends. */
 export const PINNED_KEYS_MAX = 16_384;

@@ -1,14 +1,14 @@
 /** Reads and writes pages through the cache, the commit queue and the engine. It verifies every page that the engine returns. */
-import { wholeOf } from '../../base/bytes.js';
-import type { NamedPage, PageName } from '../../collections/tree/page-source.js';
-import { checkPage } from '../../collections/tree/refs.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { CommitWriter } from '../commit/group-committer.js';
-import { pageKey, setPageName } from '../keyspace.js';
-import { copyPage, type PageCache } from './page-cache.js';
-import { QueuedPages } from './queued-pages.js';
+import { wholeOf } from '../../base/bytes.ts';
+import type { NamedPage, PageName } from '../../collections/tree/page-source.ts';
+import { checkPage } from '../../collections/tree/refs.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { CommitWriter } from '../commit/group-committer.ts';
+import { pageKey, setPageName } from '../keyspace.ts';
+import { copyPage, type PageCache } from './page-cache.ts';
+import { QueuedPages } from './queued-pages.ts';
 
 export type PageRead = Uint8Array | 'absent' | 'damaged';
 

@@ -26,12 +26,12 @@ import {
   equalInLoop,
   equalLongRanges,
   KEY_LOOP_BYTES_MAX,
-} from '../../base/bytes.js';
-import { discardBuffer, returnableBuffer } from '../../base/returnable-memory.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { RECORD_PREFIX_BYTES, recordNodeIn, recordTimeIn } from '../../version/record.js';
-import { isSharedVersion } from '../../version/version.js';
-import { HashIndex } from '../tables/hash-index.js';
+} from '../../base/bytes.ts';
+import { discardBuffer, returnableBuffer } from '../../base/returnable-memory.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { RECORD_PREFIX_BYTES, recordNodeIn, recordTimeIn } from '../../version/record.ts';
+import { isSharedVersion } from '../../version/version.ts';
+import { HashIndex } from '../tables/hash-index.ts';
 
 export interface CacheRingOptions {
   /** Size of the arena, or 0 for no cache. At most 2 GiB are used. The operating system commits the memory on first use. */

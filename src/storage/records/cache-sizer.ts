@@ -6,14 +6,14 @@ import {
   type CacheSettings,
   PAGE_CACHE_SHARE,
   planCaches,
-} from '../../base/memory-plan.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { ProcessMemory } from '../../ports/usage.js';
-import type { Commits } from '../commit/group-committer.js';
-import type { LoggedVersions } from './logged-versions.js';
-import type { RecordCache } from './record-cache.js';
+} from '../../base/memory-plan.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { ProcessMemory } from '../../ports/usage.ts';
+import type { Commits } from '../commit/group-committer.ts';
+import type { LoggedVersions } from './logged-versions.ts';
+import type { RecordCache } from './record-cache.ts';
 
 /** Shrinking empties a cache, so it takes only this share of a room that new keys will narrow. */
 const FILL = 0.8;

@@ -8,9 +8,9 @@
  * Entries are found by the key's public hash, because that is all that a comparison names. Clients can construct collisions of that
  * hash, so a lookup by key also checks a secret one. Colliding keys take each other's entry.
  */
-import type { Random } from '../../ports/random.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { SLOT_COUNT, slotOf } from '../../ring/slot.js';
+import type { Random } from '../../ports/random.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { SLOT_COUNT, slotOf } from '../../ring/slot.ts';
 import {
   isPlain,
   isTombstone,
@@ -21,13 +21,13 @@ import {
   recordTimeLow,
   setRecordVersion,
   writeHeader,
-} from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { isSharedVersion } from '../../version/version.js';
-import { SecretHash } from '../secret-hash.js';
-import { TableMemory } from '../tables/table-memory.js';
-import { finish } from '../trees/tree-hash.js';
-import { VersionTable } from './version-table.js';
+} from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import { isSharedVersion } from '../../version/version.ts';
+import { SecretHash } from '../secret-hash.ts';
+import { TableMemory } from '../tables/table-memory.ts';
+import { finish } from '../trees/tree-hash.ts';
+import { VersionTable } from './version-table.ts';
 
 // The words of an entry, after its tag.
 const SECRET_A = 1;

@@ -2,7 +2,7 @@
  * The record cache: one {@link CacheRing}, or many once it has outgrown that. The top bits of a key's hash choose its ring. A ring is small
  * enough to double its index, or to be emptied, without a stall.
  */
-import { CacheRing, type CacheRingOptions, type RecordVisitor } from './cache-ring.js';
+import { CacheRing, type CacheRingOptions, type RecordVisitor } from './cache-ring.ts';
 
 const RING_BYTES = 64 * 1024 * 1024;
 const RING_BITS_MAX = 10;

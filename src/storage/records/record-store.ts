@@ -6,30 +6,30 @@
  * but replies only after the commit, so that a crash cannot undo a reply (see `src/docs/storage.md`).
  */
 
-import { type ByteSlice, latin1, latin1Bytes, viewOf } from '../../base/bytes.js';
-import { assert, messageOf } from '../../base/errors.js';
-import { recycleMemory, takeMemory } from '../../base/spare-memory.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log, LogFields } from '../../ports/log.js';
+import { type ByteSlice, latin1, latin1Bytes, viewOf } from '../../base/bytes.ts';
+import { assert, messageOf } from '../../base/errors.ts';
+import { recycleMemory, takeMemory } from '../../base/spare-memory.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log, LogFields } from '../../ports/log.ts';
 import type {
   Borrowed,
   EngineIterator,
   EngineScan,
   NamelessEntry,
   StorageEngine,
-} from '../../ports/storage-engine.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { hashedKey, type KeyRef } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import { checkRecord, headerBytes, holdsRoot } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import type { RecordWriter } from '../commit/group-committer.js';
-import { EngineKey, engineKey, slotRange } from '../keyspace.js';
-import type { Storage } from '../storage.js';
-import type { CacheRing, RecordVisitor } from './cache-ring.js';
-import type { LoggedVersions } from './logged-versions.js';
-import type { RecordCache } from './record-cache.js';
+} from '../../ports/storage-engine.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { hashedKey, type KeyRef } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import { checkRecord, headerBytes, holdsRoot } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import type { RecordWriter } from '../commit/group-committer.ts';
+import { EngineKey, engineKey, slotRange } from '../keyspace.ts';
+import type { Storage } from '../storage.ts';
+import type { CacheRing, RecordVisitor } from './cache-ring.ts';
+import type { LoggedVersions } from './logged-versions.ts';
+import type { RecordCache } from './record-cache.ts';
 
 /** The key has no record. */
 export const MISSING = 0;

@@ -5,14 +5,14 @@
  * It copies a key's record just before the first later change, and reads unchanged keys from the store. So opening it
  * costs nothing, and it holds one entry per system key that has changed since.
  */
-import { latin1 } from '../../base/bytes.js';
+import { latin1 } from '../../base/bytes.ts';
 import {
   CORRUPT,
   MISSING,
   type RecordStore,
   type StoredKey,
   type SystemKeyObserver,
-} from './record-store.js';
+} from './record-store.ts';
 
 export type SnapshotRecord = Uint8Array | typeof MISSING | typeof CORRUPT;
 

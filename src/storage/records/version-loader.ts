@@ -2,23 +2,23 @@
  * Reads the stored records after a start, and after logged versions were dropped. It fills the record cache if the store fits in it, and
  * otherwise the {@link LoggedVersions}. It skips a small store that fits, whose records are soon read anyway.
  */
-import type { Clock } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { EngineEntry, StorageEngine } from '../../ports/storage-engine.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
-import { checkRecord } from '../../version/record.js';
-import { RecordRef } from '../../version/record-ref.js';
-import { ChunkSize } from '../chunks.js';
-import { SLOT_BYTES, slotRange } from '../keyspace.js';
-import type { Storage } from '../storage.js';
-import type { SlotTrees } from '../trees/slot-trees.js';
-import type { LoggedVersions, VersionLoad } from './logged-versions.js';
-import type { RecordCache } from './record-cache.js';
-import type { RecordStore } from './record-store.js';
+import type { Clock } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { EngineEntry, StorageEngine } from '../../ports/storage-engine.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import type { Scheduler } from '../../scheduling/scheduler.ts';
+import { checkRecord } from '../../version/record.ts';
+import { RecordRef } from '../../version/record-ref.ts';
+import { ChunkSize } from '../chunks.ts';
+import { SLOT_BYTES, slotRange } from '../keyspace.ts';
+import type { Storage } from '../storage.ts';
+import type { SlotTrees } from '../trees/slot-trees.ts';
+import type { LoggedVersions, VersionLoad } from './logged-versions.ts';
+import type { RecordCache } from './record-cache.ts';
+import type { RecordStore } from './record-store.ts';
 
 /** Slots per snapshot. */
 const SLOTS_MAX = 64;

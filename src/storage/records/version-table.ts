@@ -2,7 +2,7 @@
  * One slot's part of `logged-versions.ts`: an open-addressing table with linear probing, in a block of a {@link TableMemory}. It
  * has one entry per *tag*, and gives no meaning to an entry's other words.
  */
-import type { MovableTable, TableMemory } from '../tables/table-memory.js';
+import type { MovableTable, TableMemory } from '../tables/table-memory.ts';
 
 /** An entry's first word is its tag: a well-mixed number other than 0, which marks a free entry. */
 export const ENTRY_WORDS = 7;

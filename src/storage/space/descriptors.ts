@@ -4,7 +4,7 @@
  * New connections must leave the store room to grow. The store may use what the open connections leave, but never the last few that an
  * operator needs. `disk-watch.ts` treats the rest of its files as free space, so the node warns and refuses data as on a full disk.
  */
-import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
 
 /** The most that connections get, however small the store is. */
 const CONNECTIONS_SHARE = 2 / 3;

@@ -4,9 +4,9 @@
  * As free space falls, the node first warns, then refuses growth, then makes no exception for reads, and finally lets
  * the remaining writes wait for a merge. The marks are multiples of one *reserve*.
  */
-import type { DiskSpace } from '../../ports/disk.js';
-import type { DiskRoom } from '../../ports/storage-engine.js';
-import type { SpaceLevel } from './space.js';
+import type { DiskSpace } from '../../ports/disk.ts';
+import type { DiskRoom } from '../../ports/storage-engine.ts';
+import type { SpaceLevel } from './space.ts';
 
 const MIB = 1024 * 1024;
 

@@ -7,15 +7,15 @@
  * A store can also run out of data files (`descriptors.ts`). Near that limit, the files that are left count as the free space.
  */
 
-import type { NodeStatus } from '../../base/node-status.js';
-import type { Disk, DiskSpace } from '../../ports/disk.js';
-import type { Log } from '../../ports/log.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { Commits } from '../commit/group-committer.js';
-import type { Storage } from '../storage.js';
-import type { Descriptors } from './descriptors.js';
-import { ballastOf, isLow, levelOf, reserveOf, roomOf } from './disk-budget.js';
-import { type Space, spaceAdvice } from './space.js';
+import type { NodeStatus } from '../../base/node-status.ts';
+import type { Disk, DiskSpace } from '../../ports/disk.ts';
+import type { Log } from '../../ports/log.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { Commits } from '../commit/group-committer.ts';
+import type { Storage } from '../storage.ts';
+import type { Descriptors } from './descriptors.ts';
+import { ballastOf, isLow, levelOf, reserveOf, roomOf } from './disk-budget.ts';
+import { type Space, spaceAdvice } from './space.ts';
 
 /** The share of the remaining room that may be written between two measurements. It leaves some for other nodes on the disk. */
 const STEP_SHARE = 1 / 16;

@@ -4,13 +4,13 @@
  * yield, collects garbage, and finally reports a shortage. A store in memory has no capacity, and only the backstop limits it.
  */
 
-import { KEY_BYTES, type MemoryPlan, planMemory } from '../../base/memory-plan.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import type { MemoryUse, ProcessMemory } from '../../ports/usage.js';
-import type { Commits } from '../commit/group-committer.js';
-import { CacheSizer, type CacheSizerOptions } from '../records/cache-sizer.js';
-import { storeReserveOf, storeRoomOf } from './memory-store-budget.js';
-import { type Space, type SpaceLevel, spaceAdvice } from './space.js';
+import { KEY_BYTES, type MemoryPlan, planMemory } from '../../base/memory-plan.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { MemoryUse, ProcessMemory } from '../../ports/usage.ts';
+import type { Commits } from '../commit/group-committer.ts';
+import { CacheSizer, type CacheSizerOptions } from '../records/cache-sizer.ts';
+import { storeReserveOf, storeRoomOf } from './memory-store-budget.ts';
+import { type Space, type SpaceLevel, spaceAdvice } from './space.ts';
 
 /** Shares of the capacity. */
 const KEYS = { low: 0.85, resume: 0.99 };

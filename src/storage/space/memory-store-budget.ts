@@ -4,7 +4,7 @@
  * Overwritten and deleted values keep their memory until a merge. So the log engine treats the limit as a disk that it shares with others:
  * it tolerates less garbage as the limit comes near, and finally lets writes wait for its merges.
  */
-import type { DiskRoom } from '../../ports/storage-engine.js';
+import type { DiskRoom } from '../../ports/storage-engine.ts';
 
 const MIB = 1024 * 1024;
 

@@ -2,16 +2,16 @@
  * Whether this node has room for more data (`src/docs/storage.md`). The monitors of the disk and of memory report here.
  * The node advertises the result in its heartbeats, so that coordinators refuse a write before any replica stores it.
  */
-import { formatDuration } from '../../base/duration.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Log } from '../../ports/log.js';
+import { formatDuration } from '../../base/duration.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
 import {
   type EvictionNotice,
   type EvictionOutlook,
   encodeNotice,
   NO_EVICTION,
   PACE,
-} from './eviction-notice.js';
+} from './eviction-notice.ts';
 
 export type Resource = 'disk' | 'memory';
 

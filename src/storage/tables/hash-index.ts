@@ -5,7 +5,7 @@
  * It uses linear probing, is at most half full, and doubles as it grows. Deletion shifts the rest of the run back
  * instead of leaving a tombstone (Knuth, TAOCP 3, §6.4, algorithm R), so lookups do not degrade over time.
  */
-import { returnableWords } from '../../base/returnable-memory.js';
+import { returnableWords } from '../../base/returnable-memory.ts';
 
 const SLOTS_MIN = 64;
 

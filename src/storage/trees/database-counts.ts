@@ -2,10 +2,10 @@
  * For each slot, the number of keys in databases 1 to 15. The Merkle trees update these counts with their own, which cover
  * all databases, so they are valid for exactly the slots whose trees are built. A database takes 32 KiB from its first key on.
  */
-import { viewOf } from '../../base/bytes.js';
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { hasDueTime, isTombstone } from '../../version/record.js';
+import { viewOf } from '../../base/bytes.ts';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import { hasDueTime, isTombstone } from '../../version/record.ts';
 
 /** A table has two u32 per slot: the records that are not tombstones, and those with an expiry. */
 export const SLOT_COUNTS_BYTES = 8;

@@ -5,11 +5,11 @@
  * The index is in memory. Every write updates it, and the tree builder adds the records that it reads, so it is complete
  * for each slot that has a Merkle tree. An entry may be stale, so a caller checks the record before it acts.
  */
-import { latin1 } from '../../base/bytes.js';
-import { isSystemKey } from '../../base/system-keys.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../ring/slot.js';
-import { isProvisional, valueStart } from '../../version/record.js';
+import { latin1 } from '../../base/bytes.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import { isProvisional, valueStart } from '../../version/record.ts';
 
 /** An intent begins with its transaction's id. */
 const ID_BYTES = 20;

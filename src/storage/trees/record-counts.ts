@@ -2,9 +2,9 @@
  * The record counts of each slot, and their totals, which the Merkle trees keep up to date. They are stored apart from the trees,
  * where a pass over all slots would miss the CPU's caches at each one.
  */
-import { copyBytes, viewOf } from '../../base/bytes.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import { COUNT_TABLE_BYTES, SLOT_COUNTS_BYTES } from './database-counts.js';
+import { copyBytes, viewOf } from '../../base/bytes.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import { COUNT_TABLE_BYTES, SLOT_COUNTS_BYTES } from './database-counts.ts';
 
 /** While a slot is being built, a record may be subtracted before it is added, so a count can be negative for a moment. */
 export class RecordCounts {

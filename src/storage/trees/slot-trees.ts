@@ -11,10 +11,10 @@
  * (`../wire/PEERS.md` has a worked example).
  */
 
-import { assert } from '../../base/errors.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import { TAG_COUNT } from '../../ring/scan-position.js';
-import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.js';
+import { assert } from '../../base/errors.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import { TAG_COUNT } from '../../ring/scan-position.ts';
+import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.ts';
 import {
   hasDueTime,
   headerOf,
@@ -24,11 +24,11 @@ import {
   recordNode,
   recordTimeHigh,
   recordTimeLow,
-} from '../../version/record.js';
-import { DatabaseCounts, SLOT_COUNTS_BYTES } from './database-counts.js';
-import { RecordCounts, type RecordTotals } from './record-counts.js';
-import { finish, mixLaneA, mixLaneB } from './tree-hash.js';
-import type { YoungHashes } from './young-hashes.js';
+} from '../../version/record.ts';
+import { DatabaseCounts, SLOT_COUNTS_BYTES } from './database-counts.ts';
+import { RecordCounts, type RecordTotals } from './record-counts.ts';
+import { finish, mixLaneA, mixLaneB } from './tree-hash.ts';
+import type { YoungHashes } from './young-hashes.ts';
 
 /** Leaves of a slot's tree, and groups of leaves. */
 export const LEAF_COUNT = 64;

@@ -11,19 +11,19 @@
  * A slot with an entry whose record or key is unreadable is *in doubt*. It gets no tree, because that would pass for the
  * slot's whole content, and it is retried later. The provisional records that a sweep reads are added to their index.
  */
-import type { Clock } from '../../ports/clock.js';
-import { messageOrCrash } from '../../ports/fatal-assertion.js';
-import type { Log } from '../../ports/log.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { SLOT_COUNT, type Slot } from '../../ring/slot.js';
-import type { Scheduler } from '../../scheduling/scheduler.js';
-import { checkRecord, holdsRoot, isProvisional } from '../../version/record.js';
-import { ChunkSize } from '../chunks.js';
-import { SLOT_BYTES, slotOfEngineKey, slotRange } from '../keyspace.js';
-import type { Storage } from '../storage.js';
-import type { ProvisionalIndex } from './provisional-index.js';
-import { PAGE_COUNT, PAGE_SLOTS, type SlotTrees } from './slot-trees.js';
+import type { Clock } from '../../ports/clock.ts';
+import { messageOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Log } from '../../ports/log.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import type { Scheduler } from '../../scheduling/scheduler.ts';
+import { checkRecord, holdsRoot, isProvisional } from '../../version/record.ts';
+import { ChunkSize } from '../chunks.ts';
+import { SLOT_BYTES, slotOfEngineKey, slotRange } from '../keyspace.ts';
+import type { Storage } from '../storage.ts';
+import type { ProvisionalIndex } from './provisional-index.ts';
+import { PAGE_COUNT, PAGE_SLOTS, type SlotTrees } from './slot-trees.ts';
 
 /** Delay before retrying a slot with a corrupt record, in milliseconds. The record may be repaired in the meantime. */
 export const RETRY_MS = 1500;

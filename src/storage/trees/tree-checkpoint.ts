@@ -6,18 +6,18 @@
  * no marker, and the trees are rebuilt from the records. `FORMAT.md` has the layout.
  */
 
-import { readU64, u32At, viewOf, writeU64 } from '../../base/bytes.js';
-import { crc32 } from '../../base/crc32.js';
-import type { StorageEngine } from '../../ports/storage-engine.js';
-import { SLOT_COUNT } from '../../ring/slot.js';
-import type { Generation } from '../generation.js';
-import { TREES_KEY, treePageKey } from '../keyspace.js';
-import { readMetadata } from '../read-metadata.js';
-import type { Storage } from '../storage.js';
-import { decodeCountTables } from './database-counts.js';
-import type { ProvisionalIndex } from './provisional-index.js';
-import { PAGE_COUNT, PAGE_SLOTS, PAGE_WORDS, SlotTrees } from './slot-trees.js';
-import type { YoungHashes } from './young-hashes.js';
+import { readU64, u32At, viewOf, writeU64 } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
+import type { StorageEngine } from '../../ports/storage-engine.ts';
+import { SLOT_COUNT } from '../../ring/slot.ts';
+import type { Generation } from '../generation.ts';
+import { TREES_KEY, treePageKey } from '../keyspace.ts';
+import { readMetadata } from '../read-metadata.ts';
+import type { Storage } from '../storage.ts';
+import { decodeCountTables } from './database-counts.ts';
+import type { ProvisionalIndex } from './provisional-index.ts';
+import { PAGE_COUNT, PAGE_SLOTS, PAGE_WORDS, SlotTrees } from './slot-trees.ts';
+import type { YoungHashes } from './young-hashes.ts';
 
 const FORMAT = 1;
 const BUILT_BYTES = SLOT_COUNT / 8;

@@ -3,7 +3,7 @@
  * needs a hash of a slot's records up to a time. That is the root with all later intervals XORed out, so no record has
  * to be read. The tombstones up to that time are counted in the same way. This file does no I/O.
  */
-import { SLOT_COUNT } from '../../ring/slot.js';
+import { SLOT_COUNT } from '../../ring/slot.ts';
 
 /** Intervals kept, at 54 KiB each. */
 const INTERVALS_MAX = 24;

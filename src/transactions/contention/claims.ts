@@ -4,16 +4,16 @@
  * which holds back other transactions too.
  */
 
-import { copyBytes } from '../../base/bytes.js';
-import { KEY_HELD } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
-import type { KeyRef } from '../../ring/key-ref.js';
-import type { RequestTerms } from '../../scheduling/request-terms.js';
-import { Deadline } from '../deadline.js';
-import type { HolderWaits } from './holder-waits.js';
-import { LargeClaims } from './large-claims.js';
-import { matcherOf, type Pattern } from './patterns.js';
+import { copyBytes } from '../../base/bytes.ts';
+import { KEY_HELD } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
+import type { KeyRef } from '../../ring/key-ref.ts';
+import type { RequestTerms } from '../../scheduling/request-terms.ts';
+import { Deadline } from '../deadline.ts';
+import type { HolderWaits } from './holder-waits.ts';
+import { LargeClaims } from './large-claims.ts';
+import { matcherOf, type Pattern } from './patterns.ts';
 
 /** A claim ends by itself this long after its last renewal, in case its transaction has died. */
 const CLAIM_MS = 1000;

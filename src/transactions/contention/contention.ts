@@ -3,18 +3,18 @@
  * goes first, while the intents alone decide what is serializable.
  */
 
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Clock } from '../../ports/clock.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { TransactionId } from '../protocol/intent.js';
-import { Claims, RENEW_MS } from './claims.js';
-import { HolderWaits, type HolderWaitsOptions } from './holder-waits.js';
-import { Members, type MembersOptions } from './members.js';
-import type { Pattern } from './patterns.js';
-import { CONTEND } from './rpcs.js';
-import { Running } from './running.js';
-import { Turns } from './turns.js';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { TransactionId } from '../protocol/intent.ts';
+import { Claims, RENEW_MS } from './claims.ts';
+import { HolderWaits, type HolderWaitsOptions } from './holder-waits.ts';
+import { Members, type MembersOptions } from './members.ts';
+import type { Pattern } from './patterns.ts';
+import { CONTEND } from './rpcs.ts';
+import { Running } from './running.ts';
+import { Turns } from './turns.ts';
 
 /** After a conflict on a key, its transactions go to the arbiter, or take turns from it, for this long. */
 const CONTENDED_MS = 2000;

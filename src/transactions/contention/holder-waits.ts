@@ -4,14 +4,14 @@
  * one or too many requests wait. The holder's own deadline bounds it then.
  */
 
-import { assert, heldError, stoppingError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
-import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import type { Presence } from '../../scheduling/presence.js';
-import type { RequestTerms } from '../../scheduling/request-terms.js';
-import type { Deadline } from '../deadline.js';
-import { WaitGraph } from './wait-graph.js';
+import { assert, heldError, stoppingError } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
+import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
+import type { Presence } from '../../scheduling/presence.ts';
+import type { RequestTerms } from '../../scheduling/request-terms.ts';
+import type { Deadline } from '../deadline.ts';
+import { WaitGraph } from './wait-graph.ts';
 
 /** Below the time after which the library suspects a silent node, and a forwarding node its target. */
 const LONG_MS = 250;

@@ -2,11 +2,11 @@
  * The claims of the members' large attempts (`src/docs/large-transactions.md`), as this node knows them. Such a claim covers every key
  * of its attempt and may last minutes, so it names keys by 53 bits of their hashes: a collision would hold back an unrelated write.
  */
-import { u64At } from '../../base/bytes.js';
-import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { type KeyRef, keyNumber } from '../../ring/key-ref.js';
-import { KeyNumbers } from './key-numbers.js';
+import { u64At } from '../../base/bytes.ts';
+import { CLAIMED_KEYS_MAX } from '../../base/limits.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { type KeyRef, keyNumber } from '../../ring/key-ref.ts';
+import { KeyNumbers } from './key-numbers.ts';
 
 export const KEY_NUMBER_BYTES = 8;
 /** Further keys of a claim are ignored. */

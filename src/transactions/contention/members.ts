@@ -1,12 +1,12 @@
 /** The other members, as the advisory messages of `contention/` see them. No failure here affects safety. */
 
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Clock } from '../../ports/clock.js';
-import { within } from '../../ports/pause.js';
-import { isResponsive, type RemotePeer } from '../../replication/peer.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
-import type { PeerRpc, ReplyOf, RequestOf } from '../../wire/peer-rpc.js';
-import { CONTEND } from './rpcs.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { within } from '../../ports/pause.ts';
+import { isResponsive, type RemotePeer } from '../../replication/peer.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
+import type { PeerRpc, ReplyOf, RequestOf } from '../../wire/peer-rpc.ts';
+import { CONTEND } from './rpcs.ts';
 
 /** A request that waits for an event is answered after this long anyway, and is then repeated. */
 export const POLL_MS = 150;

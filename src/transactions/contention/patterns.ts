@@ -1,8 +1,8 @@
 /** The patterns by which a transaction claims the keys that it lists, including those that do not exist yet. */
-import { copyBytes, latin1Bytes } from '../../base/bytes.js';
-import { databaseOf, userKey } from '../../base/databases.js';
-import { Glob } from '../../base/glob.js';
-import { isSystemKey } from '../../base/system-keys.js';
+import { copyBytes, latin1Bytes } from '../../base/bytes.ts';
+import { databaseOf, userKey } from '../../base/databases.ts';
+import { Glob } from '../../base/glob.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
 
 /** Every write is matched against the claimed patterns. Beyond these limits, a claim covers whole databases instead. */
 export const PATTERNS_MAX = 64;

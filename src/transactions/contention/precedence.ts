@@ -1,13 +1,13 @@
 /** The turn and the claim of one request. It keeps them across its retries, and renews their leases until it ends. */
-import { storedKey } from '../../base/databases.js';
-import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
-import type { Timer } from '../../ports/clock.js';
-import type { RemotePeer } from '../../replication/peer.js';
-import type { Deadline } from '../deadline.js';
-import { RENEW_MS } from './claims.js';
-import type { Contention } from './contention.js';
-import { type Filter, type Pattern, patternsOf } from './patterns.js';
-import type { TakenTurn } from './turns.js';
+import { storedKey } from '../../base/databases.ts';
+import { CLAIMED_KEYS_MAX } from '../../base/limits.ts';
+import type { Timer } from '../../ports/clock.ts';
+import type { RemotePeer } from '../../replication/peer.ts';
+import type { Deadline } from '../deadline.ts';
+import { RENEW_MS } from './claims.ts';
+import type { Contention } from './contention.ts';
+import { type Filter, type Pattern, patternsOf } from './patterns.ts';
+import type { TakenTurn } from './turns.ts';
 
 /** A claim that has not helped in this many tries is replaced, so that the writes that it holds back get through. */
 const TRIES_PER_CLAIM = 3;

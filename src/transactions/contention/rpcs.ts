@@ -1,11 +1,11 @@
 /** The advisory peer RPC with which contending transactions decide who goes first. */
 
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
-import { peerRpc } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { KEY_NUMBER_BYTES } from './large-claims.js';
-import { PATTERN_BYTES_MAX, PATTERNS_MAX } from './patterns.js';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { CLAIMED_KEYS_MAX } from '../../base/limits.ts';
+import { peerRpc } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { KEY_NUMBER_BYTES } from './large-claims.ts';
+import { PATTERN_BYTES_MAX, PATTERNS_MAX } from './patterns.ts';
 
 /** The name of a turn or a claim, and the hashes of its keys. */
 const named = {

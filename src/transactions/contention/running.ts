@@ -2,18 +2,18 @@
  * The attempts that this node coordinates or finishes, and what the other members say of theirs. An attempt is *running* until it has
  * *ended*: others may then resolve the keys that they need. It is *releasing* for as long as its cleanup makes progress after that.
  */
-import { latin1 } from '../../base/bytes.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import { sharedCall } from '../../base/shared-call.js';
-import type { Clock } from '../../ports/clock.js';
-import { pause, within } from '../../ports/pause.js';
-import type { RemotePeer } from '../../replication/peer.js';
-import type { ReplyOf } from '../../wire/peer-rpc.js';
-import type { TransactionId } from '../protocol/intent.js';
-import type { Holder } from '../protocol/steps.js';
-import { type Members, POLL_MS } from './members.js';
-import type { CONTEND } from './rpcs.js';
+import { latin1 } from '../../base/bytes.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import { sharedCall } from '../../base/shared-call.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { pause, within } from '../../ports/pause.ts';
+import type { RemotePeer } from '../../replication/peer.ts';
+import type { ReplyOf } from '../../wire/peer-rpc.ts';
+import type { TransactionId } from '../protocol/intent.ts';
+import type { Holder } from '../protocol/steps.ts';
+import { type Members, POLL_MS } from './members.ts';
+import type { CONTEND } from './rpcs.ts';
 
 type Reply = ReplyOf<typeof CONTEND>;
 

@@ -5,7 +5,7 @@
  * A *brief* turn is for a single read or atomic operation. It goes ahead of waiting transactions, and shares its key with
  * other brief turns.
  */
-import { assert } from '../../base/errors.js';
+import { assert } from '../../base/errors.ts';
 
 export class Turn {
   readonly hashes: ReadonlySet<number>;

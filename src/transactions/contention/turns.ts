@@ -1,14 +1,14 @@
 /** Takes turns from this node's table or from the cluster's arbiter, and serves as the arbiter for other members. */
 
-import { assert } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { within } from '../../ports/pause.js';
-import type { RemotePeer } from '../../replication/peer.js';
-import type { ReplyOf } from '../../wire/peer-rpc.js';
-import type { Deadline } from '../deadline.js';
-import { type Members, POLL_MS } from './members.js';
-import type { CONTEND } from './rpcs.js';
-import { type Turn, TurnTable } from './turn-table.js';
+import { assert } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { within } from '../../ports/pause.ts';
+import type { RemotePeer } from '../../replication/peer.ts';
+import type { ReplyOf } from '../../wire/peer-rpc.ts';
+import type { Deadline } from '../deadline.ts';
+import { type Members, POLL_MS } from './members.ts';
+import type { CONTEND } from './rpcs.ts';
+import { type Turn, TurnTable } from './turn-table.ts';
 
 export interface TakenTurn {
   readonly hasWaited: boolean;

@@ -2,10 +2,10 @@
  * Which requests of this node wait for keys, and which of its transactions hold keys, for `kvcli top --by transaction`. It decides
  * nothing. Keys are stored keys in Latin-1.
  */
-import { latin1 } from '../../base/bytes.js';
-import { spend } from '../../base/work-meter.js';
-import type { Clock } from '../../ports/clock.js';
-import type { JobKeys } from '../job-keys.js';
+import { latin1 } from '../../base/bytes.ts';
+import { spend } from '../../base/work-meter.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { JobKeys } from '../job-keys.ts';
 
 export const WAITED_KEYS_MAX = 64;
 /** These bound the work of one report. */

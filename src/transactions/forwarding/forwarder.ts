@@ -3,26 +3,26 @@
  * result, so this node can always take a transaction back, or knows which record decides it. The arbiter also publishes the
  * transaction's events and messages. If it commits and does not report back, this node repeats them from the offer.
  */
-import { latin1Bytes } from '../../base/bytes.js';
-import type { TransactionCounters } from '../../base/counters.js';
-import { assert, indefinite } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { MESSAGE_IDS_LEVEL } from '../../membership/config/feature-level.js';
-import type { Clock } from '../../ports/clock.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import { within } from '../../ports/pause.js';
-import type { Random } from '../../ports/random.js';
-import type { RemotePeer } from '../../replication/peer.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { Contention } from '../contention/contention.js';
-import { POLL_MS } from '../contention/members.js';
-import type { Job } from '../job.js';
-import { PROGRAM_BYTES_MAX } from '../program.js';
-import type { Steps } from '../protocol/steps.js';
-import type { Program } from '../request.js';
-import { type Finished, NOTHING_WRITTEN, type Run, WATCH_CHANGED, withPublication } from '../run-end.js';
-import type { Inquiries, SentRequest } from './inquiries.js';
-import { FORWARD, OFFER } from './rpcs.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import type { TransactionCounters } from '../../base/counters.ts';
+import { assert, indefinite } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { MESSAGE_IDS_LEVEL } from '../../membership/config/feature-level.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { crashOnAssertion } from '../../ports/fatal-assertion.ts';
+import { within } from '../../ports/pause.ts';
+import type { Random } from '../../ports/random.ts';
+import type { RemotePeer } from '../../replication/peer.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { Contention } from '../contention/contention.ts';
+import { POLL_MS } from '../contention/members.ts';
+import type { Job } from '../job.ts';
+import { PROGRAM_BYTES_MAX } from '../program.ts';
+import type { Steps } from '../protocol/steps.ts';
+import type { Program } from '../request.ts';
+import { type Finished, NOTHING_WRITTEN, type Run, WATCH_CHANGED, withPublication } from '../run-end.ts';
+import type { Inquiries, SentRequest } from './inquiries.ts';
+import { FORWARD, OFFER } from './rpcs.ts';
 
 export interface ForwarderParts {
   readonly clock: Clock;

@@ -2,16 +2,16 @@
  * Learns the outcome of a forwarded request whose link has fallen silent, by asking its target through a third member. This is the last
  * resort, for when the stored evidence is gone: a plain write erases receipts, and a finished transaction has no record.
  */
-import { definite, KvError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import { isResponsive, type RemotePeer } from '../../replication/peer.js';
-import { decodeBody, encodeBody } from '../../wire/body.js';
-import { handle, type PeerRpc, type ReplyOf, type RequestOf, readResult } from '../../wire/peer-rpc.js';
-import type { Members } from '../contention/members.js';
-import { ReplyLog, UNKNOWN } from './reply-log.js';
-import { INQUIRE, OPEN_SESSION, type Outcome, type Ticket } from './rpcs.js';
+import { definite, KvError } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import { isResponsive, type RemotePeer } from '../../replication/peer.ts';
+import { decodeBody, encodeBody } from '../../wire/body.ts';
+import { handle, type PeerRpc, type ReplyOf, type RequestOf, readResult } from '../../wire/peer-rpc.ts';
+import type { Members } from '../contention/members.ts';
+import { ReplyLog, UNKNOWN } from './reply-log.ts';
+import { INQUIRE, OPEN_SESSION, type Outcome, type Ticket } from './rpcs.ts';
 
 /** A forwarded request on its sender, which must close it. */
 export interface SentRequest<R> {

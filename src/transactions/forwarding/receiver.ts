@@ -1,14 +1,14 @@
 /** Runs the transactions that other members forward to this node. */
-import { latin1 } from '../../base/bytes.js';
-import { KvError } from '../../base/errors.js';
-import { type EventOnKey, eventBytes, type PublicationId } from '../../ops/key-events.js';
-import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.js';
-import type { Members } from '../contention/members.js';
-import { PROGRAM_BYTES_MAX, type ProgramHost } from '../program.js';
-import type { TransactionId } from '../protocol/intent.js';
-import type { Sender, TransactionOutcome } from '../request.js';
-import type { Inquiries } from './inquiries.js';
-import { FORWARD, OFFER } from './rpcs.js';
+import { latin1 } from '../../base/bytes.ts';
+import { KvError } from '../../base/errors.ts';
+import { type EventOnKey, eventBytes, type PublicationId } from '../../ops/key-events.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
+import type { Members } from '../contention/members.ts';
+import { PROGRAM_BYTES_MAX, type ProgramHost } from '../program.ts';
+import type { TransactionId } from '../protocol/intent.ts';
+import type { Sender, TransactionOutcome } from '../request.ts';
+import type { Inquiries } from './inquiries.ts';
+import { FORWARD, OFFER } from './rpcs.ts';
 
 export class Receiver {
   readonly handlers = [

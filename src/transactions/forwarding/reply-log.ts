@@ -2,9 +2,9 @@
  * What has become of the requests that one member has forwarded to this process. The member numbers them within a *session*, which
  * this process has opened. So a request above every number that has arrived has run nowhere, and it can be fenced.
  */
-import { definite, indefinite, KvError } from '../../base/errors.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { Outcome } from './rpcs.js';
+import { definite, indefinite, KvError } from '../../base/errors.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { Outcome } from './rpcs.ts';
 
 /** Beyond this, the oldest outcomes are dropped although their sender may still ask for them. */
 const BYTES_MAX = 1024 * 1024;

@@ -1,11 +1,11 @@
 /** The peer RPCs that take a contended transaction to the arbiter, and its result back, and those of `inquiries.ts`. */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { TRANSACTION_KEYS_MAX } from '../../base/limits.js';
-import { type EventOnKey, isKeyEvent } from '../../ops/key-events.js';
-import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.js';
-import * as s from '../../wire/schema.js';
-import { PROGRAM_BYTES_MAX } from '../program.js';
-import { ID_BYTES } from '../protocol/intent.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { TRANSACTION_KEYS_MAX } from '../../base/limits.ts';
+import { type EventOnKey, isKeyEvent } from '../../ops/key-events.ts';
+import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.ts';
+import * as s from '../../wire/schema.ts';
+import { PROGRAM_BYTES_MAX } from '../program.ts';
+import { ID_BYTES } from '../protocol/intent.ts';
 
 const bounded = s.where(s.bytes, ({ length }) => length <= PROGRAM_BYTES_MAX);
 const watch = s.map({ if: s.tuple(s.count, s.count), absentSince: s.optional(s.number) });

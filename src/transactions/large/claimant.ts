@@ -1,13 +1,13 @@
 /** The claim of one large attempt: sends its keys to all members, and renews its lease until the attempt is decided. */
-import { viewOf, writeU64 } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
-import type { Timer } from '../../ports/clock.js';
-import { isResponsive, type RemotePeer } from '../../replication/peer.js';
-import { keyNumber } from '../../ring/key-ref.js';
-import { RENEW_MS } from '../contention/claims.js';
-import type { Contention } from '../contention/contention.js';
-import { KEY_NUMBER_BYTES } from '../contention/large-claims.js';
-import type { Registers } from '../protocol/registers.js';
+import { viewOf, writeU64 } from '../../base/bytes.ts';
+import { assert } from '../../base/errors.ts';
+import type { Timer } from '../../ports/clock.ts';
+import { isResponsive, type RemotePeer } from '../../replication/peer.ts';
+import { keyNumber } from '../../ring/key-ref.ts';
+import { RENEW_MS } from '../contention/claims.ts';
+import type { Contention } from '../contention/contention.ts';
+import { KEY_NUMBER_BYTES } from '../contention/large-claims.ts';
+import type { Registers } from '../protocol/registers.ts';
 
 export class Claimant {
   readonly #contention: Contention;

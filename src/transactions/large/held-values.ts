@@ -2,15 +2,15 @@
  * The old values of a large attempt's keys. It holds them up to a limit. Of the others it keeps only the version, and each run reads
  * them again, so a transaction may delete or overwrite more data than fits in memory.
  */
-import { ARENA_BYTES_MAX, ByteArena } from '../../base/byte-arena.js';
-import { isCollection, isPaged, isTimedHash } from '../../collections/collection.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import { isSameVersion } from '../../version/version.js';
-import { DroppedState } from '../dropped-state.js';
-import { LimitError } from '../limits.js';
-import { heldBytesOf } from '../pages/sizes.js';
-import type { Participant } from '../sharing/participant.js';
-import { isSameState } from '../sharing/speculation.js';
+import { ARENA_BYTES_MAX, ByteArena } from '../../base/byte-arena.ts';
+import { isCollection, isPaged, isTimedHash } from '../../collections/collection.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import { isSameVersion } from '../../version/version.ts';
+import { DroppedState } from '../dropped-state.ts';
+import { LimitError } from '../limits.ts';
+import { heldBytesOf } from '../pages/sizes.ts';
+import type { Participant } from '../sharing/participant.ts';
+import { isSameState } from '../sharing/speculation.ts';
 
 export class HeldValues {
   readonly #participant: Participant;

@@ -1,14 +1,14 @@
 /** The rounds of a large transaction's attempt. `src/docs/large-transactions.md` explains each rule. */
 
-import { assert } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import type { Holder } from '../protocol/steps.js';
-import { WATCH_CHANGED } from '../run-end.js';
-import { Attempt, type AttemptParts, type Decision } from '../sharing/attempt.js';
-import type { Batch } from '../sharing/batch.js';
-import { Claimant } from './claimant.js';
-import { type LargeLockParts, LargeLocks } from './large-locks.js';
-import { LargeSeries } from './large-series.js';
+import { assert } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import type { Holder } from '../protocol/steps.ts';
+import { WATCH_CHANGED } from '../run-end.ts';
+import { Attempt, type AttemptParts, type Decision } from '../sharing/attempt.ts';
+import type { Batch } from '../sharing/batch.ts';
+import { Claimant } from './claimant.ts';
+import { type LargeLockParts, LargeLocks } from './large-locks.ts';
+import { LargeSeries } from './large-series.ts';
 
 export interface LargeAttemptParts extends AttemptParts, LargeLockParts {}
 

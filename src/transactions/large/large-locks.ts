@@ -2,29 +2,29 @@
  * The keys of a large attempt. Each is claimed, and then observed, or locked if that is not enough. A restart would lose minutes of work,
  * so the attempt waits for a held key, and locks a key again that fails validation.
  */
-import { equalBytes, latin1Bytes } from '../../base/bytes.js';
-import { assert, definite, type KvError } from '../../base/errors.js';
-import { forEachKey, PARALLEL } from '../../base/key-window.js';
-import { isPaged, isTimedHash } from '../../collections/collection.js';
-import { wakeMsOf } from '../../ops/field-expiry.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
-import { within } from '../../ports/pause.js';
-import { OutOfMemory } from '../../ports/worker.js';
-import { EXPIRED, type ExpiredState } from '../expiry.js';
-import type { Job } from '../job.js';
-import { heldBytesOf } from '../pages/sizes.js';
-import type { Holder, Observation } from '../protocol/steps.js';
-import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
-import type { Resolver } from '../resolver.js';
-import { CONFLICT } from '../run-end.js';
-import type { Batch } from '../sharing/batch.js';
-import { type LockParts, Locks } from '../sharing/locks.js';
-import type { Participant } from '../sharing/participant.js';
-import { slicesOf } from '../slices.js';
-import { ValueWindow } from '../value-window.js';
-import type { Claimant } from './claimant.js';
-import { HeldValues } from './held-values.js';
+import { equalBytes, latin1Bytes } from '../../base/bytes.ts';
+import { assert, definite, type KvError } from '../../base/errors.ts';
+import { forEachKey, PARALLEL } from '../../base/key-window.ts';
+import { isPaged, isTimedHash } from '../../collections/collection.ts';
+import { wakeMsOf } from '../../ops/field-expiry.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.ts';
+import { within } from '../../ports/pause.ts';
+import { OutOfMemory } from '../../ports/worker.ts';
+import { EXPIRED, type ExpiredState } from '../expiry.ts';
+import type { Job } from '../job.ts';
+import { heldBytesOf } from '../pages/sizes.ts';
+import type { Holder, Observation } from '../protocol/steps.ts';
+import { NO_WRITES, type Writes } from '../protocol/transaction-record.ts';
+import type { Resolver } from '../resolver.ts';
+import { CONFLICT } from '../run-end.ts';
+import type { Batch } from '../sharing/batch.ts';
+import { type LockParts, Locks } from '../sharing/locks.ts';
+import type { Participant } from '../sharing/participant.ts';
+import { slicesOf } from '../slices.ts';
+import { ValueWindow } from '../value-window.ts';
+import type { Claimant } from './claimant.ts';
+import { HeldValues } from './held-values.ts';
 
 export interface LargeLockParts extends LockParts {
   readonly resolver: Resolver;

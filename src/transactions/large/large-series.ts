@@ -1,20 +1,20 @@
 /** One run of a large transaction: on the states that its attempt has acquired, and on predictions for all other keys. */
-import { latin1Bytes } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import type { Clock } from '../../ports/clock.js';
-import { EXPIRED, hasExpired } from '../expiry.js';
-import type { Job } from '../job.js';
-import { type LocalStates, UNKNOWN } from '../local-states.js';
-import { heldBytesOf } from '../pages/sizes.js';
-import { type LacksKeys, overLimit, type Run } from '../run-end.js';
-import type { Participant } from '../sharing/participant.js';
-import { bytesOf, Series } from '../sharing/series.js';
-import { BLOCKING_READS_MAX, mayPredict } from '../sharing/speculation.js';
-import { slicesOf } from '../slices.js';
-import { copyOf } from '../snapshot.js';
-import { MISSING_MIN, type ViewStates } from '../view.js';
-import type { LargeLocks } from './large-locks.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { assert } from '../../base/errors.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { EXPIRED, hasExpired } from '../expiry.ts';
+import type { Job } from '../job.ts';
+import { type LocalStates, UNKNOWN } from '../local-states.ts';
+import { heldBytesOf } from '../pages/sizes.ts';
+import { type LacksKeys, overLimit, type Run } from '../run-end.ts';
+import type { Participant } from '../sharing/participant.ts';
+import { bytesOf, Series } from '../sharing/series.ts';
+import { BLOCKING_READS_MAX, mayPredict } from '../sharing/speculation.ts';
+import { slicesOf } from '../slices.ts';
+import { copyOf } from '../snapshot.ts';
+import { MISSING_MIN, type ViewStates } from '../view.ts';
+import type { LargeLocks } from './large-locks.ts';
 
 /** A run may miss this many keys, or guess that they are absent, for each one that is known. A wrong guess costs two reads, and no lock. */
 const GUESSES_PER_KEY = 32;

@@ -1,21 +1,21 @@
 /** The two passes of a transaction over a range. Each takes the pages of a {@link Lister}, and reads the keys that they leave unsettled. */
-import { latin1Bytes } from '../../base/bytes.js';
-import { definite, requireKvError } from '../../base/errors.js';
-import { allOf } from '../../base/key-window.js';
-import { isTimedHash, typeOf } from '../../collections/collection.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import type { Clock } from '../../ports/clock.js';
-import type { SettledRecord } from '../../replication/ranges/record-page.js';
-import type { RequestTerms } from '../../scheduling/request-terms.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import type { Version } from '../../version/version.js';
-import type { Contention } from '../contention/contention.js';
-import type { Deadline } from '../deadline.js';
-import type { Registers } from '../protocol/registers.js';
-import { type Holder, holderOf } from '../protocol/steps.js';
-import type { Resolver } from '../resolver.js';
-import { type KnownRecord, ListedRange, type OwnKeys } from './listed-range.js';
-import type { Lister, ListingQuery, MatchPage, Pass, Source } from './listing.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { definite, requireKvError } from '../../base/errors.ts';
+import { allOf } from '../../base/key-window.ts';
+import { isTimedHash, typeOf } from '../../collections/collection.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { SettledRecord } from '../../replication/ranges/record-page.ts';
+import type { RequestTerms } from '../../scheduling/request-terms.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import type { Version } from '../../version/version.ts';
+import type { Contention } from '../contention/contention.ts';
+import type { Deadline } from '../deadline.ts';
+import type { Registers } from '../protocol/registers.ts';
+import { type Holder, holderOf } from '../protocol/steps.ts';
+import type { Resolver } from '../resolver.ts';
+import { type KnownRecord, ListedRange, type OwnKeys } from './listed-range.ts';
+import type { Lister, ListingQuery, MatchPage, Pass, Source } from './listing.ts';
 
 export interface PassParts {
   readonly clock: Clock;

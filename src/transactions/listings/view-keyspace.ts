@@ -2,13 +2,13 @@
  * The keys of a database as one run sees them: a listing from before the attempt, corrected by the states of the transaction's own keys and
  * by the run's writes. The transaction validates the listing afterwards (`src/docs/transactions.md`).
  */
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { databaseOf, storedKey, userKey } from '../../base/databases.js';
-import { Glob } from '../../base/glob.js';
-import { lowerBound } from '../../base/lower-bound.js';
-import { spend, spendOnScan } from '../../base/work-meter.js';
-import { typeOf } from '../../collections/collection.js';
-import type { KeyState } from '../../ops/key-view.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { databaseOf, storedKey, userKey } from '../../base/databases.ts';
+import { Glob } from '../../base/glob.ts';
+import { lowerBound } from '../../base/lower-bound.ts';
+import { spend, spendOnScan } from '../../base/work-meter.ts';
+import { typeOf } from '../../collections/collection.ts';
+import type { KeyState } from '../../ops/key-view.ts';
 import {
   covering,
   type KeyFilter,
@@ -16,7 +16,7 @@ import {
   type ListingQuery,
   type ListingSource,
   subjectOf,
-} from './listing.js';
+} from './listing.ts';
 
 const KEY_STEPS = 30;
 /** For hashing a key, checking the caller's access, and sorting it in. */

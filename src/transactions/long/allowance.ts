@@ -2,10 +2,10 @@
  * The steps of a long run. They grow with the distinct data that it is given or reads, so that linear work of any size completes,
  * while a loop over the same data ends.
  */
-import { errorFor, hasReason, type KvError } from '../../base/errors.js';
-import type { Allowance } from '../../base/work-meter.js';
-import { isCollection, type Value } from '../../collections/collection.js';
-import { stringEnd } from '../../collections/strings.js';
+import { errorFor, hasReason, type KvError } from '../../base/errors.ts';
+import type { Allowance } from '../../base/work-meter.ts';
+import { isCollection, type Value } from '../../collections/collection.ts';
+import { stringEnd } from '../../collections/strings.ts';
 
 /** This many arguments, keys or strings in collections earn the fixed part again. By default each gets 8,000 steps, or several commands. */
 const ITEMS_PER_LIMIT = 25_000;

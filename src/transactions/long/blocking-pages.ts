@@ -3,15 +3,15 @@
  * command's plan (`collections/tree/read-plan.ts`), and then with its nearest siblings. Those are a guess. Each page that the run uses
  * pays for two of them, so a scan or a loop of commands soon gets all siblings at once, and random access wastes little.
  */
-import { assert } from '../../base/errors.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import type { PageName, PageRef, PageSource, UpcomingPages } from '../../collections/tree/page-source.js';
-import { childRefs, pageName } from '../../collections/tree/refs.js';
-import { bytesOfPages } from '../../replication/pages/batches.js';
-import type { ViewPages } from '../view.js';
-import type { GrowingAllowance } from './allowance.js';
-import { BoundedCache } from './bounded-cache.js';
-import type { Questions, RunTask } from './messages.js';
+import { assert } from '../../base/errors.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import type { PageName, PageRef, PageSource, UpcomingPages } from '../../collections/tree/page-source.ts';
+import { childRefs, pageName } from '../../collections/tree/refs.ts';
+import { bytesOfPages } from '../../replication/pages/batches.ts';
+import type { ViewPages } from '../view.ts';
+import type { GrowingAllowance } from './allowance.ts';
+import { BoundedCache } from './bounded-cache.ts';
+import type { Questions, RunTask } from './messages.ts';
 
 export const PAGE_CACHE_BYTES = 8 * 1024 * 1024;
 const CACHE_ENTRY_BYTES = 300;

@@ -1,12 +1,12 @@
 /** The states of a long run, on the worker. It asks for them block by block, and keeps the latest. */
-import { currentMeter, spend, spendOnCopy } from '../../base/work-meter.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import { UNKNOWN } from '../local-states.js';
-import { entryBytesOf } from '../pages/sizes.js';
-import { manyMissing, type ViewStates } from '../view.js';
-import type { GrowingAllowance } from './allowance.js';
-import { BoundedCache } from './bounded-cache.js';
-import { type Questions, type RunTask, stateOf } from './messages.js';
+import { currentMeter, spend, spendOnCopy } from '../../base/work-meter.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import { UNKNOWN } from '../local-states.ts';
+import { entryBytesOf } from '../pages/sizes.ts';
+import { manyMissing, type ViewStates } from '../view.ts';
+import type { GrowingAllowance } from './allowance.ts';
+import { BoundedCache } from './bounded-cache.ts';
+import { type Questions, type RunTask, stateOf } from './messages.ts';
 
 export const STATE_CACHE_BYTES = 16 * 1024 * 1024;
 /** A run may peek at this many keys, or at as many as it began with. */

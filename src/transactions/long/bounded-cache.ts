@@ -1,5 +1,5 @@
 /** Keeps the most recently used values, up to a total size. */
-import { RecencyMap } from '../../base/recency-map.js';
+import { RecencyMap } from '../../base/recency-map.ts';
 
 export class BoundedCache<K, V> {
   readonly #entries = new RecencyMap<K, { readonly value: V; readonly bytes: number }>();

@@ -1,8 +1,8 @@
 /** Lets the writes of a long run refer to buffers that the event loop has too: those that the program has lent, and the run's shareable ones. */
-import { ARENA_BYTES_MIN } from '../../base/byte-arena.js';
-import { isCollection } from '../../collections/collection.js';
-import { type FoundKey, UNKNOWN_VERSION } from '../../ops/key-view.js';
-import { type PlainWrite, plainState, stateOf } from './messages.js';
+import { ARENA_BYTES_MIN } from '../../base/byte-arena.ts';
+import { isCollection } from '../../collections/collection.ts';
+import { type FoundKey, UNKNOWN_VERSION } from '../../ops/key-view.ts';
+import { type PlainWrite, plainState, stateOf } from './messages.ts';
 
 /** On the worker. @param lent its copies, of which several may share an ArrayBuffer. The run's shareable buffers are appended. */
 export function writeEncoder(lent: Uint8Array[]): (name: string, state: FoundKey) => PlainWrite {

@@ -1,18 +1,18 @@
 /** What the event loop and the worker exchange during a long run. All of it is plain data (`ports/worker.ts`). */
 
-import { definite, type ErrorCode, type KvError } from '../../base/errors.js';
+import { definite, type ErrorCode, type KvError } from '../../base/errors.ts';
 import {
   Collection,
   decodeValue,
   isCollection,
   isPaged,
   recordBytesOf,
-} from '../../collections/collection.js';
-import type { NamedPage, PageRef } from '../../collections/tree/page-source.js';
-import type { EventOnKey, KeyEvent } from '../../ops/key-events.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import { LimitError, type SizeLimits } from '../limits.js';
-import type { ListingQuery, ListingSource } from '../listings/listing.js';
+} from '../../collections/collection.ts';
+import type { NamedPage, PageRef } from '../../collections/tree/page-source.ts';
+import type { EventOnKey, KeyEvent } from '../../ops/key-events.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import { LimitError, type SizeLimits } from '../limits.ts';
+import type { ListingQuery, ListingSource } from '../listings/listing.ts';
 
 export interface RunTask {
   readonly program: unknown;

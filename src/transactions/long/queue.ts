@@ -1,14 +1,14 @@
 /** A node's long runs. They take the worker one by one, in the order of their arrival, and SCRIPT KILL ends them. */
-import { type KvError, stoppingError } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Worker } from '../../ports/worker.js';
-import type { MemoryBudget } from '../../scheduling/memory/budget.js';
-import type { ResultMemory } from '../../scheduling/result-memory.js';
-import type { Deadline } from '../deadline.js';
-import type { AttemptKind } from '../job-state.js';
-import { killedError } from './allowance.js';
-import { PAGE_CACHE_BYTES } from './blocking-pages.js';
-import { STATE_CACHE_BYTES } from './blocking-states.js';
+import { type KvError, stoppingError } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Worker } from '../../ports/worker.ts';
+import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
+import type { ResultMemory } from '../../scheduling/result-memory.ts';
+import type { Deadline } from '../deadline.ts';
+import type { AttemptKind } from '../job-state.ts';
+import { killedError } from './allowance.ts';
+import { PAGE_CACHE_BYTES } from './blocking-pages.ts';
+import { STATE_CACHE_BYTES } from './blocking-states.ts';
 
 /** A transaction from its first long run until a run counts or it ends. */
 export interface LongJob {

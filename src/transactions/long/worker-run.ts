@@ -1,17 +1,17 @@
 /** One long run, on the worker: evaluates a program on a view whose states and pages come from the event loop. */
 
-import { ByteArena } from '../../base/byte-arena.js';
-import { requireKvError } from '../../base/errors.js';
-import { WorkMeter } from '../../base/work-meter.js';
-import { isPaged } from '../../collections/collection.js';
-import type { Ask, WorkerMain } from '../../ports/worker.js';
-import type { ListingSource } from '../listings/listing.js';
-import { TransactionView, type ViewAccess } from '../view.js';
-import { GrowingAllowance } from './allowance.js';
-import { BlockingPages } from './blocking-pages.js';
-import { BlockingStates } from './blocking-states.js';
-import { writeEncoder } from './lent-values.js';
-import { plainError, type Questions, type RunReport, type RunTask } from './messages.js';
+import { ByteArena } from '../../base/byte-arena.ts';
+import { requireKvError } from '../../base/errors.ts';
+import { WorkMeter } from '../../base/work-meter.ts';
+import { isPaged } from '../../collections/collection.ts';
+import type { Ask, WorkerMain } from '../../ports/worker.ts';
+import type { ListingSource } from '../listings/listing.ts';
+import { TransactionView, type ViewAccess } from '../view.ts';
+import { GrowingAllowance } from './allowance.ts';
+import { BlockingPages } from './blocking-pages.ts';
+import { BlockingStates } from './blocking-states.ts';
+import { writeEncoder } from './lent-values.ts';
+import { plainError, type Questions, type RunReport, type RunTask } from './messages.ts';
 
 export interface LoadedProgram {
   readonly access: ViewAccess;

@@ -4,8 +4,8 @@ import {
   type PageRef,
   type PageSource,
   PagesMissing,
-} from '../../collections/tree/page-source.js';
-import { childRefs } from '../../collections/tree/refs.js';
+} from '../../collections/tree/page-source.ts';
+import { childRefs } from '../../collections/tree/refs.ts';
 
 export class KeyPages implements PageSource {
   readonly keyId: string;

@@ -3,13 +3,13 @@
  * memory, so release them before any wait for a key.
  */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
-import { allOf } from '../../base/key-window.js';
-import type { PageSource, PagesMissing } from '../../collections/tree/page-source.js';
-import type { PageLoader } from '../../replication/pages/page-loader.js';
-import type { PageReader, PageScope } from '../../replication/pages/page-scope.js';
-import { KeyPages } from './key-pages.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { assert } from '../../base/errors.ts';
+import { allOf } from '../../base/key-window.ts';
+import type { PageSource, PagesMissing } from '../../collections/tree/page-source.ts';
+import type { PageLoader } from '../../replication/pages/page-loader.ts';
+import type { PageReader, PageScope } from '../../replication/pages/page-scope.ts';
+import { KeyPages } from './key-pages.ts';
 
 /**
  * After this many loads, a run that lacks only a few pages is probably a loop whose steps depend on each other, such as one of pops.

@@ -1,5 +1,5 @@
 /** What a value costs a transaction, in memory or in its record. */
-import { isCollection, type Value } from '../../collections/collection.js';
+import { isCollection, type Value } from '../../collections/collection.ts';
 
 /** A paged collection counts only with its root and its new pages. */
 export function heldBytesOf(value: Value | undefined): number {

@@ -1,8 +1,8 @@
 /** How a node that did not run a transaction learns its writes, whatever form its record has. */
 
-import { latin1 } from '../../base/bytes.js';
-import { PagesGone } from '../../replication/pages/page-scope.js';
-import { NO_WRITES, type Writes } from './transaction-record.js';
+import { latin1 } from '../../base/bytes.ts';
+import { PagesGone } from '../../replication/pages/page-scope.ts';
+import { NO_WRITES, type Writes } from './transaction-record.ts';
 
 /**
  * The results are parts of the writes, to pass to `Steps.release`. Once the record is gone they may be empty, because all

@@ -7,12 +7,12 @@
  * keeps its pages on the replicas.
  */
 
-import { copyOfRange, u64At, viewOf, writeU64 } from '../../base/bytes.js';
-import { definite } from '../../base/errors.js';
-import { decodeValue, isCollection, isPaged, recordBytesOf } from '../../collections/collection.js';
-import { type FoundKey, type KeyState, provisionalBytes } from '../../ops/key-view.js';
-import { versionAt, writeVersion } from '../../version/record.js';
-import { NO_VERSION, VERSION_BYTES } from '../../version/version.js';
+import { copyOfRange, u64At, viewOf, writeU64 } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { decodeValue, isCollection, isPaged, recordBytesOf } from '../../collections/collection.ts';
+import { type FoundKey, type KeyState, provisionalBytes } from '../../ops/key-view.ts';
+import { versionAt, writeVersion } from '../../version/record.ts';
+import { NO_VERSION, VERSION_BYTES } from '../../version/version.ts';
 
 /** A transaction's id: its lane, and a `u32` sequence number in that lane. */
 export type TransactionId = Uint8Array;

@@ -6,16 +6,16 @@
  * A replica writes one batch at a time, so a Begin that has an fsync to itself delays the next attempt's locks. While transactions follow
  * each other, a freed lane therefore waits, and its Begin travels with the releases of the next attempt.
  */
-import { copyBytes, latin1, setU32At, u32At, viewOf, writeU64 } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
-import type { Clock, Timer } from '../../ports/clock.js';
-import { crashOnAssertion } from '../../ports/fatal-assertion.js';
-import type { Random } from '../../ports/random.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
-import { ID_BYTES, LANE_BYTES, type TransactionId } from './intent.js';
-import type { StepOptions } from './registers.js';
-import type { Steps } from './steps.js';
-import { recordKeyOf } from './transaction-record.js';
+import { copyBytes, latin1, setU32At, u32At, viewOf, writeU64 } from '../../base/bytes.ts';
+import { assert } from '../../base/errors.ts';
+import type { Clock, Timer } from '../../ports/clock.ts';
+import { crashOnAssertion } from '../../ports/fatal-assertion.ts';
+import type { Random } from '../../ports/random.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
+import { ID_BYTES, LANE_BYTES, type TransactionId } from './intent.ts';
+import type { StepOptions } from './registers.ts';
+import type { Steps } from './steps.ts';
+import { recordKeyOf } from './transaction-record.ts';
 
 /** The record of a lane that is unused for this long is deleted. */
 const IDLE_MS = 500;

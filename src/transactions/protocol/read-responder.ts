@@ -1,10 +1,10 @@
 /** Decodes the records that a transaction reads. One responder can serve many concurrent reads, which their tokens tell apart. */
 
-import { type ErrorCode, KvError } from '../../base/errors.js';
-import { type FoundKey, foundByRead, versionByRead } from '../../ops/key-view.js';
-import type { Responder } from '../../replication/peer.js';
-import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.js';
-import type { Version } from '../../version/version.js';
+import { type ErrorCode, KvError } from '../../base/errors.ts';
+import { type FoundKey, foundByRead, versionByRead } from '../../ops/key-view.ts';
+import type { Responder } from '../../replication/peer.ts';
+import { NODE_TERMS, type RequestTerms } from '../../scheduling/request-terms.ts';
+import type { Version } from '../../version/version.ts';
 
 export interface ReadOptions {
   /** The node's own by default. For a read, their account also reserves a large record. */

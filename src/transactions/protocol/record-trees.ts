@@ -3,26 +3,26 @@
  * of a written collection (`src/docs/large-transactions.md`).
  */
 
-import { latin1, latin1Bytes } from '../../base/bytes.js';
-import { requireKvError } from '../../base/errors.js';
-import { forEachKey } from '../../base/key-window.js';
-import { TRANSACTION_BYTES_MAX } from '../../base/limits.js';
-import { Semaphore } from '../../base/semaphore.js';
-import { Collection, isCollection, isPaged, type Value } from '../../collections/collection.js';
-import type { NamedPage } from '../../collections/tree/page-source.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Random } from '../../ports/random.js';
-import { randomId } from '../../ports/random-id.js';
-import { noMajorityRoomError } from '../../replication/coordinator/room.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import { type LeaseContext, LeasedTree } from '../../replication/transfers/leased-tree.js';
-import { TRANSFER_LEASE_MS } from '../../wire/requests/parts.js';
-import { heldBytesOf } from '../pages/sizes.js';
-import { slicesOf } from '../slices.js';
-import type { TransactionId } from './intent.js';
-import type { Writes, WrittenState } from './transaction-record.js';
-import { TreeReader } from './tree-reader.js';
-import { PAGES_PER_SLICE, writeTree } from './tree-writer.js';
+import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { requireKvError } from '../../base/errors.ts';
+import { forEachKey } from '../../base/key-window.ts';
+import { TRANSACTION_BYTES_MAX } from '../../base/limits.ts';
+import { Semaphore } from '../../base/semaphore.ts';
+import { Collection, isCollection, isPaged, type Value } from '../../collections/collection.ts';
+import type { NamedPage } from '../../collections/tree/page-source.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Random } from '../../ports/random.ts';
+import { randomId } from '../../ports/random-id.ts';
+import { noMajorityRoomError } from '../../replication/coordinator/room.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import { type LeaseContext, LeasedTree } from '../../replication/transfers/leased-tree.ts';
+import { TRANSFER_LEASE_MS } from '../../wire/requests/parts.ts';
+import { heldBytesOf } from '../pages/sizes.ts';
+import { slicesOf } from '../slices.ts';
+import type { TransactionId } from './intent.ts';
+import type { Writes, WrittenState } from './transaction-record.ts';
+import { TreeReader } from './tree-reader.ts';
+import { PAGES_PER_SLICE, writeTree } from './tree-writer.ts';
 
 export interface RecordTreesOptions extends LeaseContext {
   readonly clock: Clock;

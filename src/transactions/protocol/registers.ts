@@ -3,22 +3,22 @@
  * majority, whatever R and W are.
  */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import { KvError } from '../../base/errors.js';
-import type { Collection } from '../../collections/collection.js';
-import type { FoundKey, KeyState } from '../../ops/key-view.js';
-import type { Outcome } from '../../ops/operation-type.js';
-import { AT_LEAST_MAJORITY } from '../../replication/coordinator/blocked-requests.js';
-import { growthOf, hasShortage, noMajorityRoomError } from '../../replication/coordinator/room.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import { hasSelf } from '../../replication/peer.js';
-import type { KeyHasher } from '../../ring/hash.js';
-import { KeyRef } from '../../ring/key-ref.js';
-import { slotOf } from '../../ring/slot.js';
-import type { Version } from '../../version/version.js';
-import { DroppedState } from '../dropped-state.js';
-import { type ReadListener, type ReadOptions, ReadResponder, stepTermsOf } from './read-responder.js';
-import type { RememberedStates } from './remembered-states.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { KvError } from '../../base/errors.ts';
+import type { Collection } from '../../collections/collection.ts';
+import type { FoundKey, KeyState } from '../../ops/key-view.ts';
+import type { Outcome } from '../../ops/operation-type.ts';
+import { AT_LEAST_MAJORITY } from '../../replication/coordinator/blocked-requests.ts';
+import { growthOf, hasShortage, noMajorityRoomError } from '../../replication/coordinator/room.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import { hasSelf } from '../../replication/peer.ts';
+import type { KeyHasher } from '../../ring/hash.ts';
+import { KeyRef } from '../../ring/key-ref.ts';
+import { slotOf } from '../../ring/slot.ts';
+import type { Version } from '../../version/version.ts';
+import { DroppedState } from '../dropped-state.ts';
+import { type ReadListener, type ReadOptions, ReadResponder, stepTermsOf } from './read-responder.ts';
+import type { RememberedStates } from './remembered-states.ts';
 
 /** Pure, because it runs again after a dead proposal. Its result must not refer to the bytes of `found`. */
 export type Update<T> = (found: FoundKey, nowMs: number) => Outcome<T>;

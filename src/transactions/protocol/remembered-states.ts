@@ -1,11 +1,11 @@
 /** The last committed states that this node has seen of keys that it does not store. Another node may have changed them since. */
-import { latin1 } from '../../base/bytes.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import { decodeValue, isCollection, isPaged, recordBytesOf } from '../../collections/collection.js';
-import type { FoundKey, KeyState } from '../../ops/key-view.js';
-import type { MemoryLedger } from '../../scheduling/memory/ledger.js';
-import type { Version } from '../../version/version.js';
-import { entryBytesOf } from '../pages/sizes.js';
+import { latin1 } from '../../base/bytes.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import { decodeValue, isCollection, isPaged, recordBytesOf } from '../../collections/collection.ts';
+import type { FoundKey, KeyState } from '../../ops/key-view.ts';
+import type { MemoryLedger } from '../../scheduling/memory/ledger.ts';
+import type { Version } from '../../version/version.ts';
+import { entryBytesOf } from '../pages/sizes.ts';
 
 type Budget = Pick<MemoryLedger, 'limitBytes' | 'usedBytes'>;
 

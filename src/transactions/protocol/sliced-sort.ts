@@ -1,6 +1,6 @@
 /** Sorts many strings without holding the event loop for all of them at once. */
-import type { Clock } from '../../ports/clock.js';
-import { slicesOf } from '../slices.js';
+import type { Clock } from '../../ports/clock.ts';
+import { slicesOf } from '../slices.ts';
 
 /** Sorts one slice per turn. @returns the strings in the order of their code units, merged as they are read. */
 export async function sortInSlices(

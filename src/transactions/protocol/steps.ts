@@ -1,16 +1,16 @@
 /** The atomic steps of the transaction protocol (`src/docs/transactions.md`). Each reads or updates one key. */
-import { latin1 } from '../../base/bytes.js';
-import { requireKvError } from '../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { copyValue, type Value } from '../../collections/collection.js';
-import { ABSENT, type FoundKey, provisionalBytes } from '../../ops/key-view.js';
-import { lastingMark } from '../../version/record.js';
-import { isSameVersion, type Version } from '../../version/version.js';
-import { heldBytesOf } from '../pages/sizes.js';
-import { type CommittedWrites, FlatWrites, NOTHING_COMMITTED, PagedWrites } from './committed-writes.js';
-import { belongsTo, decodeIntent, encodeIntent, previousIn, type TransactionId } from './intent.js';
-import type { OnProgress, RecordTrees } from './record-trees.js';
-import type { Registers, StepOptions } from './registers.js';
+import { latin1 } from '../../base/bytes.ts';
+import { requireKvError } from '../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { copyValue, type Value } from '../../collections/collection.ts';
+import { ABSENT, type FoundKey, provisionalBytes } from '../../ops/key-view.ts';
+import { lastingMark } from '../../version/record.ts';
+import { isSameVersion, type Version } from '../../version/version.ts';
+import { heldBytesOf } from '../pages/sizes.ts';
+import { type CommittedWrites, FlatWrites, NOTHING_COMMITTED, PagedWrites } from './committed-writes.ts';
+import { belongsTo, decodeIntent, encodeIntent, previousIn, type TransactionId } from './intent.ts';
+import type { OnProgress, RecordTrees } from './record-trees.ts';
+import type { Registers, StepOptions } from './registers.ts';
 import {
   decodeTransactionRecord,
   encodeTransactionRecord,
@@ -19,7 +19,7 @@ import {
   type TransactionRecord,
   type Writes,
   type WrittenState,
-} from './transaction-record.js';
+} from './transaction-record.ts';
 
 /** The transaction that holds a key. */
 export interface Holder {

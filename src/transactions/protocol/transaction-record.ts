@@ -8,15 +8,15 @@
  * The value of a paged collection is packed: its root, and every page that the root in its intent lacks.
  */
 
-import { copyBytes, hasPrefix, latin1, latin1Bytes, setU32At, u32At } from '../../base/bytes.js';
-import { definite, type KvError } from '../../base/errors.js';
-import { TRANSACTION_KEY_PREFIX } from '../../base/system-keys.js';
-import { decodeValue, isCollection } from '../../collections/collection.js';
-import type { NamedPage, PageRef } from '../../collections/tree/page-source.js';
-import { isTreeEncoding } from '../../collections/tree/root.js';
-import type { KeyState } from '../../ops/key-view.js';
-import { arrayField, type Body, decodeBody, encodeBody } from '../../wire/body.js';
-import { ID_BYTES, LANE_BYTES, type TransactionId } from './intent.js';
+import { copyBytes, hasPrefix, latin1, latin1Bytes, setU32At, u32At } from '../../base/bytes.ts';
+import { definite, type KvError } from '../../base/errors.ts';
+import { TRANSACTION_KEY_PREFIX } from '../../base/system-keys.ts';
+import { decodeValue, isCollection } from '../../collections/collection.ts';
+import type { NamedPage, PageRef } from '../../collections/tree/page-source.ts';
+import { isTreeEncoding } from '../../collections/tree/root.ts';
+import type { KeyState } from '../../ops/key-view.ts';
+import { arrayField, type Body, decodeBody, encodeBody } from '../../wire/body.ts';
+import { ID_BYTES, LANE_BYTES, type TransactionId } from './intent.ts';
 
 const STATES = ['pending', 'committed', 'aborted'] as const;
 export type TransactionState = (typeof STATES)[number];

@@ -7,17 +7,17 @@
  *     'v' · u32 number · u32 index   a chunk of a value
  */
 
-import { latin1, setU32At, u32At, u64At, viewOf, writeU64 } from '../../base/bytes.js';
+import { latin1, setU32At, u32At, u64At, viewOf, writeU64 } from '../../base/bytes.ts';
 import {
   type Collection,
   isCollection,
   isPaged,
   recordBytesOf,
   type Value,
-} from '../../collections/collection.js';
-import type { Clock } from '../../ports/clock.js';
-import { sortInSlices } from './sliced-sort.js';
-import { malformedRecord, type Writes } from './transaction-record.js';
+} from '../../collections/collection.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { sortInSlices } from './sliced-sort.ts';
+import { malformedRecord, type Writes } from './transaction-record.ts';
 
 export const [KEY_FIELD, PAGE_FIELD, CHUNK_FIELD] = ['k', 'p', 'v'] as const;
 const [IS_PRESENT, IS_COLLECTION, IS_CHUNKED, HAS_PAGES] = [1, 2, 4, 8];

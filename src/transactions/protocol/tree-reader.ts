@@ -1,20 +1,20 @@
 /** Reads the writes in the tree of a paged transaction record. It keeps no page between two reads, and fails if one is missing. */
 
-import { latin1 } from '../../base/bytes.js';
-import { type Collection, decodeValue } from '../../collections/collection.js';
-import type { SectionEditor } from '../../collections/section-editor.js';
-import { plain } from '../../collections/strings.js';
-import { type NamedPage, PAGE_NAME_BYTES } from '../../collections/tree/page-source.js';
-import type { CommittedWrites } from './committed-writes.js';
+import { latin1 } from '../../base/bytes.ts';
+import { type Collection, decodeValue } from '../../collections/collection.ts';
+import type { SectionEditor } from '../../collections/section-editor.ts';
+import { plain } from '../../collections/strings.ts';
+import { type NamedPage, PAGE_NAME_BYTES } from '../../collections/tree/page-source.ts';
+import type { CommittedWrites } from './committed-writes.ts';
 import {
   malformedRecord,
   type NewPages,
   NO_WRITES,
   type Writes,
   type WrittenState,
-} from './transaction-record.js';
-import { CHUNK_FIELD, decodeHead, fieldOf, type Head, KEY_FIELD, PAGE_FIELD } from './tree-format.js';
-import { PAGES_PER_SLICE } from './tree-writer.js';
+} from './transaction-record.ts';
+import { CHUNK_FIELD, decodeHead, fieldOf, type Head, KEY_FIELD, PAGE_FIELD } from './tree-format.ts';
+import { PAGES_PER_SLICE } from './tree-writer.ts';
 
 /** Repeats `read` on the bound tree until it has its pages. @throws KvError */
 export type Evaluate = <T>(read: (tree: Collection) => T) => Promise<T>;

@@ -1,13 +1,13 @@
 /** Builds the tree of a transaction's writes, one slice at a time. */
 
-import { varintBytes, writeLength, writeStrings } from '../../collections/strings.js';
-import { Appender } from '../../collections/tree/appender.js';
-import type { NamedPage, PageSource } from '../../collections/tree/page-source.js';
-import { encodeRoot } from '../../collections/tree/root.js';
-import { HASH_CODE, shapesOf } from '../../collections/types.js';
-import type { Clock } from '../../ports/clock.js';
-import type { Writes } from './transaction-record.js';
-import { listEntries, type TreeEntry } from './tree-format.js';
+import { varintBytes, writeLength, writeStrings } from '../../collections/strings.ts';
+import { Appender } from '../../collections/tree/appender.ts';
+import type { NamedPage, PageSource } from '../../collections/tree/page-source.ts';
+import { encodeRoot } from '../../collections/tree/root.ts';
+import { HASH_CODE, shapesOf } from '../../collections/types.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Writes } from './transaction-record.ts';
+import { listEntries, type TreeEntry } from './tree-format.ts';
 
 /** These are 256 KiB and 32 KiB with pages of the default size. */
 export const PAGES_PER_SLICE = 128;

@@ -1,27 +1,27 @@
 /** The event loop's side of a transaction's long runs: builds each task, answers the worker, and turns its report into a run. */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import type { KvError } from '../../base/errors.js';
-import { spend } from '../../base/work-meter.js';
-import { type PageRef, PagesMissing } from '../../collections/tree/page-source.js';
-import type { KeyEvent } from '../../ops/key-events.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import type { Random } from '../../ports/random.js';
-import type { PageLoader } from '../../replication/pages/page-loader.js';
-import type { WorkBudget } from '../../scheduling/work-budget.js';
-import { DroppedState } from '../dropped-state.js';
-import { EXPIRED, hasExpired } from '../expiry.js';
-import { type LocalStates, UNKNOWN } from '../local-states.js';
-import { writtenState } from '../long/lent-values.js';
-import { errorOf, plainState, type Questions, type RunReport, type RunTask } from '../long/messages.js';
-import type { LongJob, LongQueue } from '../long/queue.js';
-import { entryBytesOf } from '../pages/sizes.js';
-import type { Registers } from '../protocol/registers.js';
-import type { WorkerProgram } from '../request.js';
-import { failedRun, type LacksKeys, lacksListings, NOTHING_WRITTEN, type Run } from '../run-end.js';
-import { copyOf } from '../snapshot.js';
-import type { ViewStates } from '../view.js';
-import type { RunInput, RunOwner } from './run.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import type { KvError } from '../../base/errors.ts';
+import { spend } from '../../base/work-meter.ts';
+import { type PageRef, PagesMissing } from '../../collections/tree/page-source.ts';
+import type { KeyEvent } from '../../ops/key-events.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import type { Random } from '../../ports/random.ts';
+import type { PageLoader } from '../../replication/pages/page-loader.ts';
+import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import { DroppedState } from '../dropped-state.ts';
+import { EXPIRED, hasExpired } from '../expiry.ts';
+import { type LocalStates, UNKNOWN } from '../local-states.ts';
+import { writtenState } from '../long/lent-values.ts';
+import { errorOf, plainState, type Questions, type RunReport, type RunTask } from '../long/messages.ts';
+import type { LongJob, LongQueue } from '../long/queue.ts';
+import { entryBytesOf } from '../pages/sizes.ts';
+import type { Registers } from '../protocol/registers.ts';
+import type { WorkerProgram } from '../request.ts';
+import { failedRun, type LacksKeys, lacksListings, NOTHING_WRITTEN, type Run } from '../run-end.ts';
+import { copyOf } from '../snapshot.ts';
+import type { ViewStates } from '../view.ts';
+import type { RunInput, RunOwner } from './run.ts';
 
 export interface LongRunParts {
   readonly queue: LongQueue;

@@ -1,12 +1,12 @@
 /** What one run of a transaction's function starts from. */
-import type { ResultMemory } from '../../scheduling/result-memory.js';
-import type { Deadline } from '../deadline.js';
-import type { JobKeys } from '../job-keys.js';
-import type { AttemptKind } from '../job-state.js';
-import type { SizeLimits } from '../limits.js';
-import type { ListingSource } from '../listings/listing.js';
-import type { ViewStates } from '../view.js';
-import type { Yielding } from '../yielding.js';
+import type { ResultMemory } from '../../scheduling/result-memory.ts';
+import type { Deadline } from '../deadline.ts';
+import type { JobKeys } from '../job-keys.ts';
+import type { AttemptKind } from '../job-state.ts';
+import type { SizeLimits } from '../limits.ts';
+import type { ListingSource } from '../listings/listing.ts';
+import type { ViewStates } from '../view.ts';
+import type { Yielding } from '../yielding.ts';
 
 /** What the runs use of their job. They read each field anew. */
 export interface RunOwner {

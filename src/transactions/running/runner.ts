@@ -2,17 +2,17 @@
  * Runs one transaction's function, on the event loop within the work budget or on the worker, and reports why the run has ended.
  * It never repeats a run.
  */
-import { assert, definite, requireKvError } from '../../base/errors.js';
-import { PagesMissing } from '../../collections/tree/page-source.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import { PagesGone } from '../../replication/pages/page-scope.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
-import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.js';
-import { hasRepeatedTooOften } from '../next-run.js';
-import { RunPages } from '../pages/run-pages.js';
-import { heldBytesOf } from '../pages/sizes.js';
-import type { TransactionRequest } from '../request.js';
-import { RunClock } from '../run-clock.js';
+import { assert, definite, requireKvError } from '../../base/errors.ts';
+import { PagesMissing } from '../../collections/tree/page-source.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import { PagesGone } from '../../replication/pages/page-scope.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
+import { POSTPONED, Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.ts';
+import { hasRepeatedTooOften } from '../next-run.ts';
+import { RunPages } from '../pages/run-pages.ts';
+import { heldBytesOf } from '../pages/sizes.ts';
+import type { TransactionRequest } from '../request.ts';
+import { RunClock } from '../run-clock.ts';
 import {
   failedRun,
   LACKS_PAGES,
@@ -23,11 +23,11 @@ import {
   type Run,
   type RunEnd,
   withPublication,
-} from '../run-end.js';
-import { MISSING_MIN, manyMissing, TransactionView, type ViewAccess, type ViewStates } from '../view.js';
-import { WaitedWrites } from '../yielding.js';
-import { type LongRunParts, LongRuns } from './long-runs.js';
-import type { RunInput, RunOwner } from './run.js';
+} from '../run-end.ts';
+import { MISSING_MIN, manyMissing, TransactionView, type ViewAccess, type ViewStates } from '../view.ts';
+import { WaitedWrites } from '../yielding.ts';
+import { type LongRunParts, LongRuns } from './long-runs.ts';
+import type { RunInput, RunOwner } from './run.ts';
 
 /** Enough for one path in a large tree. */
 const PREFETCH_LOADS_MAX = 4;

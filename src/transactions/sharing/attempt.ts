@@ -3,18 +3,18 @@
  * up. `src/docs/transactions.md` explains each rule.
  */
 
-import { assert, definite, indefinite, type KvError } from '../../base/errors.js';
-import { onKey } from '../../ops/key-events.js';
-import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
-import type { Holder, Steps } from '../protocol/steps.js';
-import { NO_WRITES, type Writes } from '../protocol/transaction-record.js';
-import { RunClock } from '../run-clock.js';
-import { ALONE, CONFLICT, LISTING_CHANGED, type Setback, type Unknown, WATCH_CHANGED } from '../run-end.js';
-import type { Batch } from './batch.js';
-import { type LockParts, Locks } from './locks.js';
-import { Publishing } from './publishing.js';
-import { Series } from './series.js';
-import { SpeculativeSeries, type Speculator } from './speculation.js';
+import { assert, definite, indefinite, type KvError } from '../../base/errors.ts';
+import { onKey } from '../../ops/key-events.ts';
+import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.ts';
+import type { Holder, Steps } from '../protocol/steps.ts';
+import { NO_WRITES, type Writes } from '../protocol/transaction-record.ts';
+import { RunClock } from '../run-clock.ts';
+import { ALONE, CONFLICT, LISTING_CHANGED, type Setback, type Unknown, WATCH_CHANGED } from '../run-end.ts';
+import type { Batch } from './batch.ts';
+import { type LockParts, Locks } from './locks.ts';
+import { Publishing } from './publishing.ts';
+import { Series } from './series.ts';
+import { SpeculativeSeries, type Speculator } from './speculation.ts';
 
 export interface AttemptParts extends LockParts {
   readonly speculator: Speculator;

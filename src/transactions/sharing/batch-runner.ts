@@ -1,13 +1,13 @@
 /** Runs one batch: takes its turn and a lane, makes the attempt, and gives both back after the cleanup. */
-import type { TransactionCounters } from '../../base/counters.js';
-import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
-import { within } from '../../ports/pause.js';
-import { Precedence } from '../contention/precedence.js';
-import type { TransactionId } from '../protocol/intent.js';
-import type { Lanes } from '../protocol/lanes.js';
-import type { Holder } from '../protocol/steps.js';
-import type { Attempt, AttemptParts } from './attempt.js';
-import type { Batch } from './batch.js';
+import type { TransactionCounters } from '../../base/counters.ts';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.ts';
+import { within } from '../../ports/pause.ts';
+import { Precedence } from '../contention/precedence.ts';
+import type { TransactionId } from '../protocol/intent.ts';
+import type { Lanes } from '../protocol/lanes.ts';
+import type { Holder } from '../protocol/steps.ts';
+import type { Attempt, AttemptParts } from './attempt.ts';
+import type { Batch } from './batch.ts';
 
 export interface BatchRunnerParts extends AttemptParts {
   readonly lanes: Lanes;

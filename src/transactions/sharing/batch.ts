@@ -1,10 +1,10 @@
 /** The transactions that share one attempt, and those that wait for its end. */
 
-import { assert } from '../../base/errors.js';
-import type { Deadline } from '../deadline.js';
-import type { Job } from '../job.js';
-import type { AttemptKind } from '../job-state.js';
-import { isPresent, type Participant } from './participant.js';
+import { assert } from '../../base/errors.ts';
+import type { Deadline } from '../deadline.ts';
+import type { Job } from '../job.ts';
+import type { AttemptKind } from '../job-state.ts';
+import { isPresent, type Participant } from './participant.ts';
 
 export const PARTICIPANTS_MAX = 256;
 /** The keys with which a shared attempt may start. */

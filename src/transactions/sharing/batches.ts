@@ -6,11 +6,11 @@
  * batch as for any holder of its key (`contention/holder-waits.ts`).
  */
 
-import { assert } from '../../base/errors.js';
-import type { Clock } from '../../ports/clock.js';
-import { DEFERRED } from '../run-end.js';
-import { Batch } from './batch.js';
-import { isPresent, type Participant } from './participant.js';
+import { assert } from '../../base/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { DEFERRED } from '../run-end.ts';
+import { Batch } from './batch.ts';
+import { isPresent, type Participant } from './participant.ts';
 
 /** A transaction on two busy keys could follow their batches in alternation. After this many, it queues for a turn. */
 const WAITS_MAX = 2;

@@ -3,28 +3,28 @@
  * speculative run only read is *observed* instead: read twice, without a lock.
  */
 
-import { latin1Bytes } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
-import { forEachKey, PARALLEL } from '../../base/key-window.js';
-import { areFieldsDue } from '../../ops/field-expiry.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import type { Clock } from '../../ports/clock.js';
-import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.js';
-import { within } from '../../ports/pause.js';
-import type { Coordinator } from '../../replication/coordinator.js';
-import type { RoundTrips } from '../../replication/round-trips.js';
-import type { Contention } from '../contention/contention.js';
-import { EXPIRED, type ExpiredState, hasExpired, withoutDueFields } from '../expiry.js';
-import type { Job } from '../job.js';
-import { mayExceed } from '../job-state.js';
-import { LimitError } from '../limits.js';
-import { heldBytesOf } from '../pages/sizes.js';
-import type { Holder, Observation, Steps } from '../protocol/steps.js';
-import type { Writes } from '../protocol/transaction-record.js';
-import { ALONE, type Blocker, CONFLICT, DEFERRED, type Setback } from '../run-end.js';
-import { ValueWindow } from '../value-window.js';
-import type { Batch } from './batch.js';
-import type { Participant } from './participant.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { assert } from '../../base/errors.ts';
+import { forEachKey, PARALLEL } from '../../base/key-window.ts';
+import { areFieldsDue } from '../../ops/field-expiry.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { asKvErrorOrCrash, crashOnAssertion } from '../../ports/fatal-assertion.ts';
+import { within } from '../../ports/pause.ts';
+import type { Coordinator } from '../../replication/coordinator.ts';
+import type { RoundTrips } from '../../replication/round-trips.ts';
+import type { Contention } from '../contention/contention.ts';
+import { EXPIRED, type ExpiredState, hasExpired, withoutDueFields } from '../expiry.ts';
+import type { Job } from '../job.ts';
+import { mayExceed } from '../job-state.ts';
+import { LimitError } from '../limits.ts';
+import { heldBytesOf } from '../pages/sizes.ts';
+import type { Holder, Observation, Steps } from '../protocol/steps.ts';
+import type { Writes } from '../protocol/transaction-record.ts';
+import { ALONE, type Blocker, CONFLICT, DEFERRED, type Setback } from '../run-end.ts';
+import { ValueWindow } from '../value-window.ts';
+import type { Batch } from './batch.ts';
+import type { Participant } from './participant.ts';
 
 export interface LockParts {
   readonly clock: Clock;

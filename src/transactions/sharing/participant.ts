@@ -1,8 +1,8 @@
 /** One transaction's part in one attempt, from its wait for a batch to its result. */
 
-import type { Precedence } from '../contention/precedence.js';
-import type { Job } from '../job.js';
-import type { Run, Setback, Unknown } from '../run-end.js';
+import type { Precedence } from '../contention/precedence.ts';
+import type { Job } from '../job.ts';
+import type { Run, Setback, Unknown } from '../run-end.ts';
 
 export type AttemptResult<R> = { readonly kind: 'done'; readonly run: Run<R> } | Setback | Unknown;
 

@@ -2,13 +2,13 @@
  * Sends the messages of an attempt's runs, after those of all earlier attempts on the same keys. `src/docs/events.md` explains each rule.
  * An attempt has a *publishing turn* for the keys from before its validation until the subscribers' nodes have confirmed the messages.
  */
-import { CLAIMED_KEYS_MAX } from '../../base/limits.js';
-import { within } from '../../ports/pause.js';
-import type { Contention } from '../contention/contention.js';
-import { Precedence } from '../contention/precedence.js';
-import type { Deadline } from '../deadline.js';
-import { publishes, type Run } from '../run-end.js';
-import type { Participant } from './participant.js';
+import { CLAIMED_KEYS_MAX } from '../../base/limits.ts';
+import { within } from '../../ports/pause.ts';
+import type { Contention } from '../contention/contention.ts';
+import { Precedence } from '../contention/precedence.ts';
+import type { Deadline } from '../deadline.ts';
+import { publishes, type Run } from '../run-end.ts';
+import type { Participant } from './participant.ts';
 
 /** The turn ends this long after the commit, even if the messages are still queued. `cli/docs/pubsub.md` states this time. */
 const DELIVERY_MS_MAX = 1500;

@@ -1,12 +1,12 @@
 /** Runs an attempt's participants one after another on its locked states. Each sees the writes of those before it. */
-import { latin1Bytes } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
-import { isPaged, type Value } from '../../collections/collection.js';
-import type { FoundKey, KeyState } from '../../ops/key-view.js';
-import { asKvErrorOrCrash } from '../../ports/fatal-assertion.js';
-import type { Job } from '../job.js';
-import { nextRun, type WaitingStep } from '../next-run.js';
-import { heldBytesOf } from '../pages/sizes.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { assert } from '../../base/errors.ts';
+import { isPaged, type Value } from '../../collections/collection.ts';
+import type { FoundKey, KeyState } from '../../ops/key-view.ts';
+import { asKvErrorOrCrash } from '../../ports/fatal-assertion.ts';
+import type { Job } from '../job.ts';
+import { nextRun, type WaitingStep } from '../next-run.ts';
+import { heldBytesOf } from '../pages/sizes.ts';
 import {
   ALONE,
   DEFERRED,
@@ -17,11 +17,11 @@ import {
   type Run,
   type RunEnd,
   WATCH_CHANGED,
-} from '../run-end.js';
-import type { RunInput } from '../running/run.js';
-import type { ViewStates, ViewWrites } from '../view.js';
-import type { Locks } from './locks.js';
-import { isPresent, type Participant } from './participant.js';
+} from '../run-end.ts';
+import type { RunInput } from '../running/run.ts';
+import type { ViewStates, ViewWrites } from '../view.ts';
+import type { Locks } from './locks.ts';
+import { isPresent, type Participant } from './participant.ts';
 
 /** Once this many participants have had to load pages, the others load theirs together. */
 const PREFETCH_AFTER = 2;

@@ -2,22 +2,22 @@
  * Runs a batch on predictions for the keys that are not locked yet, which finds its undeclared keys in one run. That run counts if the
  * locks then find the same states.
  */
-import { latin1Bytes } from '../../base/bytes.js';
-import { assert } from '../../base/errors.js';
-import { RecencyMap } from '../../base/recency-map.js';
-import { isCollection, recordBytesOf } from '../../collections/collection.js';
-import type { FoundKey } from '../../ops/key-view.js';
-import { isSameVersion } from '../../version/version.js';
-import { EXPIRED, hasExpired } from '../expiry.js';
-import type { Job } from '../job.js';
-import { type LocalStates, UNKNOWN } from '../local-states.js';
-import { entryBytesOf } from '../pages/sizes.js';
-import { copyOf } from '../snapshot.js';
-import { MISSING_MIN, type ViewStates } from '../view.js';
-import type { Batch } from './batch.js';
-import type { Locks } from './locks.js';
-import type { Participant } from './participant.js';
-import { Series } from './series.js';
+import { latin1Bytes } from '../../base/bytes.ts';
+import { assert } from '../../base/errors.ts';
+import { RecencyMap } from '../../base/recency-map.ts';
+import { isCollection, recordBytesOf } from '../../collections/collection.ts';
+import type { FoundKey } from '../../ops/key-view.ts';
+import { isSameVersion } from '../../version/version.ts';
+import { EXPIRED, hasExpired } from '../expiry.ts';
+import type { Job } from '../job.ts';
+import { type LocalStates, UNKNOWN } from '../local-states.ts';
+import { entryBytesOf } from '../pages/sizes.ts';
+import { copyOf } from '../snapshot.ts';
+import { MISSING_MIN, type ViewStates } from '../view.ts';
+import type { Batch } from './batch.ts';
+import type { Locks } from './locks.ts';
+import type { Participant } from './participant.ts';
+import { Series } from './series.ts';
 
 const REMEMBERED_KEYS_MAX = 4096;
 /** For the predicted states of all attempts on this node. No request pays for them, so none fails because of them. */

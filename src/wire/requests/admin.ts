@@ -2,12 +2,12 @@
  * The requests that inspect or change a node or its cluster. The service validates the opaque fields, after it has checked the
  * caller's access, because they also arrive over HTTP.
  */
-import { SEVERITIES } from '../../base/cluster-event.js';
-import { ROUND_TRIP_MS_MAX } from '../../base/limits.js';
-import { TOP_VIEWS, type TopReport, WINDOW_MS_MAX } from '../../base/load-report.js';
-import { CHANGE_CLUSTER, EVENTS, LOG_LEVEL, OWNERS, REPAIR, RING, STATUS, TOP } from '../message-type.js';
-import * as s from '../schema.js';
-import { names } from './fields.js';
+import { SEVERITIES } from '../../base/cluster-event.ts';
+import { ROUND_TRIP_MS_MAX } from '../../base/limits.ts';
+import { TOP_VIEWS, type TopReport, WINDOW_MS_MAX } from '../../base/load-report.ts';
+import { CHANGE_CLUSTER, EVENTS, LOG_LEVEL, OWNERS, REPAIR, RING, STATUS, TOP } from '../message-type.ts';
+import * as s from '../schema.ts';
+import { names } from './fields.ts';
 
 export const STATUS_RPC = {
   type: STATUS,

@@ -1,10 +1,10 @@
 /** The steps of BACKUP and RESTORE. */
 
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { REDIS_BEHAVIOR } from '../../base/redis-version.js';
-import { BACKUP, RESTORE } from '../message-type.js';
-import * as s from '../schema.js';
-import { names, version, versionTime } from './fields.js';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { REDIS_BEHAVIOR } from '../../base/redis-version.ts';
+import { BACKUP, RESTORE } from '../message-type.ts';
+import * as s from '../schema.ts';
+import { names, version, versionTime } from './fields.ts';
 
 const backup = s.fallback(s.string, '');
 /** Undefined for `7.0`. */

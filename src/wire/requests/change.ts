@@ -1,8 +1,8 @@
 /** CHANGE, an atomic operation on one key. */
-import { CHANGE } from '../message-type.js';
-import { requestIdSchema } from '../request-id.js';
-import * as s from '../schema.js';
-import { budget, version } from './fields.js';
+import { CHANGE } from '../message-type.ts';
+import { requestIdSchema } from '../request-id.ts';
+import * as s from '../schema.ts';
+import { budget, version } from './fields.ts';
 
 /**
  * The request is what surrounds the operation, whose own fields `ops/table.ts` reads. `../request-id.ts` reads the fields that

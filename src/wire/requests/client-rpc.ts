@@ -4,9 +4,9 @@
  *
  * A field that a released node or client tolerates when it is invalid must stay `lenient`, or keep its `fallback`.
  */
-import { definite, type KvError } from '../../base/errors.js';
-import { typeName } from '../message-type.js';
-import { type Infer, Invalid, type Schema } from '../schema.js';
+import { definite, type KvError } from '../../base/errors.ts';
+import { typeName } from '../message-type.ts';
+import { type Infer, Invalid, type Schema } from '../schema.ts';
 
 export interface ClientRequest<Request = unknown> {
   /** The message type. */

@@ -1,8 +1,8 @@
 /** COMMAND, BLOCK and EVAL, whose `reply` is that of Redis, in RESP3. */
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { BLOCK, COMMAND, EVAL } from '../message-type.js';
-import * as s from '../schema.js';
-import { budget, readQuorum, timeout, u32 } from './fields.js';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { BLOCK, COMMAND, EVAL } from '../message-type.ts';
+import * as s from '../schema.ts';
+import { budget, readQuorum, timeout, u32 } from './fields.ts';
 
 const byteStrings = (name: string) => s.described(`${name} must be an array of bytes`, s.array(s.bytes));
 const call = { command: s.fallback(s.string, ''), args: byteStrings('args'), redisOrder: s.flag };

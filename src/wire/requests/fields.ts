@@ -1,7 +1,7 @@
 /** The fields that several client requests and replies share. */
-import { EXPIRY_MS_MAX, REPLICAS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.js';
-import { VERSION_TIME_MAX } from '../../version/version.js';
-import * as s from '../schema.js';
+import { EXPIRY_MS_MAX, REPLICAS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
+import { VERSION_TIME_MAX } from '../../version/version.ts';
+import * as s from '../schema.ts';
 
 export const INVALID_QUORUM = `r must be from 0 to ${REPLICAS_MAX}`;
 

@@ -1,10 +1,10 @@
 /** LIST and SCAN, which read one page of keys. */
-import { DATABASE_PREFIX_BYTES } from '../../base/databases.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { VALUE_TYPES, type ValueType } from '../../collections/collection.js';
-import { LIST, SCAN } from '../message-type.js';
-import * as s from '../schema.js';
-import { expiry, readQuorum, versionTime } from './fields.js';
+import { DATABASE_PREFIX_BYTES } from '../../base/databases.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { VALUE_TYPES, type ValueType } from '../../collections/collection.ts';
+import { LIST, SCAN } from '../message-type.ts';
+import * as s from '../schema.ts';
+import { expiry, readQuorum, versionTime } from './fields.ts';
 
 export const LIST_LIMIT_MAX = 10_000;
 const SCAN_LIMIT_MAX = 10_000;

@@ -1,8 +1,8 @@
 /** POST, and the requests that open a stream. `../watch-event.ts` and `../pubsub-messages.ts` have the frames of the streams. */
-import { POST, SUBSCRIBE, WATCH } from '../message-type.js';
-import { SUBSCRIPTION_TOPICS_MAX } from '../pubsub-messages.js';
-import * as s from '../schema.js';
-import { u32 } from './fields.js';
+import { POST, SUBSCRIBE, WATCH } from '../message-type.ts';
+import { SUBSCRIPTION_TOPICS_MAX } from '../pubsub-messages.ts';
+import * as s from '../schema.ts';
+import { u32 } from './fields.ts';
 
 export const POST_RPC = {
   type: POST,

@@ -1,7 +1,7 @@
 /** The steps of PARTS, which downloads or uploads a collection of any size. */
-import { type CollectionType, WIDTHS } from '../../collections/collection.js';
-import { PARTS } from '../message-type.js';
-import * as s from '../schema.js';
+import { type CollectionType, WIDTHS } from '../../collections/collection.ts';
+import { PARTS } from '../message-type.ts';
+import * as s from '../schema.ts';
 
 /** A node drops a transfer after this long without a request. */
 export const TRANSFER_LEASE_MS = 30_000;

@@ -1,9 +1,9 @@
 /** SPACE, which reports keys and bytes by prefix. Its reply is also the JSON of `GET /v1/space` and `kvcli du`. */
-import { DATABASE_COUNT } from '../../base/databases.js';
-import { KEY_BYTES_MAX } from '../../base/limits.js';
-import { VALUE_TYPES } from '../../collections/types.js';
-import { SPACE } from '../message-type.js';
-import * as s from '../schema.js';
+import { DATABASE_COUNT } from '../../base/databases.ts';
+import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { VALUE_TYPES } from '../../collections/types.ts';
+import { SPACE } from '../message-type.ts';
+import * as s from '../schema.ts';
 
 /** Leaves time to ask a second replica after a member has not replied. */
 export const SPACE_TIMEOUT_MS = 30_000;

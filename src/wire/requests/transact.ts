@@ -1,11 +1,11 @@
 /** TRANSACT, which commits a transaction, previews its steps, or reserves its keys. */
 
-import { toBytes } from '../../base/bytes.js';
-import { crc32 } from '../../base/crc32.js';
-import type { Body } from '../body.js';
-import { TRANSACT } from '../message-type.js';
-import * as s from '../schema.js';
-import { budget } from './fields.js';
+import { toBytes } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
+import type { Body } from '../body.ts';
+import { TRANSACT } from '../message-type.ts';
+import * as s from '../schema.ts';
+import { budget } from './fields.ts';
 
 const VERSION = s.convert(
   s.tuple(s.count, s.count),

@@ -1,6 +1,6 @@
 /** Copies of many requests in shared buffers. With typed arrays of its own, a short request would take 600 bytes more. */
-import { ARENA_BYTES_MAX, ByteArena } from '../../base/byte-arena.js';
-import { RequestArguments } from './request-arguments.js';
+import { ARENA_BYTES_MAX, ByteArena } from '../../base/byte-arena.ts';
+import { RequestArguments } from './request-arguments.ts';
 
 const CHUNK_WINDOWS = 8192;
 const SHARED_WINDOWS_MAX = CHUNK_WINDOWS / 16;

@@ -1,5 +1,5 @@
 /** A buffer for replies that complete out of order and cannot be sent yet. */
-import type { ByteSink } from './reply-writer.js';
+import type { ByteSink } from './reply-writer.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 const BUFFER_BYTES_FIRST = 1024;

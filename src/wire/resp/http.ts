@@ -4,7 +4,7 @@
  * first line that looks like HTTP. Multibulk requests need no check, because an HTTP client cannot send one before its
  * request line.
  */
-import type { RequestArguments } from './request-arguments.js';
+import type { RequestArguments } from './request-arguments.ts';
 
 const HTTP_VERSION = /^HTTP\/\d/i;
 const METHOD_ALONE = /^POST$/i;

@@ -6,7 +6,7 @@
  *
  * Unlike in Redis, a NUL byte does not end the line.
  */
-import type { RequestArguments } from './request-arguments.js';
+import type { RequestArguments } from './request-arguments.ts';
 
 const TAB = 0x09;
 const LINE_FEED = 0x0a;

@@ -2,7 +2,7 @@
  * Size limits for Redis requests. The argument size follows the store's value limit, and the others are modelled on
  * Redis's.
  */
-import { VALUE_BYTES_MAX } from '../../base/limits.js';
+import { VALUE_BYTES_MAX } from '../../base/limits.ts';
 
 export interface RequestLimits {
   /** Arguments of one request, the command's name included. */

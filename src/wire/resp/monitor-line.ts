@@ -1,6 +1,6 @@
 /** The lines of MONITOR, in Redis's format: `1700000000.123456 [0 10.0.0.7:51234] "SET" "k" "v"`. They are printable ASCII. */
-import { latin1, latin1Bytes, toBytes } from '../../base/bytes.js';
-import { textOf } from '../../base/text-bytes.js';
+import { latin1, latin1Bytes, toBytes } from '../../base/bytes.ts';
+import { textOf } from '../../base/text-bytes.ts';
 
 /** Including the command's name. */
 export const WORDS_SHOWN_MAX = 32;

@@ -2,7 +2,7 @@
  * Skips the rest of an oversized request without buffering it, so that the connection can continue with the next
  * request.
  */
-import { BULK_END_BYTES, type CountLineReader, isBulkLine, LINE_INCOMPLETE } from './count-line.js';
+import { BULK_END_BYTES, type CountLineReader, isBulkLine, LINE_INCOMPLETE } from './count-line.ts';
 
 export class OversizedRequest {
   /** Why the request is rejected. */

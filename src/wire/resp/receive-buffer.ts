@@ -3,7 +3,7 @@
  * data actually arrives, and is compacted only after at least as many bytes have been consumed as remain. Each byte is
  * therefore copied an amortized constant number of times.
  */
-import { copyRange } from '../../base/bytes.js';
+import { copyRange } from '../../base/bytes.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 const BUFFER_BYTES_FIRST = 1024;

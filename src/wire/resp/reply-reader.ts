@@ -5,8 +5,8 @@
  * announced. Attributes are parsed and dropped. Streamed types (length `?`) are rejected: they were drafted for RESP3,
  * but no server sends them.
  */
-import { indefinite, type KvError } from '../../base/errors.js';
-import { ReceiveBuffer } from './receive-buffer.js';
+import { indefinite, type KvError } from '../../base/errors.ts';
+import { ReceiveBuffer } from './receive-buffer.ts';
 
 /** A parsed reply. Numbers that may not fit a JavaScript number keep their text. Bytes are copies. */
 export type Reply =

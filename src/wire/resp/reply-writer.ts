@@ -2,12 +2,12 @@
  * Encodes replies in RESP2 or RESP3. Types that RESP2 lacks are downgraded as Redis does. Replies are written directly
  * to the output buffer, and the common ones need one reservation and no string allocation.
  */
-import { copyRange } from '../../base/bytes.js';
-import { decimalLength, writeDecimalBefore } from './decimal.js';
-import { doubleText } from './double-text.js';
-import { type ReplyValue, type TypedContent, TypedReply } from './reply-value.js';
+import { copyRange } from '../../base/bytes.ts';
+import { decimalLength, writeDecimalBefore } from './decimal.ts';
+import { doubleText } from './double-text.ts';
+import { type ReplyValue, type TypedContent, TypedReply } from './reply-value.ts';
 
-export type { ReplyValue } from './reply-value.js';
+export type { ReplyValue } from './reply-value.ts';
 
 /** The destination of replies: an outbox, or a buffer for replies that complete out of order. */
 export interface ByteSink {

@@ -3,7 +3,7 @@
  * nor allocates. Offsets are relative to the start of the request, so an incomplete request can be moved without
  * parsing it again.
  */
-import { copyOfRange, copyRange } from '../../base/bytes.js';
+import { copyOfRange, copyRange } from '../../base/bytes.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 /** V8 allocates an array of more than 64 bytes outside its heap, which is slow. */

@@ -8,7 +8,7 @@
  * - An oversized request is skipped, and delivered with `problem` set.
  * - A protocol error is reported once, with the text of Redis 7. All later input is ignored.
  */
-import { assert } from '../../base/errors.js';
+import { assert } from '../../base/errors.ts';
 import {
   BULK_END_BYTES,
   bulkLineProblem,
@@ -18,15 +18,15 @@ import {
   LINE_INVALID,
   LINE_NEGATIVE,
   LINE_TOO_LONG,
-} from './count-line.js';
-import { splitInlineArguments } from './inline-arguments.js';
-import type { RequestLimits } from './limits.js';
-import { OversizedRequest } from './oversized-request.js';
-import { ReceiveBuffer } from './receive-buffer.js';
-import { RequestArguments } from './request-arguments.js';
+} from './count-line.ts';
+import { splitInlineArguments } from './inline-arguments.ts';
+import type { RequestLimits } from './limits.ts';
+import { OversizedRequest } from './oversized-request.ts';
+import { ReceiveBuffer } from './receive-buffer.ts';
+import { RequestArguments } from './request-arguments.ts';
 
-export type { RequestLimits } from './limits.js';
-export { RequestArguments } from './request-arguments.js';
+export type { RequestLimits } from './limits.ts';
+export { RequestArguments } from './request-arguments.ts';
 
 export interface RequestHandler {
   /**

@@ -1,10 +1,10 @@
 /** Builds backup files in memory, and reads them back. */
 
-import type { BackupOrigin } from '../../../cli/backup/layout.js';
-import { type BackupInput, openBackup } from '../../../cli/backup/reader.js';
-import { BackupWriter } from '../../../cli/backup/writer.js';
-import { encodeValue } from '../../../src/collections/collection.js';
-import { type BackupRecord, packRecords } from '../../../src/wire/backup-records.js';
+import type { BackupOrigin } from '../../../cli/backup/layout.ts';
+import { type BackupInput, openBackup } from '../../../cli/backup/reader.ts';
+import { BackupWriter } from '../../../cli/backup/writer.ts';
+import { encodeValue } from '../../../src/collections/collection.ts';
+import { type BackupRecord, packRecords } from '../../../src/wire/backup-records.ts';
 
 export const ORIGIN: BackupOrigin = { clusterId: 'c1', takenAtMs: 1_800_000_000_000, versionTime: 2 ** 50 };
 export const KEY = '0123456789abcdef'.repeat(4);

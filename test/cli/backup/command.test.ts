@@ -3,15 +3,15 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import t from 'tap';
-import { StreamOutput } from '../../../cli/output/output.js';
-import { definite, type ErrorCode } from '../../../src/base/errors.js';
-import { USERS_KEY } from '../../../src/base/system-keys.js';
-import { packRecords } from '../../../src/wire/backup-records.js';
-import { AutoClock } from '../auto-clock.js';
-import { FakeClient } from '../fake-client.js';
-import { kvcli } from '../kvcli-run.js';
-import { MemoryOutput } from '../memory-output.js';
-import { backupBytes, KEY, ORIGIN, record, recordsIn, streamOf } from './backup-files.js';
+import { StreamOutput } from '../../../cli/output/output.ts';
+import { definite, type ErrorCode } from '../../../src/base/errors.ts';
+import { USERS_KEY } from '../../../src/base/system-keys.ts';
+import { packRecords } from '../../../src/wire/backup-records.ts';
+import { AutoClock } from '../auto-clock.ts';
+import { FakeClient } from '../fake-client.ts';
+import { kvcli } from '../kvcli-run.ts';
+import { MemoryOutput } from '../memory-output.ts';
+import { backupBytes, KEY, ORIGIN, record, recordsIn, streamOf } from './backup-files.ts';
 
 const PAGES = [[record('a', '1'), record(USERS_KEY, 'users')], [], [record('b', '2', 1_900_000_000_000)]];
 

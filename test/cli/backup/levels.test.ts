@@ -1,9 +1,9 @@
 /** Backups across feature levels and kvcli releases. */
 import t from 'tap';
-import { storedKey } from '../../../src/base/databases.js';
-import { HashEditor } from '../../../src/collections/editors.js';
-import { collectionFromJson } from '../../../src/collections/json.js';
-import { backupBytes, ORIGIN, record } from './backup-files.js';
+import { storedKey } from '../../../src/base/databases.ts';
+import { HashEditor } from '../../../src/collections/editors.ts';
+import { collectionFromJson } from '../../../src/collections/json.ts';
+import { backupBytes, ORIGIN, record } from './backup-files.ts';
 
 const SET = collectionFromJson('set', ['a'], false);
 const OTHER_DATABASE = storedKey(1, Buffer.from('k'));

@@ -1,9 +1,9 @@
 /** The parts of large collections in a backup file. */
 import t from 'tap';
-import { BlockRules } from '../../../cli/backup/block-rules.js';
-import { verifyBackup } from '../../../cli/backup/reader.js';
-import { type BackupRecord, packRecords } from '../../../src/wire/backup-records.js';
-import { backupBytes, ORIGIN, record, streamOf } from './backup-files.js';
+import { BlockRules } from '../../../cli/backup/block-rules.ts';
+import { verifyBackup } from '../../../cli/backup/reader.ts';
+import { type BackupRecord, packRecords } from '../../../src/wire/backup-records.ts';
+import { backupBytes, ORIGIN, record, streamOf } from './backup-files.ts';
 
 const WITH_PARTS = { ...ORIGIN, parts: true };
 

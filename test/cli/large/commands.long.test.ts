@@ -1,15 +1,15 @@
 /** kvcli on collections that exceed a reply. They are small here, and the client only pretends that they do. */
 import t from 'tap';
-import { definite } from '../../../src/base/errors.js';
-import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
-import { withToArray } from '../../../src/client/finite-iterator.js';
-import type { KvClient } from '../../../src/client/kv-client.js';
-import type { ScanEntry } from '../../../src/client/scan.js';
-import { connected } from '../../client/on-cluster.js';
-import { Cluster } from '../../support/cluster.js';
-import { sampleStream } from '../../support/stream-samples.js';
-import { kvcli as onFakeCluster } from '../kvcli-run.js';
-import { kvcli, kvcliWith, type VirtualOptions } from '../virtual-kvcli.js';
+import { definite } from '../../../src/base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../../src/base/limits.ts';
+import { withToArray } from '../../../src/client/finite-iterator.ts';
+import type { KvClient } from '../../../src/client/kv-client.ts';
+import type { ScanEntry } from '../../../src/client/scan.ts';
+import { connected } from '../../client/on-cluster.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { sampleStream } from '../../support/stream-samples.ts';
+import { kvcli as onFakeCluster } from '../kvcli-run.ts';
+import { kvcli, kvcliWith, type VirtualOptions } from '../virtual-kvcli.ts';
 
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);

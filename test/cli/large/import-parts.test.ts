@@ -1,8 +1,8 @@
 /** Imports of files in which a collection takes several records. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { sampleStream } from '../../support/stream-samples.js';
-import { kvcli } from '../kvcli-run.js';
+import { sampleStream } from '../../support/stream-samples.ts';
+import { kvcli } from '../kvcli-run.ts';
 
 const part = (offset: unknown, value: string[], fields = {}, total = 4) =>
   JSON.stringify({ key: 's', type: 'set', part: { offset, total, value }, ...fields });

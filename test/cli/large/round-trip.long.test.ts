@@ -1,9 +1,9 @@
 /** A collection that exceeds a frame goes from a real Redis to a real node, to a file, and back. */
 import t from 'tap';
-import { startNode } from '../../../cli/embed.js';
-import { RespClient } from '../../clients/resp-client.js';
-import { testWith } from '../../clients/tools.js';
-import { kvcli, scratchDirectory, send, sourceWith, wordsOf } from '../migration/rig.js';
+import { startNode } from '../../../cli/embed.ts';
+import { RespClient } from '../../clients/resp-client.ts';
+import { testWith } from '../../clients/tools.ts';
+import { kvcli, scratchDirectory, send, sourceWith, wordsOf } from '../migration/rig.ts';
 
 const MEMBERS = 9000;
 const member = (i: number) => `${i}`.padEnd(1000, '.');

@@ -3,14 +3,14 @@
 import { readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import t from 'tap';
-import { CollectionSorter } from '../../../cli/transfer/large/collection-sorter.js';
-import { Spool } from '../../../cli/transfer/large/spool.js';
-import { closeValue, stringsOf } from '../../../cli/transfer/large/spooled-collection.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { WIDTHS } from '../../../src/collections/collection.js';
-import { timedValue } from '../../../src/collections/hash/layout.js';
-import { scoreKey } from '../../../src/collections/score-key.js';
-import { collectionOfEntries } from '../../../src/collections/slice.js';
+import { CollectionSorter } from '../../../cli/transfer/large/collection-sorter.ts';
+import { Spool } from '../../../cli/transfer/large/spool.ts';
+import { closeValue, stringsOf } from '../../../cli/transfer/large/spooled-collection.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { WIDTHS } from '../../../src/collections/collection.ts';
+import { timedValue } from '../../../src/collections/hash/layout.ts';
+import { scoreKey } from '../../../src/collections/score-key.ts';
+import { collectionOfEntries } from '../../../src/collections/slice.ts';
 
 const random = new SeededRandom(1);
 const word = () => Array.from({ length: random.u32() % 5 }, () => '\0a\x80\xff'[random.u32() % 4]).join('');

@@ -2,18 +2,18 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
-import { startNode } from '../../../cli/embed.js';
-import type { Session } from '../../../cli/session.js';
-import { checkCompatibility } from '../../../cli/transfer/compatibility/check.js';
-import { COMMAND_NAMES } from '../../../cli/transfer/compatibility/command-names.js';
-import { warningsOf } from '../../../cli/transfer/compatibility/compatibility.js';
-import { UsageError } from '../../../cli/usage-error.js';
-import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { ReplyReader } from '../../../src/wire/resp/reply-reader.js';
-import { testWith } from '../../clients/tools.js';
-import { FakeRedis } from '../fake-redis.js';
-import { kvcli, SAMPLE, scratchDirectory, send, sourceWith, wordsOf } from './rig.js';
+import { startNode } from '../../../cli/embed.ts';
+import type { Session } from '../../../cli/session.ts';
+import { checkCompatibility } from '../../../cli/transfer/compatibility/check.ts';
+import { COMMAND_NAMES } from '../../../cli/transfer/compatibility/command-names.ts';
+import { warningsOf } from '../../../cli/transfer/compatibility/compatibility.ts';
+import { UsageError } from '../../../cli/usage-error.ts';
+import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { ReplyReader } from '../../../src/wire/resp/reply-reader.ts';
+import { testWith } from '../../clients/tools.ts';
+import { FakeRedis } from '../fake-redis.ts';
+import { kvcli, SAMPLE, scratchDirectory, send, sourceWith, wordsOf } from './rig.ts';
 
 /** Encoded replies, by the whole command. Any other command is denied, and `null` ends the connection. */
 type Replies = Readonly<Record<string, string | null>>;

@@ -1,10 +1,10 @@
 /** `kvcli export redis://…` from a node in this process into real Redis servers. */
 import { readFile } from 'node:fs/promises';
 import t, { type Test } from 'tap';
-import { startNode } from '../../../cli/embed.js';
-import { WriteBatches } from '../../../cli/transfer/redis/write-batches.js';
-import { testWith } from '../../clients/tools.js';
-import { freePorts } from '../../process/ports.js';
+import { startNode } from '../../../cli/embed.ts';
+import { WriteBatches } from '../../../cli/transfer/redis/write-batches.ts';
+import { testWith } from '../../clients/tools.ts';
+import { freePorts } from '../../process/ports.ts';
 import {
   type Command,
   differingKeys,
@@ -16,7 +16,7 @@ import {
   sourceWith,
   startSource,
   wordsOf,
-} from './rig.js';
+} from './rig.ts';
 
 const MANUAL = await readFile(new URL('../../../../cli/docs/migrate.md', import.meta.url), 'utf8');
 const RULES = [

@@ -3,15 +3,15 @@
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
-import { startNode } from '../../../cli/embed.js';
-import type { World } from '../../../cli/kvcli-main.js';
-import { definite } from '../../../src/base/errors.js';
-import { connect } from '../../../src/client/index.js';
-import { collectionFromJson } from '../../../src/collections/json.js';
-import { testWith } from '../../clients/tools.js';
-import { inFull } from '../../support/long.js';
-import { MemoryOutput } from '../memory-output.js';
-import { type Command, kvcli, scratchDirectory, send, startSource, withLimits, wordsOf } from './rig.js';
+import { startNode } from '../../../cli/embed.ts';
+import type { World } from '../../../cli/kvcli-main.ts';
+import { definite } from '../../../src/base/errors.ts';
+import { connect } from '../../../src/client/index.ts';
+import { collectionFromJson } from '../../../src/collections/json.ts';
+import { testWith } from '../../clients/tools.ts';
+import { inFull } from '../../support/long.ts';
+import { MemoryOutput } from '../memory-output.ts';
+import { type Command, kvcli, scratchDirectory, send, startSource, withLimits, wordsOf } from './rig.ts';
 
 const nodes = [await startNode(), await startNode()];
 t.teardown(() => Promise.all(nodes.map((node) => node.close())));

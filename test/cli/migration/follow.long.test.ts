@@ -5,11 +5,11 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { startCluster, startNode } from '../../../cli/embed.js';
-import { RedisConnection } from '../../../cli/redis/connection.js';
-import { RespClient } from '../../clients/resp-client.js';
-import { testWith } from '../../clients/tools.js';
-import { until } from '../../process/program.js';
+import { startCluster, startNode } from '../../../cli/embed.ts';
+import { RedisConnection } from '../../../cli/redis/connection.ts';
+import { RespClient } from '../../clients/resp-client.ts';
+import { testWith } from '../../clients/tools.ts';
+import { until } from '../../process/program.ts';
 import {
   type Command,
   differingKeys,
@@ -22,7 +22,7 @@ import {
   sourceWith,
   startSource,
   wordsOf,
-} from './rig.js';
+} from './rig.ts';
 
 const MANUAL = await readFile(new URL('../../../../cli/docs/migrate.md', import.meta.url), 'utf8');
 const RULES = /\*\*Permissions:\*\* `(.+?)`.*?`--follow` needs `(.+?)`/

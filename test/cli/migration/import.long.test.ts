@@ -1,11 +1,11 @@
 /** A real Redis with thousands of mixed keys in two databases is imported by kvcli into a real node, and compared. */
 
 import t from 'tap';
-import { testWith } from '../../clients/tools.js';
-import { Program } from '../../process/program.js';
-import { inFull } from '../../support/long.js';
-import { RealCluster } from '../../support/real-cluster.js';
-import { type Command, differingKeys, dump, send, startSource } from './rig.js';
+import { testWith } from '../../clients/tools.ts';
+import { Program } from '../../process/program.ts';
+import { inFull } from '../../support/long.ts';
+import { RealCluster } from '../../support/real-cluster.ts';
+import { type Command, differingKeys, dump, send, startSource } from './rig.ts';
 
 const KEYS = inFull(50_000, 5000);
 const BATCH_KEYS = 2500;

@@ -2,15 +2,15 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { startNode } from '../../../cli/embed.js';
-import { makeTrialCertificates } from '../../../cli/tls/certificates.js';
-import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { RespClient } from '../../clients/resp-client.js';
-import { testWith } from '../../clients/tools.js';
-import { freePorts, HOST } from '../../process/ports.js';
-import { until } from '../../process/program.js';
-import { inLong } from '../../support/long.js';
+import { startNode } from '../../../cli/embed.ts';
+import { makeTrialCertificates } from '../../../cli/tls/certificates.ts';
+import { VALUE_BYTES_MAX } from '../../../src/base/limits.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { RespClient } from '../../clients/resp-client.ts';
+import { testWith } from '../../clients/tools.ts';
+import { freePorts, HOST } from '../../process/ports.ts';
+import { until } from '../../process/program.ts';
+import { inLong } from '../../support/long.ts';
 import {
   differingKeys,
   dump,
@@ -25,7 +25,7 @@ import {
   startSource,
   withLimits,
   wordsOf,
-} from './rig.js';
+} from './rig.ts';
 
 const node = await startNode();
 t.teardown(() => node.close());

@@ -1,8 +1,8 @@
 /** An import from a real Redis caps the expiries that a record cannot hold. */
 import t from 'tap';
-import { testWith } from '../../clients/tools.js';
-import { RealCluster } from '../../support/real-cluster.js';
-import { dump, kvcli, send, sourceWith } from './rig.js';
+import { testWith } from '../../clients/tools.ts';
+import { RealCluster } from '../../support/real-cluster.ts';
+import { dump, kvcli, send, sourceWith } from './rig.ts';
 
 await testWith(t, ['redis-server'], 'late expiries are capped, and compare as equal', async (t) => {
   const source = await sourceWith(t, [

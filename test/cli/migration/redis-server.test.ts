@@ -1,11 +1,11 @@
 /** What a migration sends after a scripted Redis has refused a command, or closed the connection. */
 import t, { type Test } from 'tap';
-import { ConsistentReads } from '../../../cli/transfer/redis/consistent-reads.js';
-import { RedisServer } from '../../../cli/transfer/redis/server.js';
-import { WriteBatches } from '../../../cli/transfer/redis/write-batches.js';
-import { Leftovers, WriteFence } from '../../../cli/transfer/redis/write-fence.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { FakeRedis } from '../fake-redis.js';
+import { ConsistentReads } from '../../../cli/transfer/redis/consistent-reads.ts';
+import { RedisServer } from '../../../cli/transfer/redis/server.ts';
+import { WriteBatches } from '../../../cli/transfer/redis/write-batches.ts';
+import { Leftovers, WriteFence } from '../../../cli/transfer/redis/write-fence.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { FakeRedis } from '../fake-redis.ts';
 
 const clock = new SystemClock();
 const infoOf = (runId: 'a' | 'b') => `$8\r\nrun_id:${runId}\r\n`;

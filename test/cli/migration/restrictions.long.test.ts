@@ -1,9 +1,9 @@
 /** Imports and exports under the access rules of either side, and under Redis's limit on output buffers. */
 import t, { type Test } from 'tap';
-import { prepareSecureFiles } from '../../../cli/dev/secure-files.js';
-import { startNode } from '../../../cli/embed.js';
-import { testWith } from '../../clients/tools.js';
-import { differingKeys, dump, following, kvcli, scratchDirectory, send, startSource } from './rig.js';
+import { prepareSecureFiles } from '../../../cli/dev/secure-files.ts';
+import { startNode } from '../../../cli/embed.ts';
+import { testWith } from '../../clients/tools.ts';
+import { differingKeys, dump, following, kvcli, scratchDirectory, send, startSource } from './rig.ts';
 
 const directory = await scratchDirectory(t);
 const { secret, password } = await prepareSecureFiles(directory, Date.now());

@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import type { Test } from 'tap';
-import { runKvcli, type World } from '../../../cli/kvcli-main.js';
-import { connect } from '../../../src/client/index.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { TcpNetwork } from '../../../src/os/tcp-network.js';
-import { encodeCommand, RespClient, type Word } from '../../clients/resp-client.js';
-import type { Reply } from '../../clients/resp-reply.js';
-import { Tool } from '../../clients/tools.js';
-import { freePorts, HOST } from '../../process/ports.js';
-import { until } from '../../process/program.js';
-import { MemoryOutput } from '../memory-output.js';
+import { runKvcli, type World } from '../../../cli/kvcli-main.ts';
+import { connect } from '../../../src/client/index.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../../src/os/tcp-network.ts';
+import { encodeCommand, RespClient, type Word } from '../../clients/resp-client.ts';
+import type { Reply } from '../../clients/resp-reply.ts';
+import { Tool } from '../../clients/tools.ts';
+import { freePorts, HOST } from '../../process/ports.ts';
+import { until } from '../../process/program.ts';
+import { MemoryOutput } from '../memory-output.ts';
 
 export async function scratchDirectory(t: Test): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'quoral-migration-'));

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
-import { startNode } from '../../../cli/embed.js';
+import { startNode } from '../../../cli/embed.ts';
 import {
   differingKeys,
   dump,
@@ -15,7 +15,7 @@ import {
   scratchDirectory,
   send,
   withLimits,
-} from './rig.js';
+} from './rig.ts';
 
 const nodes = [await startNode(), await startNode()];
 t.teardown(() => Promise.all(nodes.map((node) => node.close())));

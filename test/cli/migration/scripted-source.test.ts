@@ -1,10 +1,10 @@
 /** Imports, mostly dry runs without a cluster, from sources that behave as the installed Redis cannot be made to. */
 import t from 'tap';
-import { startNode } from '../../../cli/embed.js';
-import { definite } from '../../../src/base/errors.js';
-import { FakeRedis } from '../fake-redis.js';
-import { kvcli as onVirtualClock } from '../kvcli-run.js';
-import { kvcli, send, wordsOf } from './rig.js';
+import { startNode } from '../../../cli/embed.ts';
+import { definite } from '../../../src/base/errors.ts';
+import { FakeRedis } from '../fake-redis.ts';
+import { kvcli as onVirtualClock } from '../kvcli-run.ts';
+import { kvcli, send, wordsOf } from './rig.ts';
 
 type Replies = Readonly<Record<string, string | null | string[]>>;
 

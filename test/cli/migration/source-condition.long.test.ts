@@ -1,14 +1,14 @@
 /** Imports from real Redis servers that are nearly full or stale, as the user that the manual recommends. */
 import { readFile } from 'node:fs/promises';
 import t, { type Test } from 'tap';
-import { startNode } from '../../../cli/embed.js';
-import type { World } from '../../../cli/kvcli-main.js';
-import { connect } from '../../../src/client/index.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { RespClient } from '../../clients/resp-client.js';
-import { testWith } from '../../clients/tools.js';
-import { freePorts, HOST } from '../../process/ports.js';
-import { until } from '../../process/program.js';
+import { startNode } from '../../../cli/embed.ts';
+import type { World } from '../../../cli/kvcli-main.ts';
+import { connect } from '../../../src/client/index.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { RespClient } from '../../clients/resp-client.ts';
+import { testWith } from '../../clients/tools.ts';
+import { freePorts, HOST } from '../../process/ports.ts';
+import { until } from '../../process/program.ts';
 import {
   type Command,
   differingKeys,
@@ -20,7 +20,7 @@ import {
   sourceWith,
   startSource,
   wordsOf,
-} from './rig.js';
+} from './rig.ts';
 
 const MANUAL = await readFile(new URL('../../../../cli/docs/migrate.md', import.meta.url), 'utf8');
 const RULES = /\*\*Permissions:\*\* `(.+?)`/.exec(MANUAL)![1]!.split(' ');

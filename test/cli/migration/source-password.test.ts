@@ -1,8 +1,8 @@
 /** The password in the URL of a source stays secret, also if the URL is mistyped. */
 import t from 'tap';
-import { mayHoldSecret } from '../../../cli/secret-words.js';
-import { fileError } from '../../../cli/system-error.js';
-import { parseRedisUrl } from '../../../cli/transfer/redis/url.js';
+import { mayHoldSecret } from '../../../cli/secret-words.ts';
+import { fileError } from '../../../cli/system-error.ts';
+import { parseRedisUrl } from '../../../cli/transfer/redis/url.ts';
 
 t.test('it stays out of the history and the process list', async (t) => {
   for (const url of ['redis://:my pass@host', 'redis://host?password=pw', 'rediss://:pw', 'valkey:/:pw@host'])

@@ -2,18 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { startNode } from '../../../cli/embed.js';
-import { CollectionSorter } from '../../../cli/transfer/large/collection-sorter.js';
-import { closeValue, inMemory } from '../../../cli/transfer/large/spooled-collection.js';
-import type { PieceReader } from '../../../cli/transfer/redis/piece-reader.js';
-import { type Command, itemsIn } from '../../../cli/transfer/redis/pipeline.js';
-import { groupProgress, streamPieces } from '../../../cli/transfer/redis/stream-pieces.js';
-import { COMMANDS, collectionOf } from '../../../cli/transfer/redis/types.js';
-import type { Collection } from '../../../src/collections/collection.js';
-import { REPLY_LIMITS, ReplyReader } from '../../../src/wire/resp/reply-reader.js';
-import { projectRoot } from '../../support/project-root.js';
-import { FakeRedis } from '../fake-redis.js';
-import { kvcli, send, wordsOf } from './rig.js';
+import { startNode } from '../../../cli/embed.ts';
+import { CollectionSorter } from '../../../cli/transfer/large/collection-sorter.ts';
+import { closeValue, inMemory } from '../../../cli/transfer/large/spooled-collection.ts';
+import type { PieceReader } from '../../../cli/transfer/redis/piece-reader.ts';
+import { type Command, itemsIn } from '../../../cli/transfer/redis/pipeline.ts';
+import { groupProgress, streamPieces } from '../../../cli/transfer/redis/stream-pieces.ts';
+import { COMMANDS, collectionOf } from '../../../cli/transfer/redis/types.ts';
+import type { Collection } from '../../../src/collections/collection.ts';
+import { REPLY_LIMITS, ReplyReader } from '../../../src/wire/resp/reply-reader.ts';
+import { projectRoot } from '../../support/project-root.ts';
+import { FakeRedis } from '../fake-redis.ts';
+import { kvcli, send, wordsOf } from './rig.ts';
 
 type Server = (command: Command) => string;
 

@@ -1,9 +1,9 @@
 /** Streams go from a real Redis to a real node, and through exports and backups, with their groups. */
 import t from 'tap';
-import { startNode } from '../../../cli/embed.js';
-import { RespClient } from '../../clients/resp-client.js';
-import { testWith } from '../../clients/tools.js';
-import { type Command, differingKeys, dump, kvcli, scratchDirectory, send, sourceWith } from './rig.js';
+import { startNode } from '../../../cli/embed.ts';
+import { RespClient } from '../../clients/resp-client.ts';
+import { testWith } from '../../clients/tools.ts';
+import { type Command, differingKeys, dump, kvcli, scratchDirectory, send, sourceWith } from './rig.ts';
 
 const BINARY = Buffer.from([0xff, 0]);
 

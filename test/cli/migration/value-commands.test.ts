@@ -1,21 +1,21 @@
 /** A value that is read from a real Redis, and rebuilt there with plain commands, equals the original. */
 import t from 'tap';
-import { CollectionSorter } from '../../../cli/transfer/large/collection-sorter.js';
-import { type AnyValue, closeValue } from '../../../cli/transfer/large/spooled-collection.js';
-import { itemsIn } from '../../../cli/transfer/redis/pipeline.js';
-import { COMMANDS, collectionOf } from '../../../cli/transfer/redis/types.js';
-import { commandsToBuild } from '../../../cli/transfer/redis/value-commands.js';
-import type { Collection, CollectionType } from '../../../src/collections/collection.js';
-import { ListEditor } from '../../../src/collections/editors.js';
-import { FragmentBuilder } from '../../../src/collections/stream/fragment.js';
-import { parseId } from '../../../src/collections/stream/id.js';
-import { encodeState, SECTION } from '../../../src/collections/stream/layout.js';
-import { REPLY_LIMITS, ReplyReader } from '../../../src/wire/resp/reply-reader.js';
-import { encodeCommand, RespClient } from '../../clients/resp-client.js';
-import type { Reply } from '../../clients/resp-reply.js';
-import { testWith } from '../../clients/tools.js';
-import { fc } from '../../support/fast-check.js';
-import { startSource, wordsOf } from './rig.js';
+import { CollectionSorter } from '../../../cli/transfer/large/collection-sorter.ts';
+import { type AnyValue, closeValue } from '../../../cli/transfer/large/spooled-collection.ts';
+import { itemsIn } from '../../../cli/transfer/redis/pipeline.ts';
+import { COMMANDS, collectionOf } from '../../../cli/transfer/redis/types.ts';
+import { commandsToBuild } from '../../../cli/transfer/redis/value-commands.ts';
+import type { Collection, CollectionType } from '../../../src/collections/collection.ts';
+import { ListEditor } from '../../../src/collections/editors.ts';
+import { FragmentBuilder } from '../../../src/collections/stream/fragment.ts';
+import { parseId } from '../../../src/collections/stream/id.ts';
+import { encodeState, SECTION } from '../../../src/collections/stream/layout.ts';
+import { REPLY_LIMITS, ReplyReader } from '../../../src/wire/resp/reply-reader.ts';
+import { encodeCommand, RespClient } from '../../clients/resp-client.ts';
+import type { Reply } from '../../clients/resp-reply.ts';
+import { testWith } from '../../clients/tools.ts';
+import { fc } from '../../support/fast-check.ts';
+import { startSource, wordsOf } from './rig.ts';
 
 type Words = readonly (string | number)[];
 

@@ -1,16 +1,16 @@
 /** The `restore` command against a client that answers every step by itself: input, options and messages. */
 import t from 'tap';
-import { BackupWriter } from '../../../cli/backup/writer.js';
-import { toBytes } from '../../../src/base/bytes.js';
-import { definite, KvError } from '../../../src/base/errors.js';
-import { USERS_KEY } from '../../../src/base/system-keys.js';
-import { packRecords, unpackRecords } from '../../../src/wire/backup-records.js';
-import type { Body } from '../../../src/wire/body.js';
-import { RESTORE_SETTLE_MS } from '../../../src/wire/restore-timing.js';
-import { AutoClock } from '../auto-clock.js';
-import { backupBytes, record } from '../backup/backup-files.js';
-import { FakeClient } from '../fake-client.js';
-import { kvcli } from '../kvcli-run.js';
+import { BackupWriter } from '../../../cli/backup/writer.ts';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { definite, KvError } from '../../../src/base/errors.ts';
+import { USERS_KEY } from '../../../src/base/system-keys.ts';
+import { packRecords, unpackRecords } from '../../../src/wire/backup-records.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { RESTORE_SETTLE_MS } from '../../../src/wire/restore-timing.ts';
+import { AutoClock } from '../auto-clock.ts';
+import { backupBytes, record } from '../backup/backup-files.ts';
+import { FakeClient } from '../fake-client.ts';
+import { kvcli } from '../kvcli-run.ts';
 
 const chunks: Uint8Array[] = [];
 const origin = { clusterId: 'old', takenAtMs: 0, versionTime: 500, redisBehavior: '7.4' } as const;

@@ -1,9 +1,9 @@
 /** Restores of backups with keys in several databases. */
 import t from 'tap';
-import { toBytes } from '../../../src/base/bytes.js';
-import { storedKey } from '../../../src/base/databases.js';
-import { Cluster } from '../../support/cluster.js';
-import { clientOf, contentOf, record, restore } from './rig.js';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { storedKey } from '../../../src/base/databases.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { clientOf, contentOf, record, restore } from './rig.ts';
 
 const inOne = (key: string) => storedKey(1, toBytes(key));
 const BLOCKS = [[record('a', 'zero'), record(inOne('a'), 'one'), record(inOne('b'), 'one')]];

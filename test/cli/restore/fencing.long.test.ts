@@ -1,9 +1,9 @@
 /** Fencing tokens keep growing after a restore from a cluster whose clock ran ahead. */
 import t from 'tap';
-import { FROM_FRAME } from '../../../src/base/origin.js';
-import type { KvClient } from '../../../src/client/kv-client.js';
-import { Cluster } from '../../support/cluster.js';
-import { clientOf, record, restore } from './rig.js';
+import { FROM_FRAME } from '../../../src/base/origin.ts';
+import type { KvClient } from '../../../src/client/kv-client.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { clientOf, record, restore } from './rig.ts';
 
 const HOUR_MS = 3_600_000;
 const BLOCKS = [[record('k', 'v')]];

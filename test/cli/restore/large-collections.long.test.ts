@@ -1,20 +1,20 @@
 /** Backs up paged collections, and restores them. */
 import t from 'tap';
-import type { RunOptions } from '../../../cli/restore/restore-run.js';
-import { latin1, toBytes } from '../../../src/base/bytes.js';
-import { storedKey } from '../../../src/base/databases.js';
-import { definite, type KvError } from '../../../src/base/errors.js';
-import type { RunningBackup } from '../../../src/client/backup.js';
-import { encodeValue } from '../../../src/collections/collection.js';
-import { decodePart } from '../../../src/collections/parts.js';
-import { Space } from '../../../src/storage/space/space.js';
-import { isProvisional } from '../../../src/version/record.js';
-import { type BackupRecord, unpackRecords } from '../../../src/wire/backup-records.js';
-import { viewsOf } from '../../node/backup-rig.js';
-import { nameAt, Rig, sample } from '../../service/transfers/rig.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { BackupClient } from '../../support/backup-client.js';
-import { clientOf, restore } from './rig.js';
+import type { RunOptions } from '../../../cli/restore/restore-run.ts';
+import { latin1, toBytes } from '../../../src/base/bytes.ts';
+import { storedKey } from '../../../src/base/databases.ts';
+import { definite, type KvError } from '../../../src/base/errors.ts';
+import type { RunningBackup } from '../../../src/client/backup.ts';
+import { encodeValue } from '../../../src/collections/collection.ts';
+import { decodePart } from '../../../src/collections/parts.ts';
+import { Space } from '../../../src/storage/space/space.ts';
+import { isProvisional } from '../../../src/version/record.ts';
+import { type BackupRecord, unpackRecords } from '../../../src/wire/backup-records.ts';
+import { viewsOf } from '../../node/backup-rig.ts';
+import { nameAt, Rig, sample } from '../../service/transfers/rig.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { BackupClient } from '../../support/backup-client.ts';
+import { clientOf, restore } from './rig.ts';
 
 const CONTENT = {
   hash: sample('hash'),

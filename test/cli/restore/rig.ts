@@ -1,14 +1,14 @@
 /** Runs restores of backups in memory against a virtual cluster. */
 
-import { RestoreRun, type RunOptions } from '../../../cli/restore/restore-run.js';
-import { toBytes } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { type KvClient, openClient } from '../../../src/client/kv-client.js';
-import type { ConnectOptions } from '../../../src/client/options/options.js';
-import { encodeValue } from '../../../src/collections/collection.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import type { BackupRecord } from '../../../src/wire/backup-records.js';
-import { addressOf, type Cluster } from '../../support/cluster.js';
+import { RestoreRun, type RunOptions } from '../../../cli/restore/restore-run.ts';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { type KvClient, openClient } from '../../../src/client/kv-client.ts';
+import type { ConnectOptions } from '../../../src/client/options/options.ts';
+import { encodeValue } from '../../../src/collections/collection.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import type { BackupRecord } from '../../../src/wire/backup-records.ts';
+import { addressOf, type Cluster } from '../../support/cluster.ts';
 
 const hasher = await loadKeyHasher();
 let runs = 0;

@@ -1,24 +1,24 @@
 /** The decisions of a restore, against real nodes on a virtual network. */
 import t from 'tap';
-import type { RunOptions } from '../../../cli/restore/restore-run.js';
-import { pause } from '../../../cli/session.js';
-import { toBytes } from '../../../src/base/bytes.js';
-import { definite, indefinite } from '../../../src/base/errors.js';
-import { FROM_NODE } from '../../../src/base/origin.js';
-import { RESTORE_KEY, USERS_KEY } from '../../../src/base/system-keys.js';
-import type { KvClient } from '../../../src/client/kv-client.js';
-import { collectionOf } from '../../../src/client/requests/given-collection.js';
-import { Coordinator } from '../../../src/replication/coordinator.js';
-import type { KeyRef } from '../../../src/ring/key-ref.js';
-import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.js';
-import { encodeUsers } from '../../../src/service/access/user.js';
-import { UserAdmin } from '../../../src/service/access/user-admin.js';
-import { packTime } from '../../../src/version/version.js';
-import { packRecords } from '../../../src/wire/backup-records.js';
-import type { Body } from '../../../src/wire/body.js';
-import { AccessRig, PASSWORD } from '../../service/access/rig.js';
-import { Cluster } from '../../support/cluster.js';
-import { clientOf, contentOf, numbered, record, restore, textsOf } from './rig.js';
+import type { RunOptions } from '../../../cli/restore/restore-run.ts';
+import { pause } from '../../../cli/session.ts';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { definite, indefinite } from '../../../src/base/errors.ts';
+import { FROM_NODE } from '../../../src/base/origin.ts';
+import { RESTORE_KEY, USERS_KEY } from '../../../src/base/system-keys.ts';
+import type { KvClient } from '../../../src/client/kv-client.ts';
+import { collectionOf } from '../../../src/client/requests/given-collection.ts';
+import { Coordinator } from '../../../src/replication/coordinator.ts';
+import type { KeyRef } from '../../../src/ring/key-ref.ts';
+import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.ts';
+import { encodeUsers } from '../../../src/service/access/user.ts';
+import { UserAdmin } from '../../../src/service/access/user-admin.ts';
+import { packTime } from '../../../src/version/version.ts';
+import { packRecords } from '../../../src/wire/backup-records.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { AccessRig, PASSWORD } from '../../service/access/rig.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { clientOf, contentOf, numbered, record, restore, textsOf } from './rig.ts';
 
 const BLOCKS = numbered(4, 10);
 

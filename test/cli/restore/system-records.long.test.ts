@@ -1,16 +1,16 @@
 /** Function libraries and settings in a backup, and their restore. */
 
 import t from 'tap';
-import { toBytes } from '../../../src/base/bytes.js';
-import { FUNCTIONS_KEY, SETTINGS_KEY } from '../../../src/base/system-keys.js';
-import { LIBRARIES, LibrarySet } from '../../../src/service/scripts/library-record.js';
-import { type BackupRecord, unpackRecords } from '../../../src/wire/backup-records.js';
-import type { Body } from '../../../src/wire/body.js';
-import { BACKUP, RESTORE } from '../../../src/wire/message-type.js';
-import { SecuredRig } from '../../gateway/redis/secured-rig.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { clientOf, record, restore } from './rig.js';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { FUNCTIONS_KEY, SETTINGS_KEY } from '../../../src/base/system-keys.ts';
+import { LIBRARIES, LibrarySet } from '../../../src/service/scripts/library-record.ts';
+import { type BackupRecord, unpackRecords } from '../../../src/wire/backup-records.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { BACKUP, RESTORE } from '../../../src/wire/message-type.ts';
+import { SecuredRig } from '../../gateway/redis/secured-rig.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { clientOf, record, restore } from './rig.ts';
 
 async function open() {
   const cluster = await Cluster.formed({ nodes: ['a'] });

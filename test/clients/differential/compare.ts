@@ -1,8 +1,8 @@
 /** What both servers did in a round, side by side: the first answer that differs, and everything that led to it, in words. */
-import { quoted } from '../resp-reply.js';
-import type { Answer, Outcome } from './exchange.js';
-import { toleranceFor } from './intended-differences.js';
-import type { Round, Sent } from './round.js';
+import { quoted } from '../resp-reply.ts';
+import type { Answer, Outcome } from './exchange.ts';
+import { toleranceFor } from './intended-differences.ts';
+import type { Round, Sent } from './round.ts';
 
 export interface Difference {
   readonly round: number;

@@ -2,8 +2,8 @@
  * Commands as bytes otherwise than an array of bulk strings: as lines that a person would type, with the quotes and escapes
  * that Redis reads there, and as what no server should take.
  */
-import type { Random } from '../../../src/ports/random.js';
-import { oneIn, pick } from './random-words.js';
+import type { Random } from '../../../src/ports/random.ts';
+import { oneIn, pick } from './random-words.ts';
 
 const LINE_BYTES_MAX = 64 * 1024;
 const INLINE_BYTES_MAX = 10_000;

@@ -1,8 +1,8 @@
 /** One round with one server: everything is sent as it was cut, and everything that comes back is kept. */
-import { messageOf } from '../../../src/base/errors.js';
-import { RespClient } from '../resp-client.js';
-import { parseReply, quoted, type Reply, show } from '../resp-reply.js';
-import { MARKER, type Round } from './round.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { RespClient } from '../resp-client.ts';
+import { parseReply, quoted, type Reply, show } from '../resp-reply.ts';
+import { MARKER, type Round } from './round.ts';
 
 export interface Answer {
   readonly reply: Reply;

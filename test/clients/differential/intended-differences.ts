@@ -4,9 +4,9 @@
  * Anything that is on neither list is a defect.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { DATABASE_PREFIX_BYTES } from '../../../src/base/databases.js';
-import { EXPIRY_MS_MAX, KEY_BYTES_MAX } from '../../../src/base/limits.js';
-import { type Reply, show } from '../resp-reply.js';
+import { DATABASE_PREFIX_BYTES } from '../../../src/base/databases.ts';
+import { EXPIRY_MS_MAX, KEY_BYTES_MAX } from '../../../src/base/limits.ts';
+import { type Reply, show } from '../resp-reply.ts';
 
 export interface NeverSent {
   readonly name: string;

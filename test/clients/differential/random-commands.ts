@@ -2,8 +2,8 @@
  * Random commands of those that nodes offer: mostly as a client would send them, often enough with words that are wrong,
  * too many or too few. What a node is meant to answer otherwise than Redis is never drawn; see `intended-differences.ts`.
  */
-import type { Random } from '../../../src/ports/random.js';
-import { isNeverSent } from './intended-differences.js';
+import type { Random } from '../../../src/ports/random.ts';
+import { isNeverSent } from './intended-differences.ts';
 import {
   anyCase,
   NO_INTEGERS,
@@ -14,7 +14,7 @@ import {
   randomKey,
   randomPattern,
   randomValue,
-} from './random-words.js';
+} from './random-words.ts';
 
 type Words = readonly (string | Buffer)[];
 type Draw = (random: Random) => Words;

@@ -1,8 +1,8 @@
 /** Random commands wrapped in a script, on one key or on a few, which it declares or not. */
 import { createHash } from 'node:crypto';
-import type { Random } from '../../../src/ports/random.js';
-import { commandOn } from './random-transactions.js';
-import { oneIn, pick, randomKey } from './random-words.js';
+import type { Random } from '../../../src/ports/random.ts';
+import { commandOn } from './random-transactions.ts';
+import { oneIn, pick, randomKey } from './random-words.ts';
 
 const COMMANDS_MAX = 6;
 

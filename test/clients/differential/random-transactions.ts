@@ -3,13 +3,13 @@
  * watched keys.
  */
 
-import { keyIndexes } from '../../../src/gateway/redis/catalog/command.js';
-import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import type { Random } from '../../../src/ports/random.js';
-import { RequestArguments } from '../../../src/wire/resp/request-parser.js';
-import { isNeverSent } from './intended-differences.js';
-import { randomCommand } from './random-commands.js';
-import { anyCase, oneIn, pick, randomKey, randomValue } from './random-words.js';
+import { keyIndexes } from '../../../src/gateway/redis/catalog/command.ts';
+import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
+import type { Random } from '../../../src/ports/random.ts';
+import { RequestArguments } from '../../../src/wire/resp/request-parser.ts';
+import { isNeverSent } from './intended-differences.ts';
+import { randomCommand } from './random-commands.ts';
+import { anyCase, oneIn, pick, randomKey, randomValue } from './random-words.ts';
 
 const COMMANDS_MAX = 12;
 /** Without keys, but answered the same by both. */

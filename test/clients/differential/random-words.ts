@@ -2,7 +2,7 @@
  * Random words of commands: keys of a small space that survives between rounds, values, numbers in range and out of it,
  * patterns, and unusual bytes. Everything follows from the random numbers it is given.
  */
-import type { Random } from '../../../src/ports/random.js';
+import type { Random } from '../../../src/ports/random.ts';
 
 /** One of a list. */
 export function pick<T>(random: Random, list: readonly T[]): T {

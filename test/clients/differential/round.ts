@@ -2,14 +2,14 @@
  * One round: what is sent over one fresh connection, to both servers alike, as bytes and how they are cut. A round is a
  * function of its seed and its number.
  */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { Random } from '../../../src/ports/random.js';
-import { encodeCommand } from '../resp-client.js';
-import { canBeInline, encodeInline, randomEndless, randomMalformed } from './encoding.js';
-import { randomCommand, randomDataCommand } from './random-commands.js';
-import { randomScript } from './random-scripts.js';
-import { randomTransaction } from './random-transactions.js';
-import { oneIn, pick, randomPattern } from './random-words.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { Random } from '../../../src/ports/random.ts';
+import { encodeCommand } from '../resp-client.ts';
+import { canBeInline, encodeInline, randomEndless, randomMalformed } from './encoding.ts';
+import { randomCommand, randomDataCommand } from './random-commands.ts';
+import { randomScript } from './random-scripts.ts';
+import { randomTransaction } from './random-transactions.ts';
+import { oneIn, pick, randomPattern } from './random-words.ts';
 
 /** One thing that is sent, and whether it is answered. */
 export interface Sent {

@@ -1,8 +1,8 @@
 /** Rounds one after the other, with both servers at once, until there are too many differences to be worth more. */
-import { RespClient } from '../resp-client.js';
-import { compare, type Difference, render } from './compare.js';
-import { type Exchange, exchangeWith } from './exchange.js';
-import { makeRound, type Round } from './round.js';
+import { RespClient } from '../resp-client.ts';
+import { compare, type Difference, render } from './compare.ts';
+import { type Exchange, exchangeWith } from './exchange.ts';
+import { makeRound, type Round } from './round.ts';
 
 export interface RunOptions {
   readonly seed: number;

@@ -2,7 +2,7 @@
  * Script commands whose replies must match Redis's: conversions on the wire, and the errors of the commands and of
  * `redis.call`. They expect the keys `s:text` and `s:number`. `test/scripting/` compares the language and its libraries.
  */
-import { FUNCTION_CASES } from './function-cases.js';
+import { FUNCTION_CASES } from './function-cases.ts';
 
 const lines = (text: string): string[] => text.trim().split(/\s*\n\s*/);
 

@@ -8,10 +8,10 @@ import { compileFunction } from 'node:vm';
 import { Redis, type RedisOptions } from 'ioredis';
 import { createSentinel } from 'redis';
 import type { Test } from 'tap';
-import { splitAddress } from '../../../src/ports/network.js';
-import { codeBlocks, readPage } from '../../docs/pages.js';
-import { inFull } from '../../support/long.js';
-import { Tool } from '../tools.js';
+import { splitAddress } from '../../../src/ports/network.ts';
+import { codeBlocks, readPage } from '../../docs/pages.ts';
+import { inFull } from '../../support/long.ts';
+import { Tool } from '../tools.ts';
 
 export interface Setup {
   /** The start of all keys and channels. */

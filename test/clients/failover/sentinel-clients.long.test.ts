@@ -5,15 +5,15 @@
  */
 import { Redis } from 'ioredis';
 import t, { type Test } from 'tap';
-import { COMMAND_RULES } from '../../../cli/commands/user-roles.js';
-import { isClient } from '../../../cli/dev/proxy/dialler.js';
-import { until } from '../../process/program.js';
-import type { Route } from '../../support/fault-proxy.js';
-import { ProxiedCluster } from '../../support/proxied-cluster.js';
-import { installPythonLibrary } from '../python.js';
-import { hostAndPort, PASSWORD, startSecuredNodes } from '../secured-nodes.js';
-import { testWith } from '../tools.js';
-import { type Application, startApplications } from './applications.js';
+import { COMMAND_RULES } from '../../../cli/commands/user-roles.ts';
+import { isClient } from '../../../cli/dev/proxy/dialler.ts';
+import { until } from '../../process/program.ts';
+import type { Route } from '../../support/fault-proxy.ts';
+import { ProxiedCluster } from '../../support/proxied-cluster.ts';
+import { installPythonLibrary } from '../python.ts';
+import { hostAndPort, PASSWORD, startSecuredNodes } from '../secured-nodes.ts';
+import { testWith } from '../tools.ts';
+import { type Application, startApplications } from './applications.ts';
 
 const HOUR_MS = 3_600_000;
 const PEERS_OF_N4: Route = (...ends) => ends.includes('n4') && !ends.some(isClient);

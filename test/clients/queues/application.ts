@@ -3,8 +3,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { startServers } from '../servers.js';
-import { Tool, type ToolName } from '../tools.js';
+import { startServers } from '../servers.ts';
+import { Tool, type ToolName } from '../tools.ts';
 
 type CommandLine = readonly [ToolName, ...string[]];
 

@@ -3,16 +3,16 @@
  * The nodes run in this process, because `kvd` has no flags for the thresholds.
  */
 import t, { type Test } from 'tap';
-import { currentEnvironment } from '../../../bench/harness/environment.js';
-import { Host } from '../../../bench/harness/host.js';
-import { systemShell } from '../../../bench/harness/shell.js';
-import { openScene } from '../../../bench/suites/backlog/situation.js';
-import { SITUATIONS, type SituationName } from '../../../bench/suites/backlog/situations.js';
-import { launchCluster } from '../../../cli/embed/cluster.js';
-import { planCluster } from '../../../cli/embed/options.js';
-import { Startup } from '../../../cli/embed/startup.js';
-import type { Thresholds } from '../../../src/server/serve.js';
-import { closedWith } from '../../support/embedded.js';
+import { currentEnvironment } from '../../../bench/harness/environment.ts';
+import { Host } from '../../../bench/harness/host.ts';
+import { systemShell } from '../../../bench/harness/shell.ts';
+import { openScene } from '../../../bench/suites/backlog/situation.ts';
+import { SITUATIONS, type SituationName } from '../../../bench/suites/backlog/situations.ts';
+import { launchCluster } from '../../../cli/embed/cluster.ts';
+import { planCluster } from '../../../cli/embed/options.ts';
+import { Startup } from '../../../cli/embed/startup.ts';
+import type { Thresholds } from '../../../src/server/serve.ts';
+import { closedWith } from '../../support/embedded.ts';
 
 const COUNTERS = {
   large: 'quoral_transaction_large_total',

@@ -3,9 +3,9 @@
  * each takes a few CPU seconds, and could miss its deadline beside other tests.
  */
 import t from 'tap';
-import { ScriptedQueue } from '../../support/bullmq-scripts.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { ScriptedQueue } from '../../support/bullmq-scripts.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const JOBS = 1000;
 

@@ -11,9 +11,9 @@ import {
   type WorkerOptions,
 } from 'bullmq';
 import type { Test } from 'tap';
-import { splitAddress } from '../../../src/ports/network.js';
-import { BOUND_MS, until } from '../../process/program.js';
-import { startServers } from '../servers.js';
+import { splitAddress } from '../../../src/ports/network.ts';
+import { BOUND_MS, until } from '../../process/program.ts';
+import { startServers } from '../servers.ts';
 
 export async function openQueue(t: Test) {
   const { addresses } = await startServers(t);

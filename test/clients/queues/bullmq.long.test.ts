@@ -1,7 +1,7 @@
 /** BullMQ with its default settings. */
 import t from 'tap';
-import { until } from '../../process/program.js';
-import { openQueue } from './bullmq-rig.js';
+import { until } from '../../process/program.ts';
+import { openQueue } from './bullmq-rig.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,5 +1,5 @@
 /** An application for each Python library, with its default settings. */
-import type { Application } from './application.js';
+import type { Application } from './application.ts';
 
 const PREAMBLE = `
 import os, time

@@ -1,9 +1,9 @@
 /** Python's job queues, and a lock that waits with a blocking pop. */
 import t from 'tap';
-import { installPythonLibrary } from '../python.js';
-import { testWith } from '../tools.js';
-import { checkApplication } from './application.js';
-import { PYTHON_APPLICATIONS } from './python-applications.js';
+import { installPythonLibrary } from '../python.ts';
+import { testWith } from '../tools.ts';
+import { checkApplication } from './application.ts';
+import { PYTHON_APPLICATIONS } from './python-applications.ts';
 
 testWith(t, ['python3'], 'Python libraries', async (t) => {
   const packages = await installPythonLibrary(t, 'redis==8.2.1', ...Object.keys(PYTHON_APPLICATIONS));

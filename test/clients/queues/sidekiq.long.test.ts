@@ -1,7 +1,7 @@
 /** Sidekiq with its default settings. */
 import t from 'tap';
-import { testWith } from '../tools.js';
-import { checkApplication } from './application.js';
+import { testWith } from '../tools.ts';
+import { checkApplication } from './application.ts';
 
 const JOBS = `
 require "sidekiq"

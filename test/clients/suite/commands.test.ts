@@ -1,6 +1,6 @@
 /** COMMAND: what the server says of its own commands, which clients use to find keys and to help people type. */
 import t, { type Test } from 'tap';
-import { show } from '../resp-reply.js';
+import { show } from '../resp-reply.ts';
 import {
   type Case,
   fieldsOf,
@@ -11,7 +11,7 @@ import {
   runCases,
   type Server,
   textOf,
-} from './tables.js';
+} from './tables.ts';
 
 /** Name, arity, and where the keys are: first, last, step. */
 const SHAPES = [

@@ -1,8 +1,8 @@
 /** Connections: greeting, names, the list of them, ending them, and replies that are not wanted. */
 import t, { type Test } from 'tap';
-import { until } from '../../process/program.js';
-import { encodeCommand, RespClient } from '../resp-client.js';
-import { show } from '../resp-reply.js';
+import { until } from '../../process/program.ts';
+import { encodeCommand, RespClient } from '../resp-client.ts';
+import { show } from '../resp-reply.ts';
 import {
   type Case,
   onEachServer,
@@ -12,7 +12,7 @@ import {
   runCases,
   type Server,
   textOf,
-} from './tables.js';
+} from './tables.ts';
 
 const SYNTAX = '-ERR syntax error';
 const BAD_NAME = '-ERR Client names cannot contain spaces, newlines or special characters.';

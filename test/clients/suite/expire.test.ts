@@ -1,9 +1,9 @@
 /** Expiry: times as they are set and reported, what an expired key is for every command, and that all nodes see it end. */
 import t, { type Test } from 'tap';
-import { until } from '../../process/program.js';
-import type { RespClient } from '../resp-client.js';
-import { show } from '../resp-reply.js';
-import { type Case, onEachServer, openEmptied, runCases, type Server, type Step } from './tables.js';
+import { until } from '../../process/program.ts';
+import type { RespClient } from '../resp-client.ts';
+import { show } from '../resp-reply.ts';
+import { type Case, onEachServer, openEmptied, runCases, type Server, type Step } from './tables.ts';
 
 const SHORT_MS = 60;
 const KEYS = 60;

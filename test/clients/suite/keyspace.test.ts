@@ -1,8 +1,8 @@
 /** Keys, whatever they hold: which are there, counting, finding and deleting them, and emptying the key space. */
 import t, { type Test } from 'tap';
-import { until } from '../../process/program.js';
-import type { RespClient } from '../resp-client.js';
-import { show } from '../resp-reply.js';
+import { until } from '../../process/program.ts';
+import type { RespClient } from '../resp-client.ts';
+import { show } from '../resp-reply.ts';
 import {
   type Case,
   itemsOf,
@@ -12,7 +12,7 @@ import {
   type Server,
   type Step,
   textOf,
-} from './tables.js';
+} from './tables.ts';
 
 const SYNTAX = '-ERR syntax error';
 const KEYS = 500;

@@ -1,8 +1,8 @@
 /** The limits of keys, values and requests, at and over them; and that nothing of an HTTP request is ever executed. */
 import t, { type Test } from 'tap';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../src/base/limits.js';
-import { encodeCommand, RespClient, type Word } from '../resp-client.js';
-import { show } from '../resp-reply.js';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../src/base/limits.ts';
+import { encodeCommand, RespClient, type Word } from '../resp-client.ts';
+import { show } from '../resp-reply.ts';
 import {
   type Case,
   onEachServer,
@@ -11,7 +11,7 @@ import {
   runCases,
   type Server,
   type Step,
-} from './tables.js';
+} from './tables.ts';
 
 const OUR_KEYS = 'keys have 1 to 8192 bytes, those of Redis 0 to 512 MiB';
 const LONGEST = Buffer.alloc(KEY_BYTES_MAX, 'k');

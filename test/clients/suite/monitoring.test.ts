@@ -1,7 +1,7 @@
 /** What operators and their tools ask for: INFO and its counts, CONFIG, SLOWLOG, LATENCY and TIME. */
 import t, { type Test } from 'tap';
-import type { RespClient } from '../resp-client.js';
-import { show } from '../resp-reply.js';
+import type { RespClient } from '../resp-client.ts';
+import { show } from '../resp-reply.ts';
 import {
   type Case,
   fieldsOf,
@@ -14,7 +14,7 @@ import {
   runCases,
   type Server,
   textOf,
-} from './tables.js';
+} from './tables.ts';
 
 const UNKNOWN_OPTION = /^-ERR Unknown option or number of arguments for CONFIG SET - 'foo'/;
 const failed = (name: string, problem: string) =>

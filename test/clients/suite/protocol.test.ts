@@ -3,11 +3,11 @@
  * pipelines.
  */
 import t, { type Test } from 'tap';
-import { VALUE_BYTES_MAX } from '../../../src/base/limits.js';
-import { inFull } from '../../support/long.js';
-import { encodeCommand, RespClient } from '../resp-client.js';
-import { show } from '../resp-reply.js';
-import { onEachServer, openAs, openEach, openEmptied, PROTOCOLS, type Server } from './tables.js';
+import { VALUE_BYTES_MAX } from '../../../src/base/limits.ts';
+import { inFull } from '../../support/long.ts';
+import { encodeCommand, RespClient } from '../resp-client.ts';
+import { show } from '../resp-reply.ts';
+import { onEachServer, openAs, openEach, openEmptied, PROTOCOLS, type Server } from './tables.ts';
 
 const PIPELINED = inFull(10_000, 2000);
 const LINE_BYTES_MAX = 64 * 1024;

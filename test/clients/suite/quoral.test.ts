@@ -1,9 +1,9 @@
 /** What Redis does not have: quorums of a connection and of a command, the owners of a key, and the status of a node. */
 import t from 'tap';
-import { RealCluster } from '../../support/real-cluster.js';
-import { RespClient } from '../resp-client.js';
-import { show } from '../resp-reply.js';
-import { type Case, fieldsOf, itemsOf, openAs, PROTOCOLS, runCases, type Server, textOf } from './tables.js';
+import { RealCluster } from '../../support/real-cluster.ts';
+import { RespClient } from '../resp-client.ts';
+import { show } from '../resp-reply.ts';
+import { type Case, fieldsOf, itemsOf, openAs, PROTOCOLS, runCases, type Server, textOf } from './tables.ts';
 
 const ONLY_HERE = 'QUORAL is no command of Redis';
 const SYNTAX = '-ERR syntax error';

@@ -3,9 +3,9 @@
  * exactly once, also when every page is asked for at another node.
  */
 import t, { type Test } from 'tap';
-import type { RespClient, Word } from '../resp-client.js';
-import { show } from '../resp-reply.js';
-import { type Case, itemsOf, onEachServer, openEmptied, runCases, type Server, textOf } from './tables.js';
+import type { RespClient, Word } from '../resp-client.ts';
+import { show } from '../resp-reply.ts';
+import { type Case, itemsOf, onEachServer, openEmptied, runCases, type Server, textOf } from './tables.ts';
 
 /** A page may end among what other tests have deleted, and then has a cursor. */
 const NOTHING = /^\["\d+", \[\]\]$/;

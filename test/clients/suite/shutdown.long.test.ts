@@ -1,8 +1,8 @@
 /** SHUTDOWN: a node ends cleanly, without a reply, and has all its data when it is started again. */
 import t, { type Test } from 'tap';
-import { encodeCommand, RespClient } from '../resp-client.js';
-import { show } from '../resp-reply.js';
-import { type Case, onEachServer, openEach, openEmptied, runCases, type Server } from './tables.js';
+import { encodeCommand, RespClient } from '../resp-client.ts';
+import { show } from '../resp-reply.ts';
+import { type Case, onEachServer, openEach, openEmptied, runCases, type Server } from './tables.ts';
 
 const SYNTAX = '-ERR syntax error';
 const KEYS = 300;

@@ -1,9 +1,9 @@
 /** Values: writing and reading them one by one and several at once, their lengths and parts, and what SET takes beside them. */
 import t, { type Test } from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { randomBytes } from '../differential/random-words.js';
-import { type Reply, show } from '../resp-reply.js';
-import { type Case, onEachServer, openEmptied, runCases, type Server, type Step } from './tables.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { randomBytes } from '../differential/random-words.ts';
+import { type Reply, show } from '../resp-reply.ts';
+import { type Case, onEachServer, openEmptied, runCases, type Server, type Step } from './tables.ts';
 
 const SEED = 20;
 const RANGES = 300;

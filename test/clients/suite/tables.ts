@@ -3,11 +3,11 @@
  * too: what both are said to answer is checked on both. What only a node answers so is marked, with the reason.
  */
 import root, { type Test } from 'tap';
-import type { RealCluster } from '../../support/real-cluster.js';
-import { RespClient, type Word } from '../resp-client.js';
-import { type Reply, show } from '../resp-reply.js';
-import { IS_AGAINST_REDIS, type Servers, sharedNodes, startRedis } from '../servers.js';
-import { testWith } from '../tools.js';
+import type { RealCluster } from '../../support/real-cluster.ts';
+import { RespClient, type Word } from '../resp-client.ts';
+import { type Reply, show } from '../resp-reply.ts';
+import { IS_AGAINST_REDIS, type Servers, sharedNodes, startRedis } from '../servers.ts';
+import { testWith } from '../tools.ts';
 
 /** Words with one space between them, or a list where they hold anything else. */
 export type Command = string | readonly Word[];

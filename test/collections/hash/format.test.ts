@@ -1,23 +1,23 @@
 /** A timed hash: its encoding, its record's header, the horizon, and the pages that it costs. */
 import t from 'tap';
-import { viewOf } from '../../../src/base/bytes.js';
-import { Collection, withoutContents } from '../../../src/collections/collection.js';
-import { flatLength, sectionOfRun, writeSections } from '../../../src/collections/flat.js';
+import { viewOf } from '../../../src/base/bytes.ts';
+import { Collection, withoutContents } from '../../../src/collections/collection.ts';
+import { flatLength, sectionOfRun, writeSections } from '../../../src/collections/flat.ts';
 import {
   deadlineKey,
   encodeFieldState,
   timedValue,
   withNothingHidden,
-} from '../../../src/collections/hash/layout.js';
-import { collectionFromJson } from '../../../src/collections/json.js';
-import { encodeNumber } from '../../../src/collections/number-key.js';
-import { parseCollection } from '../../../src/collections/parse.js';
-import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.js';
-import { TIMED_HASH_CODE, widthsOf } from '../../../src/collections/types.js';
-import { expireFields, NO_PURGE, wakeMsOf } from '../../../src/ops/field-expiry.js';
-import { OwnRecord } from '../../../src/replication/coordinator/own-record.js';
-import * as record from '../../../src/version/record.js';
-import { built, fieldsOf, HashRunner } from './rig.js';
+} from '../../../src/collections/hash/layout.ts';
+import { collectionFromJson } from '../../../src/collections/json.ts';
+import { encodeNumber } from '../../../src/collections/number-key.ts';
+import { parseCollection } from '../../../src/collections/parse.ts';
+import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.ts';
+import { TIMED_HASH_CODE, widthsOf } from '../../../src/collections/types.ts';
+import { expireFields, NO_PURGE, wakeMsOf } from '../../../src/ops/field-expiry.ts';
+import { OwnRecord } from '../../../src/replication/coordinator/own-record.ts';
+import * as record from '../../../src/version/record.ts';
+import { built, fieldsOf, HashRunner } from './rig.ts';
 
 const names = (length: number) => Array.from({ length }, (_, i) => `f${100_000 + i}`);
 

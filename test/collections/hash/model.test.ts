@@ -1,15 +1,15 @@
 /** Random commands, expiries and purges on a hash, against a map from which an expired field is simply deleted. A flat hash has the map's order. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { Collection } from '../../../src/collections/collection.js';
-import { HashEditor } from '../../../src/collections/editors.js';
-import { collectionFromJson, collectionJsonPieces, collectionToJson } from '../../../src/collections/json.js';
-import { parseCollection } from '../../../src/collections/parse.js';
-import { sliceOf } from '../../../src/collections/slice.js';
-import { longTest } from '../../support/long-test.js';
-import { loading, PageShelf } from '../page-shelf.js';
-import { built, fieldsOf, HashRunner, partsOf } from './rig.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { Collection } from '../../../src/collections/collection.ts';
+import { HashEditor } from '../../../src/collections/editors.ts';
+import { collectionFromJson, collectionJsonPieces, collectionToJson } from '../../../src/collections/json.ts';
+import { parseCollection } from '../../../src/collections/parse.ts';
+import { sliceOf } from '../../../src/collections/slice.ts';
+import { longTest } from '../../support/long-test.ts';
+import { loading, PageShelf } from '../page-shelf.ts';
+import { built, fieldsOf, HashRunner, partsOf } from './rig.ts';
 
 type Expected = string | number | undefined | readonly Expected[];
 type Row = [field: string, value: string, deadlineMs: number];

@@ -1,16 +1,16 @@
 /** An ordered hash: its encoding on seeded inputs, its limit, and what it costs. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { definite, KvError } from '../../../src/base/errors.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { WorkMeter } from '../../../src/base/work-meter.js';
-import { Collection } from '../../../src/collections/collection.js';
-import { HashEditor } from '../../../src/collections/editors.js';
-import { ORDERED_FIELDS_MAX, ORDERED_HASH_CODE } from '../../../src/collections/field-order.js';
-import { collectionFromJson, collectionToJson } from '../../../src/collections/json.js';
-import { parseCollection } from '../../../src/collections/parse.js';
-import { fc } from '../../support/fast-check.js';
-import { HashRunner } from './rig.js';
+import { definite, KvError } from '../../../src/base/errors.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { WorkMeter } from '../../../src/base/work-meter.ts';
+import { Collection } from '../../../src/collections/collection.ts';
+import { HashEditor } from '../../../src/collections/editors.ts';
+import { ORDERED_FIELDS_MAX, ORDERED_HASH_CODE } from '../../../src/collections/field-order.ts';
+import { collectionFromJson, collectionToJson } from '../../../src/collections/json.ts';
+import { parseCollection } from '../../../src/collections/parse.ts';
+import { fc } from '../../support/fast-check.ts';
+import { HashRunner } from './rig.ts';
 
 const hexOf = (hash: Collection) => Buffer.from(hash.encode()).toString('hex');
 const namesIn = (hash: HashEditor) => (hash.pairsAsAdded() ?? hash.pairs()).map(([field]) => field);

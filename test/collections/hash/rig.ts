@@ -1,10 +1,10 @@
 /** A hash under one key, on which a test runs commands and expiry without a node. */
-import { Collection } from '../../../src/collections/collection.js';
-import { partCounts, readPart } from '../../../src/collections/parts.js';
-import { TreeBuilder } from '../../../src/collections/tree-builder.js';
-import { expireFields, NO_PURGE } from '../../../src/ops/field-expiry.js';
-import { CommandRunner } from '../command-runner.js';
-import { loading, PageShelf } from '../page-shelf.js';
+import { Collection } from '../../../src/collections/collection.ts';
+import { partCounts, readPart } from '../../../src/collections/parts.ts';
+import { TreeBuilder } from '../../../src/collections/tree-builder.ts';
+import { expireFields, NO_PURGE } from '../../../src/ops/field-expiry.ts';
+import { CommandRunner } from '../command-runner.ts';
+import { loading, PageShelf } from '../page-shelf.ts';
 
 export class HashRunner extends CommandRunner {
   get hash(): Collection | undefined {

@@ -1,14 +1,14 @@
 /** What a comparison with Redis cannot show: clocks, limits, the pages that a command touches, and reads that write nothing. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { parseCollection } from '../../../src/collections/parse.js';
-import { StreamEditor } from '../../../src/collections/stream/editor.js';
-import { ID_PART_MAX, idOf } from '../../../src/collections/stream/id.js';
-import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.js';
-import { CommandRunner } from '../command-runner.js';
-import { loading } from '../page-shelf.js';
-import { randomStreamCommand } from './random-commands.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { parseCollection } from '../../../src/collections/parse.ts';
+import { StreamEditor } from '../../../src/collections/stream/editor.ts';
+import { ID_PART_MAX, idOf } from '../../../src/collections/stream/id.ts';
+import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.ts';
+import { CommandRunner } from '../command-runner.ts';
+import { loading } from '../page-shelf.ts';
+import { randomStreamCommand } from './random-commands.ts';
 
 /** The stream `s` has the ids 1-0 to `length`-0, and the group `g`. `run` returns the scalars of a reply. */
 function start(length: number, value = 'v', pageBytes = 256) {

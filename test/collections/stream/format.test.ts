@@ -1,13 +1,13 @@
 /** The encoding of streams, and the validation of those that arrive whole or in parts. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
-import { definite, requireKvError } from '../../../src/base/errors.js';
-import { WorkMeter } from '../../../src/base/work-meter.js';
-import { Collection, WIDTHS } from '../../../src/collections/collection.js';
-import { sectionOfRun } from '../../../src/collections/flat.js';
-import { parseCollection } from '../../../src/collections/parse.js';
-import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { definite, requireKvError } from '../../../src/base/errors.ts';
+import { WorkMeter } from '../../../src/base/work-meter.ts';
+import { Collection, WIDTHS } from '../../../src/collections/collection.ts';
+import { sectionOfRun } from '../../../src/collections/flat.ts';
+import { parseCollection } from '../../../src/collections/parse.ts';
+import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.ts';
 import {
   firstIdAt,
   formatId,
@@ -15,13 +15,13 @@ import {
   ID_PART_MAX,
   idOf,
   parseId,
-} from '../../../src/collections/stream/id.js';
-import { SECTION } from '../../../src/collections/stream/layout.js';
-import { TreeBuilder } from '../../../src/collections/tree-builder.js';
-import { COLLECTION_EXAMPLES } from '../../support/collection-examples.js';
-import { fc } from '../../support/fast-check.js';
-import { CommandRunner } from '../command-runner.js';
-import { PageShelf } from '../page-shelf.js';
+} from '../../../src/collections/stream/id.ts';
+import { SECTION } from '../../../src/collections/stream/layout.ts';
+import { TreeBuilder } from '../../../src/collections/tree-builder.ts';
+import { COLLECTION_EXAMPLES } from '../../support/collection-examples.ts';
+import { fc } from '../../support/fast-check.ts';
+import { CommandRunner } from '../command-runner.ts';
+import { PageShelf } from '../page-shelf.ts';
 
 type Sections = readonly (readonly string[])[];
 

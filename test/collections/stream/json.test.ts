@@ -1,15 +1,15 @@
 /** The JSON form of streams. */
 import t from 'tap';
-import { KvError } from '../../../src/base/errors.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
+import { KvError } from '../../../src/base/errors.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
 import {
   collectionFromJson,
   collectionJsonPieces,
   collectionToJson,
   encodedBytesMin,
-} from '../../../src/collections/json.js';
-import { StreamEditor } from '../../../src/collections/stream/editor.js';
-import { EMPTY_STREAM, sampleStream } from '../../support/stream-samples.js';
+} from '../../../src/collections/json.ts';
+import { StreamEditor } from '../../../src/collections/stream/editor.ts';
+import { EMPTY_STREAM, sampleStream } from '../../support/stream-samples.ts';
 
 const SAMPLE = sampleStream(2);
 const parse = (value: unknown, isBase64 = false) => collectionFromJson('stream', value, isBase64);

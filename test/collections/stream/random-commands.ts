@@ -1,5 +1,5 @@
 /** Random commands on the streams `a` and `b`. Their ids grow with `step`. */
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
 
 /** A word with `/` is a choice, in which `_` is a space. */
 const TEMPLATES: readonly (readonly [weight: number, template: string])[] = [

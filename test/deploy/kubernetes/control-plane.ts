@@ -5,8 +5,8 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { Test } from 'tap';
-import { isInstalled, Tool } from '../../clients/tools.js';
-import { until } from '../../process/program.js';
+import { isInstalled, Tool } from '../../clients/tools.ts';
+import { until } from '../../process/program.ts';
 
 const TOOLS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl'] as const;
 const SERVER = 'https://127.0.0.1:6443';

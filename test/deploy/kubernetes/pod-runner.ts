@@ -3,9 +3,9 @@
  * server, and writes through the ready pods.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { DeployedCluster } from '../deployed-cluster.js';
-import type { Pod } from '../printed.js';
-import type { ControlPlane } from './control-plane.js';
+import type { DeployedCluster } from '../deployed-cluster.ts';
+import type { Pod } from '../printed.ts';
+import type { ControlPlane } from './control-plane.ts';
 
 export const PODS = '/api/v1/namespaces/default/pods';
 const STEP_MS = 250;

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
-import { until } from '../../process/program.js';
-import { DeployedCluster } from '../deployed-cluster.js';
-import { commandsAfter, kubernetesLaunches, printed } from '../printed.js';
-import { ControlPlane } from './control-plane.js';
-import { PODS, type PodObject, PodRunner } from './pod-runner.js';
+import { until } from '../../process/program.ts';
+import { DeployedCluster } from '../deployed-cluster.ts';
+import { commandsAfter, kubernetesLaunches, printed } from '../printed.ts';
+import { ControlPlane } from './control-plane.ts';
+import { PODS, type PodObject, PodRunner } from './pod-runner.ts';
 
 const CLAIMS = '/api/v1/namespaces/default/persistentvolumeclaims';
 const STEP_MS_MAX = 300_000;

@@ -1,12 +1,12 @@
 /** The real client library in an exploration: its timers run on the explored clock, and its attempts wait in a {@link LibraryProxy}. */
-import { KvError } from '../../../src/base/errors.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { KvClient } from '../../../src/client/kv-client.js';
-import { resolveSettings } from '../../../src/client/transport/settings.js';
-import type { Answer } from '../../support/frame-client.js';
-import { ExploredClock, type SharedTime } from '../explored-clock.js';
-import { hasher } from '../formation.js';
-import { LibraryProxy, type ProxyHost, type Reply } from './proxy.js';
+import { KvError } from '../../../src/base/errors.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { KvClient } from '../../../src/client/kv-client.ts';
+import { resolveSettings } from '../../../src/client/transport/settings.ts';
+import type { Answer } from '../../support/frame-client.ts';
+import { ExploredClock, type SharedTime } from '../explored-clock.ts';
+import { hasher } from '../formation.ts';
+import { LibraryProxy, type ProxyHost, type Reply } from './proxy.ts';
 
 export interface LibraryOptions {
   readonly time: SharedTime;

@@ -1,12 +1,12 @@
 /** The client libraries of an exploration, by name. Each is connected when a step first uses it. */
-import { mapField } from '../../../src/wire/body.js';
-import type { Answer } from '../../support/frame-client.js';
-import { answerText } from '../frame-text.js';
-import type { Site } from '../site.js';
-import type { World } from '../world.js';
-import { ExploredLibrary } from './explored-library.js';
-import { LIBRARY_OPERATIONS } from './operations.js';
-import type { Attempt, ProxyHost, Reply } from './proxy.js';
+import { mapField } from '../../../src/wire/body.ts';
+import type { Answer } from '../../support/frame-client.ts';
+import { answerText } from '../frame-text.ts';
+import type { Site } from '../site.ts';
+import type { World } from '../world.ts';
+import { ExploredLibrary } from './explored-library.ts';
+import { LIBRARY_OPERATIONS } from './operations.ts';
+import type { Attempt, ProxyHost, Reply } from './proxy.ts';
 
 /** With less, the library would give up before it retries. */
 const TIMEOUT_MS_MIN = 2000;

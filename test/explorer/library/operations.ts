@@ -2,9 +2,9 @@
  * The atomic operations that an exploration runs through the client library, and what their results mean for the history of a key. Each
  * writes a value that no other operation writes. All but `append` often change nothing, which a late attempt must respect.
  */
-import type { KvClient } from '../../../src/client/kv-client.js';
-import { markOf } from '../../support/appends.js';
-import type { Effect } from '../requests.js';
+import type { KvClient } from '../../../src/client/kv-client.ts';
+import { markOf } from '../../support/appends.ts';
+import type { Effect } from '../requests.ts';
 
 export interface LibraryOperation {
   readonly name: string;

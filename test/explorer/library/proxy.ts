@@ -3,13 +3,13 @@
  * until a step delivers it. An attempt outlives its connection, its operation and its node, and can be delivered to any node, as
  * behind a load balancer. All other frames (greetings, pings, the ring) pass at once.
  */
-import type { Address, Connection, ConnectionHandler, Network } from '../../../src/ports/network.js';
-import { frameBody, writeBody } from '../../../src/wire/body.js';
-import type { Frame } from '../../../src/wire/frame.js';
-import { FrameDecoder } from '../../../src/wire/frame-decoder.js';
-import { CHANGE, HELLO, PING, WELCOME } from '../../../src/wire/message-type.js';
-import { type Answer, answerOf } from '../../support/frame-client.js';
-import { rawFrame, written } from '../../support/wire.js';
+import type { Address, Connection, ConnectionHandler, Network } from '../../../src/ports/network.ts';
+import { frameBody, writeBody } from '../../../src/wire/body.ts';
+import type { Frame } from '../../../src/wire/frame.ts';
+import { FrameDecoder } from '../../../src/wire/frame-decoder.ts';
+import { CHANGE, HELLO, PING, WELCOME } from '../../../src/wire/message-type.ts';
+import { type Answer, answerOf } from '../../support/frame-client.ts';
+import { rawFrame, written } from '../../support/wire.ts';
 
 export interface Attempt {
   /** Attempts of one library are numbered from 1. */

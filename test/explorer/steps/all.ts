@@ -1,14 +1,14 @@
 /** Every kind of step. To explore something new, add it here. */
-import type { World } from '../world.js';
-import { change, join, onward } from './changes.js';
-import { redis, request, scan } from './clients.js';
-import { log, message, timer, turn } from './course.js';
-import { hold, pass, release, stall, wake } from './delays.js';
-import { bury, crash, damage, disk, fail, harm, mend, power, start, unearth } from './failures.js';
-import { attempt, call, complete, late, reply, retry } from './library.js';
-import type { StepKind } from './step-kind.js';
-import { point, until } from './stories.js';
-import { TRANSACTION_STEPS } from './transactions.js';
+import type { World } from '../world.ts';
+import { change, join, onward } from './changes.ts';
+import { redis, request, scan } from './clients.ts';
+import { log, message, timer, turn } from './course.ts';
+import { hold, pass, release, stall, wake } from './delays.ts';
+import { bury, crash, damage, disk, fail, harm, mend, power, start, unearth } from './failures.ts';
+import { attempt, call, complete, late, reply, retry } from './library.ts';
+import type { StepKind } from './step-kind.ts';
+import { point, until } from './stories.ts';
+import { TRANSACTION_STEPS } from './transactions.ts';
 
 export const STEPS: readonly StepKind[] = [
   message,

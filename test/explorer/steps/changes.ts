@@ -1,7 +1,7 @@
 /** What changes the cluster while it serves: who is in it, and with which share. How far data moves then is chosen like everything else. */
-import { type Body, writeBody } from '../../../src/wire/body.js';
-import { CHANGE_CLUSTER } from '../../../src/wire/message-type.js';
-import { offerAt, type StepKind } from './step-kind.js';
+import { type Body, writeBody } from '../../../src/wire/body.ts';
+import { CHANGE_CLUSTER } from '../../../src/wire/message-type.ts';
+import { offerAt, type StepKind } from './step-kind.ts';
 
 const REPLICAS_MAX = 5;
 const WEIGHTS = [1, 2, 5] as const;

@@ -1,9 +1,9 @@
 /** What clients do. */
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import { pickWeighted } from '../../simulation/weighted.js';
-import { PLAIN_REQUESTS, REQUESTS } from '../requests.js';
-import type { World } from '../world.js';
-import { type Offer, offerAt, type StepKind } from './step-kind.js';
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { pickWeighted } from '../../simulation/weighted.ts';
+import { PLAIN_REQUESTS, REQUESTS } from '../requests.ts';
+import type { World } from '../world.ts';
+import { type Offer, offerAt, type StepKind } from './step-kind.ts';
 
 function offerIdle(this: StepKind, world: World, offers: Offer[]): void {
   for (const { name, isIdle } of world.clients.values()) if (isIdle) offers.push(offerAt(this, '', [name]));

@@ -1,8 +1,8 @@
 /** What happens by itself, and when: messages arrive, logs are written, timers run, turns of the event loop end. */
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import { FLAG_REPAIR, REPLICA_APPLY } from '../../../src/wire/message-type.js';
-import type { World } from '../world.js';
-import { offerAt, type StepKind } from './step-kind.js';
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { FLAG_REPAIR, REPLICA_APPLY } from '../../../src/wire/message-type.ts';
+import type { World } from '../world.ts';
+import { offerAt, type StepKind } from './step-kind.ts';
 
 /** At the end of a step at a node: more will happen there in the same turn of its event loop. */
 const SAME_TURN = '&';

@@ -1,5 +1,5 @@
 /** What keeps messages back, and lets time pass meanwhile. */
-import { offerAt, type StepKind } from './step-kind.js';
+import { offerAt, type StepKind } from './step-kind.ts';
 
 /**
  * `stall a`: a stalls. When it goes on, what has arrived meanwhile can come before the timers that are overdue, as after a long

@@ -1,9 +1,9 @@
 /** What goes wrong with nodes and their disks, and how they come back. */
-import { SLOT_COUNT } from '../../../src/ring/slot.js';
-import { RECORD_HEADER_BYTES } from '../../../src/version/record.js';
-import { keySlot, placeOf } from '../holdings.js';
-import type { World } from '../world.js';
-import { offerAt, type StepKind } from './step-kind.js';
+import { SLOT_COUNT } from '../../../src/ring/slot.ts';
+import { RECORD_HEADER_BYTES } from '../../../src/version/record.ts';
+import { keySlot, placeOf } from '../holdings.ts';
+import type { World } from '../world.ts';
+import { offerAt, type StepKind } from './step-kind.ts';
 
 /** With fewer a record may have no other copy. */
 const REPLICAS_MIN = 3;

@@ -2,11 +2,11 @@
  * What client libraries do, and when their attempts and the replies arrive. An attempt or a reply is named by its position among those
  * that wait: 0 is the oldest, -1 the newest.
  */
-import { pickWeighted } from '../../simulation/weighted.js';
-import { LIBRARY_OPERATIONS } from '../library/operations.js';
-import type { Attempt } from '../library/proxy.js';
-import type { World } from '../world.js';
-import { type Offer, offerAt, type StepKind } from './step-kind.js';
+import { pickWeighted } from '../../simulation/weighted.ts';
+import { LIBRARY_OPERATIONS } from '../library/operations.ts';
+import type { Attempt } from '../library/proxy.ts';
+import type { World } from '../world.ts';
+import { type Offer, offerAt, type StepKind } from './step-kind.ts';
 
 /** The libraries that chance uses. Plots may name more. */
 const LIBRARIES = ['x', 'y'];

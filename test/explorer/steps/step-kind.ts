@@ -2,8 +2,8 @@
  * A kind of step of an exploration. A step is a line of words: its kind, whom it concerns, and what was drawn for it; so a
  * schedule can be read, written down, and taken again. What cannot be done when it comes up is left out.
  */
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { World } from '../world.js';
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { World } from '../world.ts';
 
 /** Something that could happen next. */
 export interface Offer {

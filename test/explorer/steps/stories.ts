@@ -1,20 +1,20 @@
 /** What only plots do: they wait until a node reaches a state, and say that they have come to their point. */
 
-import { CHANGES } from '../../../src/service/execution/forwarded-batch.js';
-import { FORWARD, OFFER } from '../../../src/transactions/forwarding/rpcs.js';
-import { isTombstone } from '../../../src/version/record.js';
-import { LENGTH_BYTES } from '../../../src/wire/frame.js';
+import { CHANGES } from '../../../src/service/execution/forwarded-batch.ts';
+import { FORWARD, OFFER } from '../../../src/transactions/forwarding/rpcs.ts';
+import { isTombstone } from '../../../src/version/record.ts';
+import { LENGTH_BYTES } from '../../../src/wire/frame.ts';
 import {
   REPLICA_COMPARE,
   REPLICA_COMPARE_KEYS,
   REPLICA_LOOKUP,
   REPLICA_READ,
-} from '../../../src/wire/message-type.js';
-import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
-import { keySlot, placeOf } from '../holdings.js';
-import type { World } from '../world.js';
-import { isWriteBack } from './course.js';
-import type { StepKind } from './step-kind.js';
+} from '../../../src/wire/message-type.ts';
+import type { PeerRpc } from '../../../src/wire/peer-rpc.ts';
+import { keySlot, placeOf } from '../holdings.ts';
+import type { World } from '../world.ts';
+import { isWriteBack } from './course.ts';
+import type { StepKind } from './step-kind.ts';
 
 /** As long as a node that hears no peer meanwhile does not take the others for silent. */
 const WAIT_MS_MAX = 1400;

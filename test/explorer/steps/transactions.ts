@@ -1,6 +1,6 @@
 /** The steps that only explorations of transactions take. */
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import { drawRedisForm, type RedisForm } from '../../support/redis-program.js';
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { drawRedisForm, type RedisForm } from '../../support/redis-program.ts';
 import {
   drawKeys,
   drawTransfer,
@@ -8,10 +8,10 @@ import {
   type Instruction,
   type Program,
   snapshotOf,
-} from '../../support/transaction-program.js';
-import { ACCOUNTS, startTransaction } from '../explored-transactions.js';
-import type { World } from '../world.js';
-import { offerAt, type StepKind } from './step-kind.js';
+} from '../../support/transaction-program.ts';
+import { ACCOUNTS, startTransaction } from '../explored-transactions.ts';
+import type { World } from '../world.ts';
+import { offerAt, type StepKind } from './step-kind.ts';
 
 /** Redis commands and transactions that chance has in flight at once. */
 const IN_FLIGHT_MAX = 4;

@@ -1,10 +1,10 @@
 /** The operator's routes on a cluster of three, on the virtual network. */
 
 import t from 'tap';
-import type { HttpResponse } from '../../../src/ports/http.js';
-import { addressOf } from '../../support/cluster.js';
-import { TestHttpClient } from '../../support/http-client.js';
-import { HttpRig } from './rig.js';
+import type { HttpResponse } from '../../../src/ports/http.ts';
+import { addressOf } from '../../support/cluster.ts';
+import { TestHttpClient } from '../../support/http-client.ts';
+import { HttpRig } from './rig.ts';
 
 t.test('status, cluster, owners and log level are returned as JSON', async (t) => {
   const rig = await HttpRig.formed();

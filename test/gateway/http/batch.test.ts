@@ -1,6 +1,6 @@
 /** `POST /v1/kv/batch` on a cluster of three, on the virtual network. */
 import t from 'tap';
-import { HttpRig } from './rig.js';
+import { HttpRig } from './rig.ts';
 
 function body(...items: readonly unknown[]): string {
   return items.map((item) => JSON.stringify(item)).join('\n');

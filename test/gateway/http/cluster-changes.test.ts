@@ -1,9 +1,9 @@
 /** The cluster is changed over HTTP, on the virtual network: what is refused is refused as over frames. */
 
 import t from 'tap';
-import { responseError } from '../../../cli/console/api/api-error.js';
-import { isLossRefusal, needsForce } from '../../../cli/console/views/operations/review.js';
-import { HttpRig } from './rig.js';
+import { responseError } from '../../../cli/console/api/api-error.ts';
+import { isLossRefusal, needsForce } from '../../../cli/console/views/operations/review.ts';
+import { HttpRig } from './rig.ts';
 
 const ROUTE = 'POST /v1/cluster/changes';
 

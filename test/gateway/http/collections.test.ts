@@ -1,7 +1,7 @@
 /** Every HTTP route for keys, on keys that hold collections. */
 import t from 'tap';
-import { EMPTY_STREAM, sampleStream } from '../../support/stream-samples.js';
-import { HttpRig } from './rig.js';
+import { EMPTY_STREAM, sampleStream } from '../../support/stream-samples.ts';
+import { HttpRig } from './rig.ts';
 
 const rig = await HttpRig.formed({ nodes: ['a'], options: { collectionBytesMax: 1000 } });
 const HASH = { type: 'hash', value: { name: 'Zoë' } };

@@ -1,11 +1,11 @@
 /** The console's static files, and what the page needs from the API. */
 import { gunzipSync, gzipSync } from 'node:zlib';
 import t from 'tap';
-import { ASSET_TYPES, PAGE } from '../../../src/gateway/http/console-assets.js';
-import { HttpGateway } from '../../../src/gateway/http/gateway.js';
-import type { ConsoleFiles } from '../../../src/ports/console-files.js';
-import { AccessRig, READ_ONLY } from '../../service/access/rig.js';
-import { answerOf } from './rig.js';
+import { ASSET_TYPES, PAGE } from '../../../src/gateway/http/console-assets.ts';
+import { HttpGateway } from '../../../src/gateway/http/gateway.ts';
+import type { ConsoleFiles } from '../../../src/ports/console-files.ts';
+import { AccessRig, READ_ONLY } from '../../service/access/rig.ts';
+import { answerOf } from './rig.ts';
 
 const COMPRESSED_BYTES_MAX = 150_000;
 

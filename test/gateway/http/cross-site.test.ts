@@ -1,5 +1,5 @@
 import t from 'tap';
-import { HttpRig } from './rig.js';
+import { HttpRig } from './rig.ts';
 
 t.test('cross-site requests can neither read nor write', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a'] });

@@ -1,10 +1,10 @@
 /** What the OpenAPI document says of an answer: a client that was made from it knows no others. */
-import { openApi } from '../../../src/gateway/http/openapi.js';
-import { pathWithoutKey, type Route } from '../../../src/gateway/http/route.js';
-import { Router } from '../../../src/gateway/http/router.js';
-import { ROUTES } from '../../../src/gateway/http/routes/all.js';
-import { parseTarget } from '../../../src/gateway/http/target.js';
-import type { HttpResponse } from '../../../src/ports/http.js';
+import { openApi } from '../../../src/gateway/http/openapi.ts';
+import { pathWithoutKey, type Route } from '../../../src/gateway/http/route.ts';
+import { Router } from '../../../src/gateway/http/router.ts';
+import { ROUTES } from '../../../src/gateway/http/routes/all.ts';
+import { parseTarget } from '../../../src/gateway/http/target.ts';
+import type { HttpResponse } from '../../../src/ports/http.ts';
 
 interface Response {
   readonly $ref?: string;

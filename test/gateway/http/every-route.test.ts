@@ -1,7 +1,7 @@
 /** Every route answers, on the virtual network; `process/http-routes.test.ts` asks real nodes the same. */
 import t from 'tap';
-import { EXAMPLES, routesWithoutExample } from './every-route.js';
-import { HttpRig } from './rig.js';
+import { EXAMPLES, routesWithoutExample } from './every-route.ts';
+import { HttpRig } from './rig.ts';
 
 t.test('every route has an example that passes', async (t) => {
   t.strictSame(routesWithoutExample(), []);

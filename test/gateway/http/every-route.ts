@@ -1,7 +1,7 @@
 /** A request for each route, in an order in which one works after the other: for nodes on the virtual network, and for real ones. */
-import { Router } from '../../../src/gateway/http/router.js';
-import { ROUTES } from '../../../src/gateway/http/routes/all.js';
-import { parseTarget } from '../../../src/gateway/http/target.js';
+import { Router } from '../../../src/gateway/http/router.ts';
+import { ROUTES } from '../../../src/gateway/http/routes/all.ts';
+import { parseTarget } from '../../../src/gateway/http/target.ts';
 
 export interface Example {
   /** Method and target. */

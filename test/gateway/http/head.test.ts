@@ -1,9 +1,9 @@
 /** HEAD is safe on every route, and with every Redis command. */
 import t from 'tap';
-import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import { longTest } from '../../support/long-test.js';
-import { EXAMPLES } from './every-route.js';
-import { HttpRig } from './rig.js';
+import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
+import { longTest } from '../../support/long-test.ts';
+import { EXAMPLES } from './every-route.ts';
+import { HttpRig } from './rig.ts';
 
 /** Everything that a request can change: the keys, the cluster configuration and the node's settings. */
 async function stateOf(rig: HttpRig): Promise<readonly unknown[]> {

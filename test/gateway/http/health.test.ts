@@ -1,7 +1,7 @@
 import t from 'tap';
-import { HttpGateway } from '../../../src/gateway/http/gateway.js';
-import { TestHttpClient } from '../../support/http-client.js';
-import { answerOf, HttpRig } from './rig.js';
+import { HttpGateway } from '../../../src/gateway/http/gateway.ts';
+import { TestHttpClient } from '../../support/http-client.ts';
+import { answerOf, HttpRig } from './rig.ts';
 
 t.test('readiness does not depend on peers', async (t) => {
   const rig = await HttpRig.formed();

@@ -1,12 +1,12 @@
 /** JSON that is written in pieces equals JSON that is written at once. */
 import t from 'tap';
-import type { Value } from '../../../src/collections/collection.js';
-import { collectionFromJson, valueJson } from '../../../src/collections/json.js';
-import { listPieces, stringPieces, valueFields } from '../../../src/gateway/http/json-pieces.js';
-import { parseCommands } from '../../../src/gateway/http/redis-json.js';
-import { RedisResults } from '../../../src/gateway/http/redis-result.js';
-import { fc } from '../../support/fast-check.js';
-import { longTest } from '../../support/long-test.js';
+import type { Value } from '../../../src/collections/collection.ts';
+import { collectionFromJson, valueJson } from '../../../src/collections/json.ts';
+import { listPieces, stringPieces, valueFields } from '../../../src/gateway/http/json-pieces.ts';
+import { parseCommands } from '../../../src/gateway/http/redis-json.ts';
+import { RedisResults } from '../../../src/gateway/http/redis-result.ts';
+import { fc } from '../../support/fast-check.ts';
+import { longTest } from '../../support/long-test.ts';
 
 const parsed = (pieces: Iterable<string>) => JSON.parse([...pieces].join(''));
 

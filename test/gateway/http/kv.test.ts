@@ -1,7 +1,7 @@
 /** `/v1/kv/{key}` on a cluster of three, on the virtual network. */
 import t from 'tap';
-import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../../src/base/limits.js';
-import { type Answered, HttpRig } from './rig.js';
+import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../../src/base/limits.ts';
+import { type Answered, HttpRig } from './rig.ts';
 
 /** What a program looks at first. */
 function outcome(answer: Answered): unknown {

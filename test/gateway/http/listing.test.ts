@@ -1,9 +1,9 @@
 /** `GET /v1/kv` on a cluster of three, on the virtual network. */
 
 import t from 'tap';
-import { TestHttpClient } from '../../support/http-client.js';
-import { longTest } from '../../support/long-test.js';
-import { type Answered, HttpRig } from './rig.js';
+import { TestHttpClient } from '../../support/http-client.ts';
+import { longTest } from '../../support/long-test.ts';
+import { type Answered, HttpRig } from './rig.ts';
 
 type Line = Record<string, unknown>;
 

@@ -1,13 +1,13 @@
 /** `/metrics`: what it counts, that others can read it, and what it costs. */
 
 import t from 'tap';
-import { METRICS } from '../../../src/gateway/http/metrics/all.js';
-import { fullName } from '../../../src/gateway/http/metrics/exposition.js';
-import { FEATURE_LEVEL_MAX, FLOOR_LEVEL } from '../../../src/membership/config/feature-level.js';
-import { runTool, testWith } from '../../clients/tools.js';
-import { readPage } from '../../docs/pages.js';
-import { longTest } from '../../support/long-test.js';
-import { HttpRig } from './rig.js';
+import { METRICS } from '../../../src/gateway/http/metrics/all.ts';
+import { fullName } from '../../../src/gateway/http/metrics/exposition.ts';
+import { FEATURE_LEVEL_MAX, FLOOR_LEVEL } from '../../../src/membership/config/feature-level.ts';
+import { runTool, testWith } from '../../clients/tools.ts';
+import { readPage } from '../../docs/pages.ts';
+import { longTest } from '../../support/long-test.ts';
+import { HttpRig } from './rig.ts';
 
 const SCRAPE_BYTES_MAX = 100_000;
 

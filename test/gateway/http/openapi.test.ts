@@ -1,9 +1,9 @@
 /** The OpenAPI document: every route is in it, and what it refers to is there. `rig.ts` compares each answer with it. */
 import t from 'tap';
-import { KEY_BASE64 } from '../../../src/gateway/http/parameter.js';
-import { ROUTES } from '../../../src/gateway/http/routes/all.js';
-import { type Document, operationsOf } from './documented.js';
-import { HttpRig } from './rig.js';
+import { KEY_BASE64 } from '../../../src/gateway/http/parameter.ts';
+import { ROUTES } from '../../../src/gateway/http/routes/all.ts';
+import { type Document, operationsOf } from './documented.ts';
+import { HttpRig } from './rig.ts';
 
 t.test('it has every route, with all its parameters and answers', async (t) => {
   const rig = await HttpRig.formed({ nodes: ['a'] });

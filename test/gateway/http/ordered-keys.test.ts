@@ -1,8 +1,8 @@
 /** `GET /v1/keys` and its count, on a cluster of three on the virtual network. */
 import t from 'tap';
-import { ServiceSession } from '../../../src/service/session.js';
-import { TestHttpClient } from '../../support/http-client.js';
-import { HttpRig } from './rig.js';
+import { ServiceSession } from '../../../src/service/session.ts';
+import { TestHttpClient } from '../../support/http-client.ts';
+import { HttpRig } from './rig.ts';
 
 const rig = await HttpRig.formed();
 const { cluster } = rig;

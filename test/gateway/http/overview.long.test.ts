@@ -1,9 +1,9 @@
 /** `/v1/overview` and its stream, on the virtual network. */
 
 import t from 'tap';
-import type { Overview, OverviewLinks } from '../../../src/base/overview.js';
-import { TestHttpClient } from '../../support/http-client.js';
-import { HttpRig } from './rig.js';
+import type { Overview, OverviewLinks } from '../../../src/base/overview.ts';
+import { TestHttpClient } from '../../support/http-client.ts';
+import { HttpRig } from './rig.ts';
 
 const overviewOf = async (rig: HttpRig): Promise<Overview> =>
   JSON.parse((await rig.ask('GET /v1/overview')).text);

@@ -1,9 +1,9 @@
 /** The route lists in `cli/docs/http.md` match the route table. To update the page, copy a list from the failure output. */
 import t from 'tap';
-import { ROUTES } from '../../../src/gateway/http/routes/all.js';
-import { COMPATIBILITY_ROUTES } from '../../../src/gateway/http/routes/compatibility.js';
-import { SHORT_ROUTES } from '../../../src/gateway/http/routes/short.js';
-import { readPage } from '../../docs/pages.js';
+import { ROUTES } from '../../../src/gateway/http/routes/all.ts';
+import { COMPATIBILITY_ROUTES } from '../../../src/gateway/http/routes/compatibility.ts';
+import { SHORT_ROUTES } from '../../../src/gateway/http/routes/short.ts';
+import { readPage } from '../../docs/pages.ts';
 
 const APPENDIX = [...SHORT_ROUTES, ...COMPATIBILITY_ROUTES];
 const LISTS = { routes: ROUTES.filter((route) => !APPENDIX.includes(route)), 'short routes': APPENDIX };

@@ -1,7 +1,7 @@
 /** Preconditions (RFC 9110, section 13) on every route, and other headers that must not be ignored. */
 import t from 'tap';
-import { EXAMPLES } from './every-route.js';
-import { HttpRig } from './rig.js';
+import { EXAMPLES } from './every-route.ts';
+import { HttpRig } from './rig.ts';
 
 type Headers = Record<string, string>;
 type Request = readonly [line: string, body?: string, headers?: Headers];

@@ -1,6 +1,6 @@
 /** `?redirect`: a client is sent to where its key is kept. */
 import t from 'tap';
-import { type Answered, HttpRig } from './rig.js';
+import { type Answered, HttpRig } from './rig.ts';
 
 const NODES = ['a', 'b', 'c', 'd'];
 

@@ -1,7 +1,7 @@
 /** Redis commands over HTTP, as the client libraries of Upstash send them. */
 import t from 'tap';
-import { fc } from '../../support/fast-check.js';
-import { HttpRig } from './rig.js';
+import { fc } from '../../support/fast-check.ts';
+import { HttpRig } from './rig.ts';
 
 t.test('commands get responses in the Upstash format', async (t) => {
   const rig = await HttpRig.formed();

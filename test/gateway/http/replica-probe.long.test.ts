@@ -1,7 +1,7 @@
 /** `/readyz?replica` on virtual nodes. `test/deploy/drain.long.test.ts` checks that a drain can rely on it. */
 import t from 'tap';
-import { addressOf, Cluster } from '../../support/cluster.js';
-import { HttpRig } from './rig.js';
+import { addressOf, Cluster } from '../../support/cluster.ts';
+import { HttpRig } from './rig.ts';
 
 const FIVE = ['a', 'b', 'c', 'd', 'e'];
 

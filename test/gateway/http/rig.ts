@@ -2,13 +2,13 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CONSOLE_FOLDER } from '../../../cli/console-folder.js';
-import { KvError } from '../../../src/base/errors.js';
-import { HttpGateway } from '../../../src/gateway/http/gateway.js';
-import type { HttpRequest } from '../../../src/ports/http.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { TestHttpClient } from '../../support/http-client.js';
-import { requireDocumented } from './documented.js';
+import { CONSOLE_FOLDER } from '../../../cli/console-folder.ts';
+import { KvError } from '../../../src/base/errors.ts';
+import { HttpGateway } from '../../../src/gateway/http/gateway.ts';
+import type { HttpRequest } from '../../../src/ports/http.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { TestHttpClient } from '../../support/http-client.ts';
+import { requireDocumented } from './documented.ts';
 
 export interface Asked {
   readonly headers?: Readonly<Record<string, string>>;

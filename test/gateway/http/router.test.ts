@@ -1,9 +1,9 @@
 import t from 'tap';
-import { prefers } from '../../../src/gateway/http/negotiation.js';
-import type { Method, Route } from '../../../src/gateway/http/route.js';
-import { Router } from '../../../src/gateway/http/router.js';
-import { fc } from '../../support/fast-check.js';
-import { answerOf, HttpRig } from './rig.js';
+import { prefers } from '../../../src/gateway/http/negotiation.ts';
+import type { Method, Route } from '../../../src/gateway/http/route.ts';
+import { Router } from '../../../src/gateway/http/router.ts';
+import { fc } from '../../support/fast-check.ts';
+import { answerOf, HttpRig } from './rig.ts';
 
 const route = (line: string): Route => {
   const [method, path] = line.split(' ') as [Method, string];

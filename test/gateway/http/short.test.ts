@@ -1,6 +1,6 @@
 /** The short routes, as programs for simpler stores use them. */
 import t from 'tap';
-import { HttpRig } from './rig.js';
+import { HttpRig } from './rig.ts';
 
 t.test('the short routes read and write the same keys', async (t) => {
   const rig = await HttpRig.formed();

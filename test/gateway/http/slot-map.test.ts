@@ -1,13 +1,13 @@
 /** The compact form of `/v1/slots`: its agreement with the plain list, and the steps of slots that move. */
 import t from 'tap';
-import type { SlotMap, SlotMove } from '../../../src/base/slot-map.js';
-import type { ClusterConfig } from '../../../src/membership/config/cluster-config.js';
-import { leave, nextLayout } from '../../../src/membership/config/config-changes.js';
-import { partOf } from '../../../src/membership/config/move.js';
-import { SlotOwners } from '../../../src/membership/config/slot-owners.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { slotMoves } from '../../../src/service/cluster/slots.js';
-import { HttpRig } from './rig.js';
+import type { SlotMap, SlotMove } from '../../../src/base/slot-map.ts';
+import type { ClusterConfig } from '../../../src/membership/config/cluster-config.ts';
+import { leave, nextLayout } from '../../../src/membership/config/config-changes.ts';
+import { partOf } from '../../../src/membership/config/move.ts';
+import { SlotOwners } from '../../../src/membership/config/slot-owners.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { slotMoves } from '../../../src/service/cluster/slots.ts';
+import { HttpRig } from './rig.ts';
 
 const slotsOf = (moves: readonly SlotMove[]) => moves.flatMap(({ slots }) => slots).sort((a, b) => a - b);
 

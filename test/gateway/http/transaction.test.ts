@@ -1,9 +1,9 @@
 /** `POST /v1/txn`, and what only its native twin TRANSACT can get wrong, on the virtual network. */
 import t from 'tap';
-import { TRANSACT } from '../../../src/wire/message-type.js';
-import { AccessRig } from '../../service/access/rig.js';
-import { brief } from '../../support/frame-client.js';
-import { HttpRig } from './rig.js';
+import { TRANSACT } from '../../../src/wire/message-type.ts';
+import { AccessRig } from '../../service/access/rig.ts';
+import { brief } from '../../support/frame-client.ts';
+import { HttpRig } from './rig.ts';
 
 const rig = await HttpRig.formed({ options: { transactionLimits: { large: { keysMax: 16_400 } } } });
 const txn = (body: unknown) => rig.ask('POST /v1/txn', { body: JSON.stringify(body) });

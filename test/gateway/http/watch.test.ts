@@ -1,9 +1,9 @@
 /** `GET /v1/watch`, on a node that runs on a virtual clock. */
 
 import t from 'tap';
-import { watchesOn } from '../../client/watch-rig.js';
-import { TestHttpClient } from '../../support/http-client.js';
-import { HttpRig } from './rig.js';
+import { watchesOn } from '../../client/watch-rig.ts';
+import { TestHttpClient } from '../../support/http-client.ts';
+import { HttpRig } from './rig.ts';
 
 const rig = await HttpRig.formed({ nodes: ['a'] });
 const { cluster } = rig;

@@ -1,10 +1,10 @@
 /** Logins, users and key permissions over the Redis protocol. `test/clients/differential-acl.long.test.ts` compares with Redis. */
 
 import t from 'tap';
-import { USERS_KEY } from '../../../src/base/system-keys.js';
-import { HttpGateway } from '../../../src/gateway/http/gateway.js';
-import { answerOf } from '../http/rig.js';
-import { PASSWORD, SecuredRig } from './secured-rig.js';
+import { USERS_KEY } from '../../../src/base/system-keys.ts';
+import { HttpGateway } from '../../../src/gateway/http/gateway.ts';
+import { answerOf } from '../http/rig.ts';
+import { PASSWORD, SecuredRig } from './secured-rig.ts';
 
 const NO_LOGIN = '-NOAUTH Authentication required.';
 const NO_KEY = '-NOPERM No permissions to access a key';

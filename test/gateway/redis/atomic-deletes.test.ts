@@ -1,17 +1,17 @@
 /** DEL and UNLINK of several keys: a transaction by default, and single deletes where that is refused. */
 
 import t from 'tap';
-import { heldError } from '../../../src/base/errors.js';
-import { Space } from '../../../src/storage/space/space.js';
-import { HolderWaits } from '../../../src/transactions/contention/holder-waits.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { show } from '../../clients/resp-reply.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { longTest } from '../../support/long-test.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
-import { leavePending } from '../../transactions/readers/rig.js';
-import { countersOn } from '../../transactions/rig.js';
+import { heldError } from '../../../src/base/errors.ts';
+import { Space } from '../../../src/storage/space/space.ts';
+import { HolderWaits } from '../../../src/transactions/contention/holder-waits.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { longTest } from '../../support/long-test.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
+import { leavePending } from '../../transactions/readers/rig.ts';
+import { countersOn } from '../../transactions/rig.ts';
 
 const keysOf = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
 

@@ -1,8 +1,8 @@
 /** What a connection does while its command waits. */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { HttpRig } from '../http/rig.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { HttpRig } from '../http/rig.ts';
 
 const cluster = await Cluster.formed({ options: { disconnectWhenCutOff: true } });
 const admin = await RespClient.connect(cluster, 'a');

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Rig } from './rig.js';
+import { Rig } from './rig.ts';
 
 const ids = (text: string): string[] => [...text.matchAll(/^id=(\d+) /gm)].map(([, id]) => id!);
 

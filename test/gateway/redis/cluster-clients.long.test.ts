@@ -1,8 +1,8 @@
 /** CLIENT LIST, KILL and UNBLOCK across nodes. Node `d` has `--redis-client-list node`. */
 import t from 'tap';
-import type { RespClient } from '../../support/resp-client.js';
-import { formCluster, pipeline, subscriber } from './pubsub-rig.js';
-import { SecuredRig } from './secured-rig.js';
+import type { RespClient } from '../../support/resp-client.ts';
+import { formCluster, pipeline, subscriber } from './pubsub-rig.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const cluster = await formCluster({
   nodes: [...'abcd'],

@@ -1,10 +1,10 @@
 /** What Quoral adds to Redis's commands on collections: limits and access rules. */
 import t from 'tap';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { COLLECTION_EXAMPLES, creatingLines } from '../../support/collection-examples.js';
-import { longTest } from '../../support/long-test.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
-import { SecuredRig } from './secured-rig.js';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { COLLECTION_EXAMPLES, creatingLines } from '../../support/collection-examples.ts';
+import { longTest } from '../../support/long-test.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const TOO_LARGE =
   /^-ERR the collection would have \d+ bytes, and the limit is 1024 \(kvd --max-collection-size\)/;

@@ -1,11 +1,11 @@
 /** SET with IFEQ or IFNE, DELEX and DELIFEQ. The replies are those of Redis 8, and of Valkey for DELIFEQ. */
 
 import t from 'tap';
-import { decodeBody, encodeBody } from '../../../src/wire/body.js';
-import { show } from '../../clients/resp-reply.js';
-import { Cluster } from '../../support/cluster.js';
-import { hostPrograms } from '../../support/programs.js';
-import { RespClient } from '../../support/resp-client.js';
+import { decodeBody, encodeBody } from '../../../src/wire/body.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { hostPrograms } from '../../support/programs.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const cluster = await Cluster.formed();
 const client = await RespClient.connect(cluster, 'a');

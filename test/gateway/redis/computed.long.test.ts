@@ -1,8 +1,8 @@
 /** What a cluster adds to HyperLogLogs, SORT, GEORADIUS and LCS: contention, access rules, large inputs and limits. */
 import t from 'tap';
-import { Sketch } from '../../../src/ops/hyperloglog/sketch.js';
-import { inFull } from '../../support/long.js';
-import { SecuredRig } from './secured-rig.js';
+import { Sketch } from '../../../src/ops/hyperloglog/sketch.ts';
+import { inFull } from '../../support/long.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const rig = await SecuredRig.formed(['a', 'b', 'c']);
 const { cluster, admin } = rig;

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Rig } from './rig.js';
+import { Rig } from './rig.ts';
 
 const failed = (name: string, problem: string): string =>
   `-ERR CONFIG SET failed (possibly related to argument '${name}') - ${problem}\r\n`;

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Rig } from './rig.js';
+import { Rig } from './rig.ts';
 
 const WRONG_PASSWORD = '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
 

@@ -1,12 +1,12 @@
 /** Databases 1 to 15 over the Redis protocol and HTTP, on real nodes with a virtual clock. */
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
-import { storedKey } from '../../../src/base/databases.js';
-import { FROM_FRAME } from '../../../src/base/origin.js';
-import { ServiceSession } from '../../../src/service/session.js';
-import { RespClient } from '../../support/resp-client.js';
-import { type Answered, HttpRig } from '../http/rig.js';
-import { PASSWORD, SecuredRig } from './secured-rig.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { storedKey } from '../../../src/base/databases.ts';
+import { FROM_FRAME } from '../../../src/base/origin.ts';
+import { ServiceSession } from '../../../src/service/session.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { type Answered, HttpRig } from '../http/rig.ts';
+import { PASSWORD, SecuredRig } from './secured-rig.ts';
 
 /** @param table lines of the form `COMMAND => reply`. */
 async function follows(client: RespClient, table: string): Promise<[string[], string[]]> {

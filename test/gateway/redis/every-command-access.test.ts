@@ -1,6 +1,6 @@
 /** Who may run each command of the table. A new command fails here until it has an example in `every-command.ts`. */
 import t from 'tap';
-import * as permissions from '../../../src/service/access/permission.js';
+import * as permissions from '../../../src/service/access/permission.ts';
 import {
   ADMINISTRATIVE,
   BEFORE_LOGIN,
@@ -9,8 +9,8 @@ import {
   nameOf,
   SUBSCRIBING,
   WRITES,
-} from './every-command.js';
-import { SecuredRig } from './secured-rig.js';
+} from './every-command.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 /** Of the records that a node keeps about itself, which change with time. */
 const BOOKKEEPING_PREFIX = '\xff\xff';

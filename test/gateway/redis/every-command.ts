@@ -1,6 +1,6 @@
 /** An example of every Redis command. */
-import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import { COLLECTION_EXAMPLES } from '../../support/collection-examples.js';
+import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
+import { COLLECTION_EXAMPLES } from '../../support/collection-examples.ts';
 
 /** Each example is valid, so that only the access check can stop it. */
 const examples = (text: string): string[] => text.trim().split(/\s*[,\n]\s*/);

@@ -1,9 +1,9 @@
 /** Timed hashes under the commands that are not about their TTLs, with a time in doubt, and below their feature level. */
 import t from 'tap';
-import { CheckedClock } from '../../../src/membership/time/checked-clock.js';
-import { FieldSweep } from '../../../src/replication/tombstones/field-sweep.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { CheckedClock } from '../../../src/membership/time/checked-clock.ts';
+import { FieldSweep } from '../../../src/replication/tombstones/field-sweep.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const LATER_MS = 4_000_000_000_000;
 const CALL = 'return redis.pcall(unpack(ARGV))';

@@ -1,15 +1,15 @@
 /** Function libraries in a cluster. `test/clients/differential/function-cases.ts` compares the replies with Redis's. */
 import t from 'tap';
-import { COPY_AGE_MS_MAX } from '../../../src/service/scripts/function-libraries.js';
-import { RecordSync } from '../../../src/service/system/record-sync.js';
-import { SystemRecord } from '../../../src/service/system/system-record.js';
-import { Contention } from '../../../src/transactions/contention/contention.js';
-import { Receiver } from '../../../src/transactions/forwarding/receiver.js';
-import { show } from '../../clients/resp-reply.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { VirtualWorker } from '../../support/virtual-worker.js';
-import { longRig } from '../../transactions/long/rig.js';
+import { COPY_AGE_MS_MAX } from '../../../src/service/scripts/function-libraries.ts';
+import { RecordSync } from '../../../src/service/system/record-sync.ts';
+import { SystemRecord } from '../../../src/service/system/system-record.ts';
+import { Contention } from '../../../src/transactions/contention/contention.ts';
+import { Receiver } from '../../../src/transactions/forwarding/receiver.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { VirtualWorker } from '../../support/virtual-worker.ts';
+import { longRig } from '../../transactions/long/rig.ts';
 
 const NOT_FOUND = '-ERR Function not found';
 const loading = (name: string, body: string, top = '') => [

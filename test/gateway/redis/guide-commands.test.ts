@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import type { CommandGroup, KnownCommand } from '../../../src/gateway/redis/catalog/command.js';
-import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import { projectRoot } from '../../support/project-root.js';
+import type { CommandGroup, KnownCommand } from '../../../src/gateway/redis/catalog/command.ts';
+import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
+import { projectRoot } from '../../support/project-root.ts';
 
 const GROUPS: readonly [CommandGroup, string][] = [
   ['string', 'Strings'],

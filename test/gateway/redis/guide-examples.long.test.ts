@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { runTool, testWith } from '../../clients/tools.js';
-import { HOST } from '../../process/ports.js';
-import { Cluster } from '../../support/cluster.js';
-import { projectRoot } from '../../support/project-root.js';
-import { RealCluster } from '../../support/real-cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { runTool, testWith } from '../../clients/tools.ts';
+import { HOST } from '../../process/ports.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { projectRoot } from '../../support/project-root.ts';
+import { RealCluster } from '../../support/real-cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const NODE = '7400';
 const GUIDE = readFileSync(join(projectRoot(), 'cli/docs/redis.md'), 'utf8');

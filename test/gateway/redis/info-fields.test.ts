@@ -1,7 +1,7 @@
 /** Accounts for every INFO field of Redis 7.0: it is reported in the same section, or absent for a stated reason. */
 import t from 'tap';
-import { processUsage } from '../../../src/os/process-usage.js';
-import { Rig } from './rig.js';
+import { processUsage } from '../../../src/os/process-usage.ts';
+import { Rig } from './rig.ts';
 
 /** The fields of Redis 7.0.15 as a master with an append-only file. */
 const REDIS = {

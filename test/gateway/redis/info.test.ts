@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Rig, type RigClient } from './rig.js';
+import { Rig, type RigClient } from './rig.ts';
 
 const DEFAULT = [
   'Server',

@@ -1,10 +1,10 @@
 import t from 'tap';
-import { categoriesOf } from '../../../src/gateway/redis/catalog/acl-categories.js';
-import type { Definition, KnownCommand } from '../../../src/gateway/redis/catalog/command.js';
-import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import type { ArgumentDoc } from '../../../src/ops/syntax.js';
-import { CATEGORIES } from '../../../src/service/access/permission.js';
-import { Rig } from './rig.js';
+import { categoriesOf } from '../../../src/gateway/redis/catalog/acl-categories.ts';
+import type { Definition, KnownCommand } from '../../../src/gateway/redis/catalog/command.ts';
+import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
+import type { ArgumentDoc } from '../../../src/ops/syntax.ts';
+import { CATEGORIES } from '../../../src/service/access/permission.ts';
+import { Rig } from './rig.ts';
 
 /** As Redis 7.0.15 answers COMMAND INFO; of container commands and their tips we say less. */
 const GET_INFO =

@@ -1,10 +1,10 @@
 /** Commands on keys and values, and those that go through all keys of the cluster. */
 import t from 'tap';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { slotOf } from '../../../src/ring/slot.js';
-import { Cluster } from '../../support/cluster.js';
-import { longTest } from '../../support/long-test.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { slotOf } from '../../../src/ring/slot.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { longTest } from '../../support/long-test.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
 
 async function setUp(options: Parameters<typeof Cluster.formed>[0] = {}) {
   const cluster = await Cluster.formed(options);

@@ -1,10 +1,10 @@
 /** Numeric cursors through a collection that is too large for one reply, and the size limit before the cluster has pages. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { ScanHandles } from '../../../src/service/execution/scan-handles.js';
-import { Cluster } from '../../support/cluster.js';
-import { hostPrograms } from '../../support/programs.js';
-import { RespClient } from '../../support/resp-client.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { ScanHandles } from '../../../src/service/execution/scan-handles.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { hostPrograms } from '../../support/programs.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const MIB = 2 ** 20;
 const SCRIPT = "redis.call('INCR','n')return(redis.call('HSCAN','h',tonumber(ARGV[1]),'COUNT',1))";

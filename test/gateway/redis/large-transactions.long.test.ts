@@ -1,7 +1,7 @@
 /** Redis transactions whose keys or replies exceed 256 MiB, on one virtual node. */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const VALUE_BYTES = 16_000_000;
 const KEYS = Array.from({ length: 17 }, (_, i) => `k${i}`);

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { LatencyHistogram } from '../../../src/gateway/redis/statistics/latency-histogram.js';
-import { LatencyMonitor } from '../../../src/gateway/redis/statistics/latency-monitor.js';
-import { RuntimeConfig } from '../../../src/service/load/runtime-config.js';
-import { Rig } from './rig.js';
+import { LatencyHistogram } from '../../../src/gateway/redis/statistics/latency-histogram.ts';
+import { LatencyMonitor } from '../../../src/gateway/redis/statistics/latency-monitor.ts';
+import { RuntimeConfig } from '../../../src/service/load/runtime-config.ts';
+import { Rig } from './rig.ts';
 
 t.test('a bucket covers durations above half its bound, up to the bound', async (t) => {
   const cases: readonly (readonly [ms: number, boundUs: number])[] = [

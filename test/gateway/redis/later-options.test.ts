@@ -1,7 +1,7 @@
 /** The options that Redis 7.0 lacks, so that the differential tests cannot cover them. The replies are those of Redis 8.8. */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const cluster = await Cluster.formed({ nodes: ['a'] });
 const client = await RespClient.connect(cluster, 'a');

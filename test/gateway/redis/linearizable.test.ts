@@ -3,11 +3,11 @@
  * history. Each reply is taken as soon as it comes: within a connection commands also keep their order.
  */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { Cluster } from '../../support/cluster.js';
-import { findViolation, type Operation } from '../../support/linearizability.js';
-import { inFull, inLong } from '../../support/long.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { findViolation, type Operation } from '../../support/linearizability.ts';
+import { inFull, inLong } from '../../support/long.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
 
 const SEEDS = inFull(12, inLong(6, 1));
 const KEYS = ['x', 'y', 'z'];

@@ -1,8 +1,8 @@
 /** A write to one list whose reply is beyond the limits of an atomic operation. */
 import t from 'tap';
-import type { Reply } from '../../clients/resp-reply.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import type { Reply } from '../../clients/resp-reply.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const ELEMENT = Buffer.alloc(2 ** 20, 'x');
 const COUNT = 34;

@@ -1,10 +1,10 @@
 /** Commands on many keys: they are one piece of work, whatever the node has room for at a time. */
 import t from 'tap';
-import { definite, indefinite, type KvError } from '../../../src/base/errors.js';
-import { allOf, KeyWindow } from '../../../src/base/key-window.js';
-import { writeAll } from '../../../src/gateway/redis/execution/key-writes.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { definite, indefinite, type KvError } from '../../../src/base/errors.ts';
+import { allOf, KeyWindow } from '../../../src/base/key-window.ts';
+import { writeAll } from '../../../src/gateway/redis/execution/key-writes.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key${i}`);
 const BUSY = definite('BUSY', 'no room; try again after a pause');

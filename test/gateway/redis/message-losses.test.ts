@@ -1,10 +1,10 @@
 /** A Redis subscriber gets every message and event, or loses its connection. It keeps its connection if it has missed nothing. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { FIVE, keysOf, notifyingCluster, onKeys, takeEvents } from '../../service/events/rig.js';
-import type { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { formCluster, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { FIVE, keysOf, notifyingCluster, onKeys, takeEvents } from '../../service/events/rig.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { formCluster, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.ts';
 
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => String(i + 1));
 

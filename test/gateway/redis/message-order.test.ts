@@ -1,10 +1,10 @@
 /** The messages of transactions on a common key follow the order of their commits, through whichever nodes they run. */
 import t from 'tap';
-import { CLAIMED_KEYS_MAX } from '../../../src/base/limits.js';
-import type { Cluster } from '../../support/cluster.js';
-import { longTest } from '../../support/long-test.js';
-import { RespClient } from '../../support/resp-client.js';
-import { formCluster, pipeline, sendAll, subscriber, takePayloads } from './pubsub-rig.js';
+import { CLAIMED_KEYS_MAX } from '../../../src/base/limits.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { longTest } from '../../support/long-test.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { formCluster, pipeline, sendAll, subscriber, takePayloads } from './pubsub-rig.ts';
 
 const BODY = "redis.call('SET', KEYS[1], ARGV[1]); redis.call('PUBLISH', 'news', ARGV[1])";
 const LIBRARY = `#!lua name=news\nredis.register_function('announce', function(KEYS, ARGV) ${BODY} end)`;

@@ -1,10 +1,10 @@
 /** Redis transactions and commands on several keys, on a virtual cluster. */
 import t, { type Test } from 'tap';
-import { show } from '../../clients/resp-reply.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { IS_LONG, inLong } from '../../support/long.js';
-import { RespClient } from '../../support/resp-client.js';
-import { SecuredRig } from './secured-rig.js';
+import { show } from '../../clients/resp-reply.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { IS_LONG, inLong } from '../../support/long.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const NO_PERMISSION = '-NOPERM No permissions to access a key';
 

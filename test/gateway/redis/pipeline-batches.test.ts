@@ -1,15 +1,15 @@
 /** Pipelined commands on one key, on simulated nodes: how many atomic operations they take, and that each behaves as it would alone. */
 
 import t from 'tap';
-import { HeldCommands } from '../../../src/gateway/redis/pipeline/held-commands.js';
-import { KeyBatches } from '../../../src/gateway/redis/pipeline/key-batches.js';
-import type { NodeOptions } from '../../../src/node/options.js';
-import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
-import { Service } from '../../../src/service/service.js';
-import { Cluster } from '../../support/cluster.js';
-import { checkAtMost } from '../../support/cost-bounds.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
-import { SecuredRig } from './secured-rig.js';
+import { HeldCommands } from '../../../src/gateway/redis/pipeline/held-commands.ts';
+import { KeyBatches } from '../../../src/gateway/redis/pipeline/key-batches.ts';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { PIPELINE_MODES } from '../../../src/options/redis-modes.ts';
+import { Service } from '../../../src/service/service.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { checkAtMost } from '../../support/cost-bounds.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const ABORTED = /^-ABORTED not executed, .* unknown$/;
 const UNKNOWN = /^-QUORUM_TIMEOUT .*; it may have happened$/;

@@ -1,15 +1,15 @@
 /** Batched pipelines through all nodes while nodes stall, checked with the torture test's model of pipeline order. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { HeldCommands } from '../../../src/gateway/redis/pipeline/held-commands.js';
-import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
-import type { Reply } from '../../clients/resp-reply.js';
-import { numberOf, textOf } from '../../simulation/redis-port.js';
-import { Cluster } from '../../support/cluster.js';
-import { inLong } from '../../support/long.js';
-import { RespClient } from '../../support/resp-client.js';
-import type { Outcome, Pipeline, PipelineMode } from '../../torture/history.js';
-import { checkPipelines } from '../../torture/pipeline-order.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { HeldCommands } from '../../../src/gateway/redis/pipeline/held-commands.ts';
+import { PIPELINE_MODES } from '../../../src/options/redis-modes.ts';
+import type { Reply } from '../../clients/resp-reply.ts';
+import { numberOf, textOf } from '../../simulation/redis-port.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { inLong } from '../../support/long.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import type { Outcome, Pipeline, PipelineMode } from '../../torture/history.ts';
+import { checkPipelines } from '../../torture/pipeline-order.ts';
 
 const SEEDS = inLong(10, 1);
 const KEYS = ['x', 'y'];

@@ -1,10 +1,10 @@
 /** Both pipeline modes on simulated nodes: what concurrent clients observe, what it costs, and what follows an unknown outcome. */
 import t from 'tap';
-import type { PipelineMode } from '../../../src/options/redis-modes.js';
-import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
-import { Cluster } from '../../support/cluster.js';
-import { longTest } from '../../support/long-test.js';
-import { RespClient } from '../../support/resp-client.js';
+import type { PipelineMode } from '../../../src/options/redis-modes.ts';
+import { PIPELINE_MODES } from '../../../src/options/redis-modes.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { longTest } from '../../support/long-test.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const ABORTED = /^-ABORTED not executed, .* unknown$/;
 const UNKNOWN = /^-QUORUM_TIMEOUT .*; it may have happened$/;

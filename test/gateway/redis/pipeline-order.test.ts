@@ -1,11 +1,11 @@
 /** The ordering decision, without a node: which commands of a pipeline start together, and which are aborted. */
 import t from 'tap';
-import { takesArguments } from '../../../src/gateway/redis/catalog/command.js';
-import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import { type OrderedStep, PipelineOrder } from '../../../src/gateway/redis/pipeline/pipeline-order.js';
-import { roleOf } from '../../../src/gateway/redis/pipeline/pipeline-rule.js';
-import type { PipelineMode } from '../../../src/options/redis-modes.js';
-import { RequestArguments } from '../../../src/wire/resp/request-parser.js';
+import { takesArguments } from '../../../src/gateway/redis/catalog/command.ts';
+import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
+import { type OrderedStep, PipelineOrder } from '../../../src/gateway/redis/pipeline/pipeline-order.ts';
+import { roleOf } from '../../../src/gateway/redis/pipeline/pipeline-rule.ts';
+import type { PipelineMode } from '../../../src/options/redis-modes.ts';
+import { RequestArguments } from '../../../src/wire/resp/request-parser.ts';
 
 interface TestStep extends OrderedStep {
   readonly text: string;

@@ -1,11 +1,11 @@
 /** What one connection of a Redis client may rely on: the order of its commands and replies, and what bounds it. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { Cluster } from '../../support/cluster.js';
-import { brief } from '../../support/frame-client.js';
-import { inFull, inLong } from '../../support/long.js';
-import { longTest } from '../../support/long-test.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { brief } from '../../support/frame-client.ts';
+import { inFull, inLong } from '../../support/long.ts';
+import { longTest } from '../../support/long-test.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
 
 const SEEDS = inFull(25, inLong(10, 2));
 const KEYS = ['k0', 'k1', 'k2', 'k3', 'k4'];

@@ -1,8 +1,8 @@
 /** Channel rules, limits, and the commands that describe subscribers. */
 import t from 'tap';
-import { TOPICS_MAX } from '../../../src/service/pubsub/local-subscribers.js';
-import { takePayloads } from './pubsub-rig.js';
-import { SecuredRig } from './secured-rig.js';
+import { TOPICS_MAX } from '../../../src/service/pubsub/local-subscribers.ts';
+import { takePayloads } from './pubsub-rig.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const DENIED = '-NOPERM No permissions to access a channel';
 

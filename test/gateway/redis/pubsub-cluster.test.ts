@@ -1,10 +1,10 @@
 /** Pub/sub across nodes: routing, order, and what happens when a peer, a link or a subscriber fails. */
 import t from 'tap';
-import { PUBLISH } from '../../../src/service/pubsub/rpcs.js';
-import { SUBSCRIBER_BYTES_MAX } from '../../../src/service/pubsub/topics.js';
-import { longTest } from '../../support/long-test.js';
-import { RespClient } from '../../support/resp-client.js';
-import { formCluster, pipeline, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.js';
+import { PUBLISH } from '../../../src/service/pubsub/rpcs.ts';
+import { SUBSCRIBER_BYTES_MAX } from '../../../src/service/pubsub/topics.ts';
+import { longTest } from '../../support/long-test.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { formCluster, pipeline, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.ts';
 
 const numbers = (count: number, from = 0): string[] =>
   Array.from({ length: count }, (_, i) => String(from + i));

@@ -1,7 +1,7 @@
 /** Helpers for pub/sub tests on a virtual cluster. */
-import type { PubSub } from '../../../src/service/pubsub/pubsub.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import type { PubSub } from '../../../src/service/pubsub/pubsub.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
 
 /** Resolves when every node serves pub/sub. */
 export async function formCluster(options: ClusterOptions = {}): Promise<Cluster> {

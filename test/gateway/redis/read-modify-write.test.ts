@@ -1,7 +1,7 @@
 /** Commands that change a key by what it holds, over a cluster of three nodes; what they answer is what Redis 7 answers. */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const NO_INTEGER = '-ERR value is not an integer or out of range';
 const MAX = '9223372036854775807';

@@ -1,7 +1,7 @@
 /** The name and the version that clients choose their features by. */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const SCRIPT = 'return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}';
 const LIBRARY = `#!lua name=lib

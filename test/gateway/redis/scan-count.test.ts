@@ -1,7 +1,7 @@
 /** The COUNT of scans, with every call on another node, as through a round-robin balancer. */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const NAMES = Array.from({ length: 1200 }, (_, i) => `k:${String(i).padStart(4, '0')}`);
 const NUMBER = "return redis.call('ECHO', 19.99)";

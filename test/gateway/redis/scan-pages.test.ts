@@ -1,7 +1,7 @@
 /** A page of SCAN ends soon, however few keys there are among what was deleted, and every key still comes. */
 import t from 'tap';
-import type { Slot } from '../../../src/ring/slot.js';
-import { Rig } from './rig.js';
+import type { Slot } from '../../../src/ring/slot.ts';
+import { Rig } from './rig.ts';
 
 const SLOTS = 4096;
 /** Each page covers so many slots. */

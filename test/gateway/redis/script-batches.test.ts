@@ -1,18 +1,18 @@
 /** Pipelined scripts on simulated nodes: how many transactions they take, and that each behaves as it would alone. */
 import { createHash } from 'node:crypto';
 import t, { type Test } from 'tap';
-import { definite, indefinite, type KvError } from '../../../src/base/errors.js';
-import { PIPELINE_MODES } from '../../../src/options/redis-modes.js';
-import type { CallContext } from '../../../src/service/call-context.js';
-import { Service } from '../../../src/service/service.js';
-import { ServiceSession } from '../../../src/service/session.js';
-import type { TransactionRequest } from '../../../src/transactions/request.js';
-import { Cluster } from '../../support/cluster.js';
-import { longTest } from '../../support/long-test.js';
-import { hostPrograms } from '../../support/programs.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
-import { holdKey } from '../../transactions/held-key.js';
-import { SecuredRig } from './secured-rig.js';
+import { definite, indefinite, type KvError } from '../../../src/base/errors.ts';
+import { PIPELINE_MODES } from '../../../src/options/redis-modes.ts';
+import type { CallContext } from '../../../src/service/call-context.ts';
+import { Service } from '../../../src/service/service.ts';
+import { ServiceSession } from '../../../src/service/session.ts';
+import type { TransactionRequest } from '../../../src/transactions/request.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { longTest } from '../../support/long-test.ts';
+import { hostPrograms } from '../../support/programs.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
+import { holdKey } from '../../transactions/held-key.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 type Words = readonly string[];
 

@@ -1,11 +1,11 @@
 /** How many runs a script needs to discover its undeclared keys. Its node is a replica of only some of them, and has not seen the others. */
 import t, { type Test } from 'tap';
-import { TRANSACTION_KEYS_MAX } from '../../../src/base/limits.js';
-import { LuaEngine } from '../../../src/scripting/lua-engine.js';
-import { SMALL_LIMITS } from '../../../src/transactions/limits.js';
-import { Cluster } from '../../support/cluster.js';
-import { checkAtMost } from '../../support/cost-bounds.js';
-import { RespClient } from '../../support/resp-client.js';
+import { TRANSACTION_KEYS_MAX } from '../../../src/base/limits.ts';
+import { LuaEngine } from '../../../src/scripting/lua-engine.ts';
+import { SMALL_LIMITS } from '../../../src/transactions/limits.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { checkAtMost } from '../../support/cost-bounds.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const KEYS = 100;
 const SUM = (KEYS * (KEYS + 1)) / 2;

@@ -1,9 +1,9 @@
 /** Scripts that list more keys than a small transaction may use. */
 import t from 'tap';
-import { LuaEngine } from '../../../src/scripting/lua-engine.js';
-import { KeyLister } from '../../../src/service/scan/key-lister.js';
-import { inFull } from '../../support/long.js';
-import { longRig } from '../../transactions/long/rig.js';
+import { LuaEngine } from '../../../src/scripting/lua-engine.ts';
+import { KeyLister } from '../../../src/service/scan/key-lister.ts';
+import { inFull } from '../../support/long.ts';
+import { longRig } from '../../transactions/long/rig.ts';
 
 const KEYS = inFull(50_000, 9000);
 

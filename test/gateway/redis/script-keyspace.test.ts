@@ -1,10 +1,10 @@
 /** Invalid declared keys, and commands on the whole keyspace in scripts and writing MULTIs. */
 import t, { type Test } from 'tap';
-import { KeyLister } from '../../../src/service/scan/key-lister.js';
-import { Contention } from '../../../src/transactions/contention/contention.js';
-import { Receiver } from '../../../src/transactions/forwarding/receiver.js';
-import { inLong } from '../../support/long.js';
-import { SecuredRig } from './secured-rig.js';
+import { KeyLister } from '../../../src/service/scan/key-lister.ts';
+import { Contention } from '../../../src/transactions/contention/contention.ts';
+import { Receiver } from '../../../src/transactions/forwarding/receiver.ts';
+import { inLong } from '../../support/long.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const HELPERS = `local call = redis.call
   local function sorted(keys) table.sort(keys) return table.concat(keys, ' ') end

@@ -1,23 +1,23 @@
 /** The script cache, its exchange with peers, and the pacing of compilations, each on its own. */
 
 import t from 'tap';
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { messageOf } from '../../../src/base/errors.js';
-import { Scripts } from '../../../src/gateway/redis/scripts/scripts.js';
-import { RoundTrips } from '../../../src/replication/round-trips.js';
-import { Stragglers } from '../../../src/replication/stragglers.js';
-import { WorkBudget } from '../../../src/scheduling/work-budget.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { messageOf } from '../../../src/base/errors.ts';
+import { Scripts } from '../../../src/gateway/redis/scripts/scripts.ts';
+import { RoundTrips } from '../../../src/replication/round-trips.ts';
+import { Stragglers } from '../../../src/replication/stragglers.ts';
+import { WorkBudget } from '../../../src/scheduling/work-budget.ts';
 import {
   POOL_BYTES_MAX,
   POOL_SCRIPTS_MAX,
   SCRIPT_BYTES_MAX,
   ScriptCache,
-} from '../../../src/service/scripts/script-cache.js';
-import { SCRIPTS, SharedScripts } from '../../../src/service/scripts/shared-scripts.js';
-import type { Body } from '../../../src/wire/body.js';
-import { engine } from '../../scripting/rig.js';
-import { callOver, serveRpc } from '../../support/peer-rpcs.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
+} from '../../../src/service/scripts/script-cache.ts';
+import { SCRIPTS, SharedScripts } from '../../../src/service/scripts/shared-scripts.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { engine } from '../../scripting/rig.ts';
+import { callOver, serveRpc } from '../../support/peer-rpcs.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const SOURCE = Uint8Array.of(1);
 const shaOf = (source: Uint8Array) => String(source[0]).repeat(40);

@@ -1,11 +1,11 @@
 /** EVAL and SCRIPT on a virtual cluster: what differs from Redis, or has no counterpart there. The rest is in the differential test. */
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import { SCRIPT_BYTES_MAX } from '../../../src/service/scripts/script-cache.js';
-import { ReplyWriter } from '../../../src/wire/resp/reply-writer.js';
-import { Cluster } from '../../support/cluster.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
-import { SecuredRig } from './secured-rig.js';
+import { SCRIPT_BYTES_MAX } from '../../../src/service/scripts/script-cache.ts';
+import { ReplyWriter } from '../../../src/wire/resp/reply-writer.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const NO_SCRIPT = '-NOSCRIPT No matching script. Please use EVAL.';
 const INCR = "return redis.call('incr', KEYS[1])";

@@ -1,6 +1,6 @@
 /** A virtual cluster that requires a login, and Redis connections to it. */
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
 
 export const PASSWORD = 'secret-of-default';
 export const CREDENTIALS = { clusterSecrets: [Buffer.alloc(32, 7)], passwords: [Buffer.from(PASSWORD)] };

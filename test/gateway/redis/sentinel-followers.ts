@@ -1,7 +1,7 @@
 /** Clients that move only at Sentinel's events. They send the commands of Jedis and of Lettuce's MasterReplica, and follow the same rules. */
-import type { Cluster, ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { formCluster } from './pubsub-rig.js';
+import type { Cluster, ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { formCluster } from './pubsub-rig.ts';
 
 export const SENTINEL_PORT = 26379;
 const STEP_MS = 250;

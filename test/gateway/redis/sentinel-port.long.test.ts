@@ -1,10 +1,10 @@
 /** The common master under faults, and the guards of the sentinel port. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { RespClient } from '../../support/resp-client.js';
-import { formCluster, subscriber } from './pubsub-rig.js';
-import { SecuredRig } from './secured-rig.js';
-import { follow, Jedis, Lettuce, SENTINEL_PORT, withSentinelPorts } from './sentinel-followers.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { formCluster, subscriber } from './pubsub-rig.ts';
+import { SecuredRig } from './secured-rig.ts';
+import { follow, Jedis, Lettuce, SENTINEL_PORT, withSentinelPorts } from './sentinel-followers.ts';
 
 const FAULTS = ['crash', 'stop', 'pause', 'isolate'] as const;
 

@@ -1,8 +1,8 @@
 /** The sentinel port, and the faults that Jedis, Lettuce and StackExchange.Redis have shown. */
 import t from 'tap';
-import { advertisedSentinel } from '../../../src/node/inbound/sentinel-port.js';
-import { RespClient } from '../../support/resp-client.js';
-import { follow, Jedis, Lettuce, SENTINEL_PORT, withSentinelPorts } from './sentinel-followers.js';
+import { advertisedSentinel } from '../../../src/node/inbound/sentinel-port.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { follow, Jedis, Lettuce, SENTINEL_PORT, withSentinelPorts } from './sentinel-followers.ts';
 
 const cluster = await withSentinelPorts();
 await cluster.run(1500);

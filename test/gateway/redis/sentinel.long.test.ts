@@ -1,9 +1,9 @@
 /** Sentinel mode on virtual clusters: whom each node names, when that changes, and who hears of it. */
 import t from 'tap';
-import type { Cluster, ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { formCluster, subscriber, takePayloads } from './pubsub-rig.js';
-import { SecuredRig } from './secured-rig.js';
+import type { Cluster, ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { formCluster, subscriber, takePayloads } from './pubsub-rig.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const FIVE = ['a', 'b', 'c', 'd', 'e'];
 const LISTEN = 'SUBSCRIBE +switch-master';

@@ -1,7 +1,7 @@
 import t from 'tap';
-import { definite } from '../../../src/base/errors.js';
-import { VIRTUAL_START_MS } from '../../support/virtual-clock.js';
-import { Rig } from './rig.js';
+import { definite } from '../../../src/base/errors.ts';
+import { VIRTUAL_START_MS } from '../../support/virtual-clock.ts';
+import { Rig } from './rig.ts';
 
 t.test('TIME is the wall clock in seconds and microseconds', async (t) => {
   const rig = new Rig();

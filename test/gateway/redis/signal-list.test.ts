@@ -3,8 +3,8 @@
  * as it was, and the list expires after a second, so a waiter that is not served promptly is never served.
  */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const SIGNAL = `redis.call('DEL', KEYS[1]) redis.call('LPUSH', KEYS[2], 1) redis.call('EXPIRE', KEYS[2], 1)`;
 

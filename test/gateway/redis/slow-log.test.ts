@@ -1,12 +1,12 @@
 import t from 'tap';
-import { RuntimeConfig } from '../../../src/service/load/runtime-config.js';
+import { RuntimeConfig } from '../../../src/service/load/runtime-config.ts';
 import {
   PER_SECOND_MAX,
   SLOW_KEY_BYTES_MAX,
   type SlowCommand,
   SlowLog,
-} from '../../../src/service/load/slow-log.js';
-import { Rig } from './rig.js';
+} from '../../../src/service/load/slow-log.ts';
+import { Rig } from './rig.ts';
 
 function slow(command: string, extra: Partial<SlowCommand> = {}): SlowCommand {
   return {

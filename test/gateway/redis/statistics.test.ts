@@ -1,6 +1,6 @@
 import t from 'tap';
-import { Rate } from '../../../src/gateway/redis/statistics/rate.js';
-import { Statistics } from '../../../src/gateway/redis/statistics/statistics.js';
+import { Rate } from '../../../src/gateway/redis/statistics/rate.ts';
+import { Statistics } from '../../../src/gateway/redis/statistics/statistics.ts';
 
 t.test('commands are counted by outcome', async (t) => {
   const statistics = new Statistics();

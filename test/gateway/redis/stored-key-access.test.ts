@@ -1,8 +1,8 @@
 /** The access rules for keys whose bytes look like those of another database or of the system keyspace. */
 import t from 'tap';
-import { storedKey } from '../../../src/base/databases.js';
-import { USERS_KEY } from '../../../src/base/system-keys.js';
-import { SecuredRig } from './secured-rig.js';
+import { storedKey } from '../../../src/base/databases.ts';
+import { USERS_KEY } from '../../../src/base/system-keys.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 const inDatabase1 = (key: string): Uint8Array => storedKey(1, Buffer.from(key));
 const KEY = inDatabase1('shop:1');

@@ -1,16 +1,16 @@
 /** The times of consumers in XINFO, and the end of a blocked XREADGROUP. */
 import t from 'tap';
-import { Collection } from '../../../src/collections/collection.js';
-import { parseCollection } from '../../../src/collections/parse.js';
-import { decodePart } from '../../../src/collections/parts.js';
-import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.js';
-import { COLLECTION_PROGRAM } from '../../../src/service/programs/collection-transaction.js';
-import { unpackRecords } from '../../../src/wire/backup-records.js';
-import { BACKUP } from '../../../src/wire/message-type.js';
-import { clientOf } from '../../cli/restore/rig.js';
-import { show } from '../../clients/resp-reply.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { Collection } from '../../../src/collections/collection.ts';
+import { parseCollection } from '../../../src/collections/parse.ts';
+import { decodePart } from '../../../src/collections/parts.ts';
+import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.ts';
+import { COLLECTION_PROGRAM } from '../../../src/service/programs/collection-transaction.ts';
+import { unpackRecords } from '../../../src/wire/backup-records.ts';
+import { BACKUP } from '../../../src/wire/message-type.ts';
+import { clientOf } from '../../cli/restore/rig.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 /** In seconds. */
 async function timesOf(client: RespClient) {

@@ -1,8 +1,8 @@
 /** Streams in a cluster: consumers on several nodes, and access to keys whose positions vary. */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { SecuredRig } from './secured-rig.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { SecuredRig } from './secured-rig.ts';
 
 t.test('a group delivers each entry once to consumers on different nodes', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a', 'b'] });

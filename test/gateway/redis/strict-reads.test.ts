@@ -1,14 +1,14 @@
 /** Which keys each round of consecutive strict reads asks for, and which version answers each read. */
 
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
-import { FROM_REDIS } from '../../../src/base/origin.js';
-import { StrictReads } from '../../../src/gateway/redis/pipeline/strict-reads.js';
-import { KeyRef } from '../../../src/ring/key-ref.js';
-import { NODE_TERMS } from '../../../src/scheduling/request-terms.js';
-import { PromiseResponder, type Responder, type ServiceSession } from '../../../src/service/session.js';
-import { encodeRecord, recordTime } from '../../../src/version/record.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { FROM_REDIS } from '../../../src/base/origin.ts';
+import { StrictReads } from '../../../src/gateway/redis/pipeline/strict-reads.ts';
+import { KeyRef } from '../../../src/ring/key-ref.ts';
+import { NODE_TERMS } from '../../../src/scheduling/request-terms.ts';
+import { PromiseResponder, type Responder, type ServiceSession } from '../../../src/service/session.ts';
+import { encodeRecord, recordTime } from '../../../src/version/record.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 /**
  * @param keys one letter for each read.

@@ -1,11 +1,11 @@
 /** A limit of a whole transaction discards all of it, wherever it is reached. Other errors fail only their command. */
 import t, { type Test } from 'tap';
-import { DeliveryQueue } from '../../../src/service/pubsub/delivery-queue.js';
-import { SpeculativeSeries } from '../../../src/transactions/sharing/speculation.js';
-import { EVAL } from '../../../src/wire/message-type.js';
-import { type BudgetRig, budgetRig, LIMIT, times, type Words } from '../../budgets/rig.js';
-import { hostPrograms } from '../../support/programs.js';
-import { encodeCommand } from '../../support/resp-client.js';
+import { DeliveryQueue } from '../../../src/service/pubsub/delivery-queue.ts';
+import { SpeculativeSeries } from '../../../src/transactions/sharing/speculation.ts';
+import { EVAL } from '../../../src/wire/message-type.ts';
+import { type BudgetRig, budgetRig, LIMIT, times, type Words } from '../../budgets/rig.ts';
+import { hostPrograms } from '../../support/programs.ts';
+import { encodeCommand } from '../../support/resp-client.ts';
 
 const OUT_OF_STEPS = /^-EXECABORT .*: Script exceeded the limit of 20000000 steps; .* --max-script-steps$/;
 const TOO_MANY_MESSAGES = /^-(ERR|EXECABORT) .*the messages of one transaction may have at most/;

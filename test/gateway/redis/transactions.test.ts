@@ -1,11 +1,11 @@
 /** MULTI and EXEC over a cluster of three nodes, compared with the replies of Redis 7. */
 import t from 'tap';
-import { COMMANDS } from '../../../src/gateway/redis/commands/all.js';
-import { show } from '../../clients/resp-reply.js';
-import { Cluster } from '../../support/cluster.js';
-import { inLong } from '../../support/long.js';
-import { longTest } from '../../support/long-test.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { inLong } from '../../support/long.ts';
+import { longTest } from '../../support/long-test.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
 
 const NO_INTEGER = '-ERR value is not an integer or out of range';
 const ABORTED = '-EXECABORT Transaction discarded because of previous errors.';

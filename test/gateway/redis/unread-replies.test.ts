@@ -1,6 +1,6 @@
 /** How much a client may ask for before it reads. */
 import t from 'tap';
-import { Rig, type RigClient } from './rig.js';
+import { Rig, type RigClient } from './rig.ts';
 
 const MIB = 1024 * 1024;
 

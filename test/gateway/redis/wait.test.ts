@@ -1,7 +1,7 @@
 /** WAIT reports only the copies that a quorum guarantees. */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const cluster = await Cluster.formed();
 const client = await RespClient.connect(cluster, 'a');

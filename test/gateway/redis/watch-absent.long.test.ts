@@ -1,7 +1,7 @@
 /** WATCH of an absent key while tombstones are collected, on a virtual cluster. */
 import t from 'tap';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const GRACE_MS = 60_000;
 const HOUR_MS = 3_600_000;

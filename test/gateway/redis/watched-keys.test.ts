@@ -1,6 +1,6 @@
 /** What one connection may have watched. */
 import t from 'tap';
-import { Transaction } from '../../../src/gateway/redis/clients/transaction.js';
+import { Transaction } from '../../../src/gateway/redis/clients/transaction.ts';
 
 const WATCH = { if: [1, 1] } as const;
 

@@ -1,8 +1,8 @@
 /** Long Redis requests take turns, or are refused as a whole. */
 
 import t, { type Test } from 'tap';
-import { RespClient } from '../../support/resp-client.js';
-import { formCluster, pipeline, sendAll, takePayloads } from './pubsub-rig.js';
+import { RespClient } from '../../support/resp-client.ts';
+import { formCluster, pipeline, sendAll, takePayloads } from './pubsub-rig.ts';
 
 const LIMITS = { turnSteps: 40_000, atomicSteps: 2_000_000, longSteps: 2_000_000 };
 const REFUSED = /^-(ERR|EXECABORT) .*exceeds the work limit of 2000000 steps/;

@@ -4,10 +4,10 @@
  * run takes milliseconds.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { ClusterConfig } from '../../../src/membership/config/cluster-config.js';
-import type { Body } from '../../../src/wire/body.js';
-import { Machine } from './machine.js';
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { ClusterConfig } from '../../../src/membership/config/cluster-config.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { Machine } from './machine.ts';
 
 interface Seen {
   readonly config: ClusterConfig;

@@ -1,12 +1,12 @@
 /** One seeded run of the acceptor world: injects random changes and faults, then checks the invariants. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { type ClusterConfig, memberNamed } from '../../../src/membership/config/cluster-config.js';
-import { acceptorsOf } from '../../../src/membership/config/config-acceptors.js';
-import { raiseLevel } from '../../../src/membership/config/config-changes.js';
-import { FLOOR_LEVEL } from '../../../src/membership/config/feature-level.js';
-import { AcceptorWorld, concerns, type Upgrade } from './acceptor-world.js';
-import type { Machine } from './machine.js';
-import { askedOnBothSides, PLOTS, type Plot } from './plots.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { type ClusterConfig, memberNamed } from '../../../src/membership/config/cluster-config.ts';
+import { acceptorsOf } from '../../../src/membership/config/config-acceptors.ts';
+import { raiseLevel } from '../../../src/membership/config/config-changes.ts';
+import { FLOOR_LEVEL } from '../../../src/membership/config/feature-level.ts';
+import { AcceptorWorld, concerns, type Upgrade } from './acceptor-world.ts';
+import type { Machine } from './machine.ts';
+import { askedOnBothSides, PLOTS, type Plot } from './plots.ts';
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f'] as const;
 const STEPS = 200;

@@ -1,6 +1,6 @@
 /** The proposer of the release whose highest feature level is 3. It shares no code with today's choice of acceptors. */
-import { Agreement } from '../../../src/membership/agreement.js';
-import type { ClusterConfig, Member } from '../../../src/membership/config/cluster-config.js';
+import { Agreement } from '../../../src/membership/agreement.ts';
+import type { ClusterConfig, Member } from '../../../src/membership/config/cluster-config.ts';
 
 export class Level3Agreement extends Agreement {
   override electorate(

@@ -1,31 +1,31 @@
 /** One machine of the acceptor world: a disk, and a process with only the components of the configuration agreement. */
 
-import { type KvError, messageOf } from '../../../src/base/errors.js';
-import { Handshake } from '../../../src/links/handshake.js';
-import { Agreement, type MemberRpc } from '../../../src/membership/agreement.js';
-import { Admission } from '../../../src/membership/changes/admission.js';
-import { nextStep } from '../../../src/membership/changes/next-step.js';
-import { ClusterState } from '../../../src/membership/cluster-state.js';
+import { type KvError, messageOf } from '../../../src/base/errors.ts';
+import { Handshake } from '../../../src/links/handshake.ts';
+import { Agreement, type MemberRpc } from '../../../src/membership/agreement.ts';
+import { Admission } from '../../../src/membership/changes/admission.ts';
+import { nextStep } from '../../../src/membership/changes/next-step.ts';
+import { ClusterState } from '../../../src/membership/cluster-state.ts';
 import {
   type ClusterConfig,
   type Member,
   memberNamed,
-} from '../../../src/membership/config/cluster-config.js';
+} from '../../../src/membership/config/cluster-config.ts';
 import {
   FEATURE_LEVEL_MAX,
   type LevelSupport,
   ownSupport,
-} from '../../../src/membership/config/feature-level.js';
-import type { StateStorage } from '../../../src/membership/identity.js';
-import { CONFIG_PULL, CONFIG_PUSH, JOIN } from '../../../src/membership/rpcs.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import { type Body, decodeBody, encodeBody } from '../../../src/wire/body.js';
-import { PROTOCOL_VERSION } from '../../../src/wire/message-type.js';
-import { readRequest } from '../../../src/wire/peer-rpc.js';
-import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
-import { callOver, serveRpc } from '../../support/peer-rpcs.js';
-import type { AcceptorWorld } from './acceptor-world.js';
-import { Level3Agreement } from './level3-agreement.js';
+} from '../../../src/membership/config/feature-level.ts';
+import type { StateStorage } from '../../../src/membership/identity.ts';
+import { CONFIG_PULL, CONFIG_PUSH, JOIN } from '../../../src/membership/rpcs.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { type Body, decodeBody, encodeBody } from '../../../src/wire/body.ts';
+import { PROTOCOL_VERSION } from '../../../src/wire/message-type.ts';
+import { readRequest } from '../../../src/wire/peer-rpc.ts';
+import { RecordedLog } from '../../storage/fixtures/recorded-log.ts';
+import { callOver, serveRpc } from '../../support/peer-rpcs.ts';
+import type { AcceptorWorld } from './acceptor-world.ts';
+import { Level3Agreement } from './level3-agreement.ts';
 
 /** What runs on a machine from a start to the next crash. */
 export interface Program {

@@ -2,8 +2,8 @@
  * Scripted openings that random runs would rarely reach. In each, a, b, c and d are members, and all but d are
  * acceptors.
  */
-import { type AcceptorWorld, concerns } from './acceptor-world.js';
-import type { Machine } from './machine.js';
+import { type AcceptorWorld, concerns } from './acceptor-world.ts';
+import type { Machine } from './machine.ts';
 
 export type Plot = (world: AcceptorWorld) => Promise<void>;
 

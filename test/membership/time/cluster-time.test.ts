@@ -4,8 +4,8 @@ import {
   type ClockEvidence,
   type ClockReading,
   clusterTime,
-} from '../../../src/membership/time/cluster-time.js';
-import { PeerClock } from '../../../src/membership/time/peer-clock.js';
+} from '../../../src/membership/time/cluster-time.ts';
+import { PeerClock } from '../../../src/membership/time/peer-clock.ts';
 
 const HOUR_MS = 3_600_000;
 /** The true time is 0. */

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { majorityTime } from '../../../src/membership/time/majority-time.js';
+import { majorityTime } from '../../../src/membership/time/majority-time.ts';
 
 const HOUR = 3_600_000;
 const YEAR = 8766 * HOUR;

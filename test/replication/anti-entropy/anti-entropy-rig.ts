@@ -1,8 +1,8 @@
 /** Two replicas that exchange directly: every question is encoded, decoded and answered as over a link. */
 
-import { KvError } from '../../../src/base/errors.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { StorageEngine } from '../../../src/ports/storage-engine.js';
+import { KvError } from '../../../src/base/errors.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { StorageEngine } from '../../../src/ports/storage-engine.ts';
 import {
   type ExchangeOptions,
   type ExchangePeer,
@@ -10,45 +10,45 @@ import {
   type ExchangeResult,
   exchange,
   type VouchedOptions,
-} from '../../../src/replication/anti-entropy/exchange.js';
-import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.js';
-import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
-import { type SlotReport, SourceReports } from '../../../src/replication/anti-entropy/vouching.js';
-import { FlushFences } from '../../../src/replication/coordinator/flush-fences.js';
-import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.js';
-import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
-import { IncompleteKeys } from '../../../src/replication/replica/incomplete-keys.js';
-import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
-import { Replica } from '../../../src/replication/replica/replica.js';
-import { Votes } from '../../../src/replication/replica/votes.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { KeyRef } from '../../../src/ring/key-ref.js';
-import { SLOT_COUNT, type Slot, slotOf } from '../../../src/ring/slot.js';
-import { Scheduler } from '../../../src/scheduling/scheduler.js';
-import { StopSignal } from '../../../src/scheduling/stop-signal.js';
-import type { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
-import { DueIndex } from '../../../src/storage/due/due-index.js';
-import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
-import { engineKey, slotOfEngineKey } from '../../../src/storage/keyspace.js';
-import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
-import { PageStore } from '../../../src/storage/pages/page-store.js';
-import { RecordCache } from '../../../src/storage/records/record-cache.js';
-import { RecordStore } from '../../../src/storage/records/record-store.js';
-import { Space } from '../../../src/storage/space/space.js';
-import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
-import { HybridClock } from '../../../src/version/hybrid-clock.js';
-import { encodeRecord } from '../../../src/version/record.js';
-import { RecordRef } from '../../../src/version/record-ref.js';
-import { type Body, decodeBody, encodeBody } from '../../../src/wire/body.js';
-import { typeName } from '../../../src/wire/message-type.js';
-import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
-import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
-import { noVersions, testStorage } from '../../storage/fixtures/test-storage.js';
-import { type DecodedRecord, decodeRecord } from '../../support/decoded-record.js';
-import { type LogDisk, steadyDisk } from '../../support/log-disk.js';
-import { callOver, serveRpc } from '../../support/peer-rpcs.js';
-import type { VirtualClock } from '../../support/virtual-clock.js';
-import { WordsClient } from '../replica-rig.js';
+} from '../../../src/replication/anti-entropy/exchange.ts';
+import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.ts';
+import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.ts';
+import { type SlotReport, SourceReports } from '../../../src/replication/anti-entropy/vouching.ts';
+import { FlushFences } from '../../../src/replication/coordinator/flush-fences.ts';
+import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.ts';
+import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.ts';
+import { IncompleteKeys } from '../../../src/replication/replica/incomplete-keys.ts';
+import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.ts';
+import { Replica } from '../../../src/replication/replica/replica.ts';
+import { Votes } from '../../../src/replication/replica/votes.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { KeyRef } from '../../../src/ring/key-ref.ts';
+import { SLOT_COUNT, type Slot, slotOf } from '../../../src/ring/slot.ts';
+import { Scheduler } from '../../../src/scheduling/scheduler.ts';
+import { StopSignal } from '../../../src/scheduling/stop-signal.ts';
+import type { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
+import { DueIndex } from '../../../src/storage/due/due-index.ts';
+import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.ts';
+import { engineKey, slotOfEngineKey } from '../../../src/storage/keyspace.ts';
+import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.ts';
+import { PageStore } from '../../../src/storage/pages/page-store.ts';
+import { RecordCache } from '../../../src/storage/records/record-cache.ts';
+import { RecordStore } from '../../../src/storage/records/record-store.ts';
+import { Space } from '../../../src/storage/space/space.ts';
+import { SlotTrees } from '../../../src/storage/trees/slot-trees.ts';
+import { HybridClock } from '../../../src/version/hybrid-clock.ts';
+import { encodeRecord } from '../../../src/version/record.ts';
+import { RecordRef } from '../../../src/version/record-ref.ts';
+import { type Body, decodeBody, encodeBody } from '../../../src/wire/body.ts';
+import { typeName } from '../../../src/wire/message-type.ts';
+import type { PeerRpc } from '../../../src/wire/peer-rpc.ts';
+import { RecordedLog } from '../../storage/fixtures/recorded-log.ts';
+import { noVersions, testStorage } from '../../storage/fixtures/test-storage.ts';
+import { type DecodedRecord, decodeRecord } from '../../support/decoded-record.ts';
+import { type LogDisk, steadyDisk } from '../../support/log-disk.ts';
+import { callOver, serveRpc } from '../../support/peer-rpcs.ts';
+import type { VirtualClock } from '../../support/virtual-clock.ts';
+import { WordsClient } from '../replica-rig.ts';
 
 export const hasher = await loadKeyHasher();
 export const ALL_SLOTS: readonly Slot[] = Array.from({ length: SLOT_COUNT }, (_, i) => i as Slot);

@@ -1,22 +1,22 @@
 /** What an exchange costs, counted in records read, requests and scheduler steps. */
 import t from 'tap';
-import { BULK_LANES, COPY } from '../../../src/replication/anti-entropy/exchange.js';
-import { RPC_TIMEOUT_MS } from '../../../src/replication/anti-entropy/limits.js';
-import { OPEN_LISTINGS_MAX } from '../../../src/replication/anti-entropy/open-listings.js';
-import { packLeaves, unpackVersions } from '../../../src/replication/anti-entropy/packed.js';
-import { TREE_DIGEST, TREE_KEYS } from '../../../src/replication/anti-entropy/rpcs.js';
+import { BULK_LANES, COPY } from '../../../src/replication/anti-entropy/exchange.ts';
+import { RPC_TIMEOUT_MS } from '../../../src/replication/anti-entropy/limits.ts';
+import { OPEN_LISTINGS_MAX } from '../../../src/replication/anti-entropy/open-listings.ts';
+import { packLeaves, unpackVersions } from '../../../src/replication/anti-entropy/packed.ts';
+import { TREE_DIGEST, TREE_KEYS } from '../../../src/replication/anti-entropy/rpcs.ts';
 import {
   AntiEntropy,
   type AntiEntropyOptions,
   RECHECK_MS,
   UNSETTLED_ROUNDS_MAX,
-} from '../../../src/replication/anti-entropy/schedule.js';
-import { type Slot, slotOf } from '../../../src/ring/slot.js';
-import type { Work } from '../../../src/scheduling/scheduler.js';
-import type { Body } from '../../../src/wire/body.js';
-import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
-import { ALL_SLOTS, hasher, Side, slotOfKey } from './anti-entropy-rig.js';
+} from '../../../src/replication/anti-entropy/schedule.ts';
+import { type Slot, slotOf } from '../../../src/ring/slot.ts';
+import type { Work } from '../../../src/scheduling/scheduler.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { RecordedLog } from '../../storage/fixtures/recorded-log.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
+import { ALL_SLOTS, hasher, Side, slotOfKey } from './anti-entropy-rig.ts';
 
 /** 3,000 keys in slots 0 to 7, so that a slot is a large part of a page. */
 const DENSE_SLOTS = ALL_SLOTS.slice(0, 8);

@@ -1,19 +1,19 @@
 import t from 'tap';
-import { packKeyedRecords, packSlots, packVersions } from '../../../src/replication/anti-entropy/packed.js';
+import { packKeyedRecords, packSlots, packVersions } from '../../../src/replication/anti-entropy/packed.ts';
 import {
   RECORDS,
   RECORDS_PUSH,
   TREE_DIGEST,
   TREE_KEYS,
   TREE_LEAVES,
-} from '../../../src/replication/anti-entropy/rpcs.js';
-import type { Slot } from '../../../src/ring/slot.js';
-import { encodeRecord } from '../../../src/version/record.js';
-import type { Body } from '../../../src/wire/body.js';
-import { fc } from '../../support/fast-check.js';
-import { longTest } from '../../support/long-test.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
-import { ALL_SLOTS, engineKeyOf, refOf, Side, slotOfKey } from './anti-entropy-rig.js';
+} from '../../../src/replication/anti-entropy/rpcs.ts';
+import type { Slot } from '../../../src/ring/slot.ts';
+import { encodeRecord } from '../../../src/version/record.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { fc } from '../../support/fast-check.ts';
+import { longTest } from '../../support/long-test.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
+import { ALL_SLOTS, engineKeyOf, refOf, Side, slotOfKey } from './anti-entropy-rig.ts';
 
 const keysOf = (howMany: number) => Array.from({ length: howMany }, (_, i) => `key-${i}`);
 

@@ -1,6 +1,6 @@
 import t from 'tap';
-import { compareBytes } from '../../../src/base/bytes.js';
-import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
+import { compareBytes } from '../../../src/base/bytes.ts';
+import { KEY_BYTES_MAX } from '../../../src/base/limits.ts';
 import {
   bitsOf,
   type KeyedRecord,
@@ -18,10 +18,10 @@ import {
   unpackRecords,
   unpackSlots,
   unpackVersions,
-} from '../../../src/replication/anti-entropy/packed.js';
-import { SLOT_COUNT, type Slot } from '../../../src/ring/slot.js';
-import { engineKey } from '../../../src/storage/keyspace.js';
-import { fc } from '../../support/fast-check.js';
+} from '../../../src/replication/anti-entropy/packed.ts';
+import { SLOT_COUNT, type Slot } from '../../../src/ring/slot.ts';
+import { engineKey } from '../../../src/storage/keyspace.ts';
+import { fc } from '../../support/fast-check.ts';
 
 const slot = fc.nat(SLOT_COUNT - 1).map((number) => number as Slot);
 const slots = fc

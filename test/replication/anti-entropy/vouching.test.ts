@@ -1,11 +1,11 @@
 /** An exchange relies on the peer's lack of a key only while the peer's report holds, and on a removal only once it is logged. */
 import t from 'tap';
-import { COPY } from '../../../src/replication/anti-entropy/exchange.js';
-import { RECORDS, TREE_DIGEST, TREE_KEYS, TREE_LEAVES } from '../../../src/replication/anti-entropy/rpcs.js';
-import { LOST_SLOT, type SlotReport } from '../../../src/replication/anti-entropy/vouching.js';
-import type { Body } from '../../../src/wire/body.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
-import { Side, slotOfKey } from './anti-entropy-rig.js';
+import { COPY } from '../../../src/replication/anti-entropy/exchange.ts';
+import { RECORDS, TREE_DIGEST, TREE_KEYS, TREE_LEAVES } from '../../../src/replication/anti-entropy/rpcs.ts';
+import { LOST_SLOT, type SlotReport } from '../../../src/replication/anti-entropy/vouching.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
+import { Side, slotOfKey } from './anti-entropy-rig.ts';
 
 const SLOTS = ['mine', 'theirs'].map(slotOfKey);
 const PULL = { ...COPY, bulkCopy: false };

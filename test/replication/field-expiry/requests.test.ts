@@ -1,12 +1,12 @@
 /** Requests commit the expiry of the fields that they meet. Each test ends before the sweep could. */
 import t from 'tap';
-import { latin1, toBytes } from '../../../src/base/bytes.js';
-import { isCollection } from '../../../src/collections/collection.js';
-import { ABSENT } from '../../../src/ops/key-view.js';
-import { isAbove } from '../../../src/version/version.js';
-import { exchange, invalidation, tracking } from '../../service/tracking/rig.js';
-import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
-import { expiryRig, names, timed } from './rig.js';
+import { latin1, toBytes } from '../../../src/base/bytes.ts';
+import { isCollection } from '../../../src/collections/collection.ts';
+import { ABSENT } from '../../../src/ops/key-view.ts';
+import { isAbove } from '../../../src/version/version.ts';
+import { exchange, invalidation, tracking } from '../../service/tracking/rig.ts';
+import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
+import { expiryRig, names, timed } from './rig.ts';
 
 const { cluster, run, send, stored, events, batches } = await expiryRig();
 await cluster.run(3000);

@@ -1,12 +1,12 @@
 /** A virtual cluster with tiny pages and notifications of `hexpired`, `expired` and generic events. Its commands take no idle time. */
 
-import { isCollection } from '../../../src/collections/collection.js';
-import { foundByRead } from '../../../src/ops/key-view.js';
-import { hasFieldTtls } from '../../../src/version/record.js';
-import { show } from '../../clients/resp-reply.js';
-import { notifyingCluster } from '../../service/events/rig.js';
-import type { Cluster, ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { isCollection } from '../../../src/collections/collection.ts';
+import { foundByRead } from '../../../src/ops/key-view.ts';
+import { hasFieldTtls } from '../../../src/version/record.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { notifyingCluster } from '../../service/events/rig.ts';
+import type { Cluster, ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 export const names = (count: number, prefix = 'f') =>
   Array.from({ length: count }, (_, i) => `${prefix}${i}`);

@@ -1,6 +1,6 @@
 /** Field TTLs on a coordinator that waits for its pages. All times are virtual. */
 import t from 'tap';
-import { expiryRig, names, timed } from './rig.js';
+import { expiryRig, names, timed } from './rig.ts';
 
 t.test('a request that loads pages does not chase the clock through the deadlines', async (t) => {
   // A node that is no replica needs a round trip for each page, and each of these deadlines has its own.

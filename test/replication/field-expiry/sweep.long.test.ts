@@ -1,10 +1,10 @@
 /** Fields expire and are purged without requests, also under faults. */
 import t from 'tap';
-import { DueQueue } from '../../../src/storage/due/due-queue.js';
-import { show } from '../../clients/resp-reply.js';
-import { RespClient } from '../../support/resp-client.js';
-import { PagedCluster } from '../pages/paged-cluster.js';
-import { expiryRig, names, timed } from './rig.js';
+import { DueQueue } from '../../../src/storage/due/due-queue.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { PagedCluster } from '../pages/paged-cluster.ts';
+import { expiryRig, names, timed } from './rig.ts';
 
 const lastEvents = (keys: string[]) => keys.flatMap((key) => [`hexpired ${key}`, `del ${key}`]).sort();
 

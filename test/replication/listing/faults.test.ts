@@ -1,14 +1,14 @@
 /** Listings while replicas differ, fail or move. */
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
-import { isIndexUnavailable } from '../../../src/replication/ranges/errors.js';
-import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { longTest } from '../../support/long-test.js';
-import { leaveCommitted, leavePending } from '../../transactions/readers/rig.js';
-import { sessionOn, text } from '../../transactions/rig.js';
-import { listerOn, numberedKeys } from './rig.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { isIndexUnavailable } from '../../../src/replication/ranges/errors.ts';
+import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { longTest } from '../../support/long-test.ts';
+import { leaveCommitted, leavePending } from '../../transactions/readers/rig.ts';
+import { sessionOn, text } from '../../transactions/rig.ts';
+import { listerOn, numberedKeys } from './rig.ts';
 
 const KEYS = numberedKeys('k', 40);
 

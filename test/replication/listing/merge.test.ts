@@ -1,12 +1,12 @@
 /** Decision tables for the quorum, the merge and the encoding of runs. */
 import t from 'tap';
-import { wholeOf } from '../../../src/base/bytes.js';
-import type { ReplicaPeer } from '../../../src/replication/peer.js';
-import { ListQuorum } from '../../../src/replication/ranges/by-key/list-quorum.js';
-import { Merge } from '../../../src/replication/ranges/by-key/merge.js';
-import { RunWriter, unpackRun } from '../../../src/replication/ranges/by-key/run.js';
-import type { Slot } from '../../../src/ring/slot.js';
-import { encodeRecord, type RecordFields } from '../../../src/version/record.js';
+import { wholeOf } from '../../../src/base/bytes.ts';
+import type { ReplicaPeer } from '../../../src/replication/peer.ts';
+import { ListQuorum } from '../../../src/replication/ranges/by-key/list-quorum.ts';
+import { Merge } from '../../../src/replication/ranges/by-key/merge.ts';
+import { RunWriter, unpackRun } from '../../../src/replication/ranges/by-key/run.ts';
+import type { Slot } from '../../../src/ring/slot.ts';
+import { encodeRecord, type RecordFields } from '../../../src/version/record.ts';
 
 const NOW_MS = 1000;
 const REQUEST = {

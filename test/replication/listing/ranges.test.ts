@@ -1,16 +1,16 @@
 /** What a listing returns on a healthy cluster, and what it costs. */
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { storedKey } from '../../../src/base/databases.js';
-import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
-import { recordKeptVersion } from '../../../src/version/record.js';
-import { AccessRig } from '../../service/access/rig.js';
-import { Cluster } from '../../support/cluster.js';
-import { inLong } from '../../support/long.js';
-import { longTest } from '../../support/long-test.js';
-import { transact } from '../../transactions/readers/rig.js';
-import { bytes, sessionOn, text } from '../../transactions/rig.js';
-import { listerOn, numberedKeys, type Query } from './rig.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { storedKey } from '../../../src/base/databases.ts';
+import { KEY_BYTES_MAX } from '../../../src/base/limits.ts';
+import { recordKeptVersion } from '../../../src/version/record.ts';
+import { AccessRig } from '../../service/access/rig.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { inLong } from '../../support/long.ts';
+import { longTest } from '../../support/long-test.ts';
+import { transact } from '../../transactions/readers/rig.ts';
+import { bytes, sessionOn, text } from '../../transactions/rig.ts';
+import { listerOn, numberedKeys, type Query } from './rig.ts';
 
 for (const nodes of inLong(['ab', 'abc', 'abcde'], ['abc']))
   t.test(`${nodes.length} nodes list ranges in both directions, in pages of any size`, async (t) => {

@@ -1,8 +1,8 @@
 /** Listings through the service of a virtual cluster. Keys are Latin-1 strings. */
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import type { ListPage, ListPagesRequest } from '../../../src/service/listing/request.js';
-import type { Cluster } from '../../support/cluster.js';
-import { type Session, sessionOn } from '../../transactions/rig.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import type { ListPage, ListPagesRequest } from '../../../src/service/listing/request.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { type Session, sessionOn } from '../../transactions/rig.ts';
 
 export type Query = Partial<
   Omit<ListPagesRequest, 'prefix' | 'from' | 'to'> & Record<'prefix' | 'from' | 'to', string>

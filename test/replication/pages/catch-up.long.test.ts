@@ -1,7 +1,7 @@
 /** A replica that has missed writes to a paged collection gets their pages before their record. */
 import t from 'tap';
-import { encodeRecord } from '../../../src/version/record.js';
-import { KEY, PagedCluster } from './paged-cluster.js';
+import { encodeRecord } from '../../../src/version/record.ts';
+import { KEY, PagedCluster } from './paged-cluster.ts';
 
 for (const [path, hintsMax] of [
   ['a hint', 100],

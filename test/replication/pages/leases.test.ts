@@ -1,12 +1,12 @@
 /** Copies and transfers share one table of leases, but neither its limits nor its durations. */
 import t from 'tap';
-import { PIN_MS } from '../../../src/replication/pages/rpcs.js';
-import type { ReplicaPeer } from '../../../src/replication/peer.js';
-import { TreeLeases } from '../../../src/replication/transfers/tree-leases.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { recordRoot } from '../../../src/version/record.js';
-import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.js';
-import { requestRig } from '../../pages/request-rig.js';
+import { PIN_MS } from '../../../src/replication/pages/rpcs.ts';
+import type { ReplicaPeer } from '../../../src/replication/peer.ts';
+import { TreeLeases } from '../../../src/replication/transfers/tree-leases.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { recordRoot } from '../../../src/version/record.ts';
+import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.ts';
+import { requestRig } from '../../pages/request-rig.ts';
 
 const { cluster, connect } = await requestRig(['a']);
 await (await connect('a')).fill('k', 100);

@@ -1,12 +1,12 @@
 /** A page that exists nowhere costs only its key, and only the operator gives that up. */
 import t from 'tap';
-import { toBytes } from '../../../src/base/bytes.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { hashedKey } from '../../../src/ring/key-ref.js';
-import { slotOf } from '../../../src/ring/slot.js';
-import { kvcli } from '../../cli/virtual-kvcli.js';
-import { PageAudit } from '../../support/page-audit.js';
-import { KEY, PagedCluster } from './paged-cluster.js';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { hashedKey } from '../../../src/ring/key-ref.ts';
+import { slotOf } from '../../../src/ring/slot.ts';
+import { kvcli } from '../../cli/virtual-kvcli.ts';
+import { PageAudit } from '../../support/page-audit.ts';
+import { KEY, PagedCluster } from './paged-cluster.ts';
 
 const hasher = await loadKeyHasher();
 

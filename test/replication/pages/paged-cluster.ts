@@ -1,15 +1,15 @@
 /** A virtual cluster with one hash of tiny pages, and a view of that tree on each disk. */
-import { equalBytes, toBytes } from '../../../src/base/bytes.js';
-import type { PageRef } from '../../../src/collections/tree/page-source.js';
-import { checkPage, childRefs, rootRefs } from '../../../src/collections/tree/refs.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { hashedKey } from '../../../src/ring/key-ref.js';
-import { slotOf } from '../../../src/ring/slot.js';
-import { pageKey } from '../../../src/storage/keyspace.js';
-import { recordRoot } from '../../../src/version/record.js';
-import { show } from '../../clients/resp-reply.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { equalBytes, toBytes } from '../../../src/base/bytes.ts';
+import type { PageRef } from '../../../src/collections/tree/page-source.ts';
+import { checkPage, childRefs, rootRefs } from '../../../src/collections/tree/refs.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { hashedKey } from '../../../src/ring/key-ref.ts';
+import { slotOf } from '../../../src/ring/slot.ts';
+import { pageKey } from '../../../src/storage/keyspace.ts';
+import { recordRoot } from '../../../src/version/record.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 export const KEY = hashedKey(await loadKeyHasher(), toBytes('h'));
 

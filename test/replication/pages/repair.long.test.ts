@@ -1,7 +1,7 @@
 /** Damaged and lost pages are repaired from the peers, and never give a wrong answer. */
 import t from 'tap';
-import { PAGE_SLOTS_KEY } from '../../../src/storage/keyspace.js';
-import { PagedCluster } from './paged-cluster.js';
+import { PAGE_SLOTS_KEY } from '../../../src/storage/keyspace.ts';
+import { PagedCluster } from './paged-cluster.ts';
 
 const LOST = 'error a page of a collection is lost';
 

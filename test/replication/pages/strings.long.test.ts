@@ -1,14 +1,14 @@
 /** A paged string looks like a plain one through every interface, also on a node that does not store it. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { holdsPagedString } from '../../../src/version/record.js';
-import { kvcli } from '../../cli/virtual-kvcli.js';
-import { show } from '../../clients/resp-reply.js';
-import { openLibrary } from '../../simulation/port.js';
-import { BackupClient } from '../../support/backup-client.js';
-import { setCapacity } from '../../support/capacity.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { holdsPagedString } from '../../../src/version/record.ts';
+import { kvcli } from '../../cli/virtual-kvcli.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { openLibrary } from '../../simulation/port.ts';
+import { BackupClient } from '../../support/backup-client.ts';
+import { setCapacity } from '../../support/capacity.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const TEXT = Array.from({ length: 200 }, (_, i) => `${i}.`).join('');
 const VALUE = `${TEXT}!`;

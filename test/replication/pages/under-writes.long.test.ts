@@ -1,10 +1,10 @@
 /** Copies of a tree that is being rewritten meanwhile. */
 import { mock } from 'node:test';
 import t from 'tap';
-import { pause } from '../../../src/ports/pause.js';
-import { CopyRate } from '../../../src/replication/moving/copy-rate.js';
-import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
-import { PagedCluster } from './paged-cluster.js';
+import { pause } from '../../../src/ports/pause.ts';
+import { CopyRate } from '../../../src/replication/moving/copy-rate.ts';
+import { PageFetcher } from '../../../src/replication/pages/fetcher.ts';
+import { PagedCluster } from './paged-cluster.ts';
 
 t.test('a lagging replica of a hot key catches up, and then follows every write', async (t) => {
   const paged = await PagedCluster.withFields(100, {

@@ -1,8 +1,8 @@
 /** The users outlive what happens to the cluster's data, and a deleted one does not come back. */
 import t from 'tap';
-import { toBytes } from '../../../src/base/bytes.js';
-import { RespClient } from '../../support/resp-client.js';
-import { AccessRig } from './rig.js';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { AccessRig } from './rig.ts';
 
 t.test('through tombstone GC, FLUSHALL, lost disks and the replacement of every node', async (t) => {
   const rig = await AccessRig.formed();

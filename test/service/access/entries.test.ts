@@ -4,12 +4,12 @@
  */
 
 import t from 'tap';
-import { collectionFromJson } from '../../../src/collections/json.js';
-import { ROUTES } from '../../../src/gateway/http/routes/all.js';
-import { OPERATION_NAMES } from '../../../src/ops/table.js';
-import * as type from '../../../src/wire/message-type.js';
-import { type Answer, brief, type FrameClient } from '../../support/frame-client.js';
-import { AccessRig, PASSWORD, READ_ONLY } from './rig.js';
+import { collectionFromJson } from '../../../src/collections/json.ts';
+import { ROUTES } from '../../../src/gateway/http/routes/all.ts';
+import { OPERATION_NAMES } from '../../../src/ops/table.ts';
+import * as type from '../../../src/wire/message-type.ts';
+import { type Answer, brief, type FrameClient } from '../../support/frame-client.ts';
+import { AccessRig, PASSWORD, READ_ONLY } from './rig.ts';
 
 /** What an entry needs: nothing, any login, a read-only user, or more. */
 type Need = 'nothing' | 'login' | 'read' | 'more';

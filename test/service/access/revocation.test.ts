@@ -1,9 +1,9 @@
 /** A revocation must also reach a user whose request never ends, or who keeps the node busy. */
 
 import t from 'tap';
-import { toBytes } from '../../../src/base/bytes.js';
-import { TestHttpClient } from '../../support/http-client.js';
-import { AccessRig, outcomeOf } from './rig.js';
+import { toBytes } from '../../../src/base/bytes.ts';
+import { TestHttpClient } from '../../support/http-client.ts';
+import { AccessRig, outcomeOf } from './rig.ts';
 
 const STREAMS = ['/v1/cluster/events', '/v1/overview/events'];
 

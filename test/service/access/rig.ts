@@ -1,11 +1,11 @@
 /** A virtual cluster that requires logins, and direct access to the service of each node. */
-import { latin1Bytes, toBytes } from '../../../src/base/bytes.js';
-import { KvError } from '../../../src/base/errors.js';
-import { FROM_HTTP, FROM_REDIS } from '../../../src/base/origin.js';
-import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.js';
-import type { ServiceSession } from '../../../src/service/session.js';
-import { HttpRig } from '../../gateway/http/rig.js';
-import type { Cluster, ClusterOptions } from '../../support/cluster.js';
+import { latin1Bytes, toBytes } from '../../../src/base/bytes.ts';
+import { KvError } from '../../../src/base/errors.ts';
+import { FROM_HTTP, FROM_REDIS } from '../../../src/base/origin.ts';
+import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.ts';
+import type { ServiceSession } from '../../../src/service/session.ts';
+import { HttpRig } from '../../gateway/http/rig.ts';
+import type { Cluster, ClusterOptions } from '../../support/cluster.ts';
 
 export const PASSWORD = 'default-password';
 export const READ_ONLY = '%R~* +@read +@connection +@transaction +info -@admin';

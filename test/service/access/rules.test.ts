@@ -1,12 +1,12 @@
 /** ACL rules: what they grant, how they are stored, and how they are refused. */
 import t from 'tap';
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { Glob } from '../../../src/base/glob.js';
-import type { Operation } from '../../../src/ops/table.js';
-import { systemCrypto } from '../../../src/os/system-crypto.js';
-import { Grants } from '../../../src/service/access/grants.js';
-import { keyAccessOf, READ, READ_WRITE, WRITE } from '../../../src/service/access/key-access.js';
-import * as permissions from '../../../src/service/access/permission.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { Glob } from '../../../src/base/glob.ts';
+import type { Operation } from '../../../src/ops/table.ts';
+import { systemCrypto } from '../../../src/os/system-crypto.ts';
+import { Grants } from '../../../src/service/access/grants.ts';
+import { keyAccessOf, READ, READ_WRITE, WRITE } from '../../../src/service/access/key-access.ts';
+import * as permissions from '../../../src/service/access/permission.ts';
 import {
   applyRules,
   describeChannels,
@@ -14,10 +14,10 @@ import {
   describeKeys,
   describePasswords,
   NO_ACCESS,
-} from '../../../src/service/access/rules.js';
-import { decodeUsers, encodeUsers, type User, userNameProblem } from '../../../src/service/access/user.js';
-import { encodeBody } from '../../../src/wire/body.js';
-import { fc } from '../../support/fast-check.js';
+} from '../../../src/service/access/rules.ts';
+import { decodeUsers, encodeUsers, type User, userNameProblem } from '../../../src/service/access/user.ts';
+import { encodeBody } from '../../../src/wire/body.ts';
+import { fc } from '../../support/fast-check.ts';
 
 const NEW_USER: User = { name: 'u', salt: new Uint8Array(16), cost: 14, ...NO_ACCESS };
 const context = {

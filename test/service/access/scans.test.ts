@@ -1,11 +1,11 @@
 /** What the errors and cursors of a scan reveal of the keys that its caller may not read. */
 
 import t from 'tap';
-import { latin1, latin1Bytes, toBytes } from '../../../src/base/bytes.js';
-import { storedKey } from '../../../src/base/databases.js';
-import type { ScanPageRequest } from '../../../src/replication/ranges/by-slot/scan-page.js';
-import type { ServiceSession } from '../../../src/service/session.js';
-import { AccessRig } from './rig.js';
+import { latin1, latin1Bytes, toBytes } from '../../../src/base/bytes.ts';
+import { storedKey } from '../../../src/base/databases.ts';
+import type { ScanPageRequest } from '../../../src/replication/ranges/by-slot/scan-page.ts';
+import type { ServiceSession } from '../../../src/service/session.ts';
+import { AccessRig } from './rig.ts';
 
 async function rigWith(keys: readonly string[], rules: string, nodes = ['a']) {
   const rig = await AccessRig.formed({ nodes });

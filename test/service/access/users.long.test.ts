@@ -1,13 +1,13 @@
 /** Users on a virtual cluster: logins, how changes spread, the rate limits, and the system keyspace. */
 import t from 'tap';
-import { latin1, toBytes } from '../../../src/base/bytes.js';
-import { USERS_KEY } from '../../../src/base/system-keys.js';
-import { GUESSES_BURST, GUESSES_PER_SECOND, GuessLimit } from '../../../src/service/access/guess-limit.js';
-import type { ServiceSession } from '../../../src/service/session.js';
-import { RecordSync } from '../../../src/service/system/record-sync.js';
-import { inLong } from '../../support/long.js';
-import { VIRTUAL_SCRYPT_MS } from '../../support/virtual-crypto.js';
-import { AccessRig, outcomeOf, PASSWORD } from './rig.js';
+import { latin1, toBytes } from '../../../src/base/bytes.ts';
+import { USERS_KEY } from '../../../src/base/system-keys.ts';
+import { GUESSES_BURST, GUESSES_PER_SECOND, GuessLimit } from '../../../src/service/access/guess-limit.ts';
+import type { ServiceSession } from '../../../src/service/session.ts';
+import { RecordSync } from '../../../src/service/system/record-sync.ts';
+import { inLong } from '../../support/long.ts';
+import { VIRTUAL_SCRYPT_MS } from '../../support/virtual-crypto.ts';
+import { AccessRig, outcomeOf, PASSWORD } from './rig.ts';
 
 const read = (session: ServiceSession, key: string) => session.execute(toBytes(key), { op: 'get' });
 const write = (session: ServiceSession, key: string) => session.write(toBytes(key), toBytes('v'));

@@ -1,7 +1,7 @@
 /** A fault strikes at each step of a pop. The element is delivered or stays, and does both only in doubt. */
 import t from 'tap';
-import { RespClient } from '../../support/resp-client.js';
-import { Rig, textsOf, type Waiting } from './rig.js';
+import { RespClient } from '../../support/resp-client.ts';
+import { Rig, textsOf, type Waiting } from './rig.ts';
 
 const DELAY_MS = 2;
 /** Larger than a client's receipt. */

@@ -1,13 +1,13 @@
 /** Blocked clients are served before the writer's next command, and producers do not pay for that. */
 import t from 'tap';
-import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.js';
-import { Barriers } from '../../../src/service/blocking/barriers.js';
-import { Line } from '../../../src/service/blocking/line.js';
-import { show } from '../../clients/resp-reply.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { bytes, countersOn, sessionOn } from '../../transactions/rig.js';
+import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.ts';
+import { Barriers } from '../../../src/service/blocking/barriers.ts';
+import { Line } from '../../../src/service/blocking/line.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { bytes, countersOn, sessionOn } from '../../transactions/rig.ts';
 
 /** A command as a script. `K` stands for the key. */
 const lua = (line: string, keys = '1 K') => `EVAL return(redis.call(unpack(ARGV))) ${keys} ${line}`;

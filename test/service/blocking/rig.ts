@@ -1,13 +1,13 @@
 /** Blocking commands on the sessions of a virtual cluster. Replies are shown as their strings, separated by spaces. */
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import type { KvError } from '../../../src/base/errors.js';
-import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.js';
-import type { Blocked } from '../../../src/service/blocking/waiter.js';
-import type { Service } from '../../../src/service/service.js';
-import type { ServiceSession } from '../../../src/service/session.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { sessionAt } from '../../support/watch-recorder.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import type { KvError } from '../../../src/base/errors.ts';
+import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.ts';
+import type { Blocked } from '../../../src/service/blocking/waiter.ts';
+import type { Service } from '../../../src/service/service.ts';
+import type { ServiceSession } from '../../../src/service/session.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { sessionAt } from '../../support/watch-recorder.ts';
 
 export class Waiting {
   /** An error shows its code. */

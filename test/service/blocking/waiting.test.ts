@@ -1,15 +1,15 @@
 /** Who is woken, in which order, and at what cost. */
 import t from 'tap';
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { definite } from '../../../src/base/errors.js';
-import { collectionFromJson } from '../../../src/collections/json.js';
-import { clientMemoryLimit } from '../../../src/scheduling/memory/ledger.js';
-import { Waiter } from '../../../src/service/blocking/waiter.js';
-import { packRecords } from '../../../src/wire/backup-records.js';
-import type { Body } from '../../../src/wire/body.js';
-import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
-import { AccessRig } from '../access/rig.js';
-import { Rig, textsOf, Waiting } from './rig.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { definite } from '../../../src/base/errors.ts';
+import { collectionFromJson } from '../../../src/collections/json.ts';
+import { clientMemoryLimit } from '../../../src/scheduling/memory/ledger.ts';
+import { Waiter } from '../../../src/service/blocking/waiter.ts';
+import { packRecords } from '../../../src/wire/backup-records.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
+import { AccessRig } from '../access/rig.ts';
+import { Rig, textsOf, Waiting } from './rig.ts';
 
 const rig = await Rig.formed({ options: { clientMemoryBytes: 6 * 1024 * 1024, pageBytes: 256 } });
 const { cluster } = rig;

@@ -1,12 +1,12 @@
 /** Only committed changes notify, and only the subscribers that may read their keys. */
 
 import t from 'tap';
-import { KEY_BYTES_MAX } from '../../../src/base/limits.js';
-import { sendAll, subscriber, takePayloads } from '../../gateway/redis/pubsub-rig.js';
-import { SecuredRig } from '../../gateway/redis/secured-rig.js';
-import { RespClient } from '../../support/resp-client.js';
-import { sessionAt } from '../../support/watch-recorder.js';
-import { notifyingCluster, takeEvents } from './rig.js';
+import { KEY_BYTES_MAX } from '../../../src/base/limits.ts';
+import { sendAll, subscriber, takePayloads } from '../../gateway/redis/pubsub-rig.ts';
+import { SecuredRig } from '../../gateway/redis/secured-rig.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { sessionAt } from '../../support/watch-recorder.ts';
+import { notifyingCluster, takeEvents } from './rig.ts';
 
 const { cluster, writer, eventsAfter } = await notifyingCluster('EA');
 const other = await RespClient.connect(cluster, 'b');

@@ -1,9 +1,9 @@
 /** A lapsed key has one `expired` event, before the events of the write that replaces it. */
 import t from 'tap';
-import { pipeline, sendAll, subscriber } from '../../gateway/redis/pubsub-rig.js';
-import { RespClient } from '../../support/resp-client.js';
-import { sessionAt } from '../../support/watch-recorder.js';
-import { FIVE, historiesOf, keysOf, notifyingCluster, onKeys, takeEvents } from './rig.js';
+import { pipeline, sendAll, subscriber } from '../../gateway/redis/pubsub-rig.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { sessionAt } from '../../support/watch-recorder.ts';
+import { FIVE, historiesOf, keysOf, notifyingCluster, onKeys, takeEvents } from './rig.ts';
 
 const KEYS = keysOf(8);
 

@@ -1,10 +1,10 @@
 /** Keyspace notifications and their setting under contention, at volume, and under failures. */
 import t from 'tap';
-import { Tallies } from '../../../src/service/events/tallies.js';
-import { pipeline } from '../../gateway/redis/pubsub-rig.js';
-import type { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { FIVE, keysOf, notifyingCluster, onKeys } from './rig.js';
+import { Tallies } from '../../../src/service/events/tallies.ts';
+import { pipeline } from '../../gateway/redis/pubsub-rig.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { FIVE, keysOf, notifyingCluster, onKeys } from './rig.ts';
 
 const KEYS = keysOf(60);
 const ALL_EXPIRED = KEYS.map((key) => `expired ${key}`);

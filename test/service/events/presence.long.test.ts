@@ -1,12 +1,12 @@
 /** Heartbeat keys that lapse again and again: near their deadlines, while slots move, and with a subscriber's node stalled. */
 import t, { type Test } from 'tap';
-import { SlotIntake } from '../../../src/replication/moving/slot-intake.js';
-import { SlotVerifier } from '../../../src/replication/recovery/slot-verifier.js';
-import { ALL_SLOTS } from '../../../src/ring/slot.js';
-import { pipeline, subscriber } from '../../gateway/redis/pubsub-rig.js';
-import type { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { FIVE, historiesOf, keysOf, notifyingCluster, onKeys } from './rig.js';
+import { SlotIntake } from '../../../src/replication/moving/slot-intake.ts';
+import { SlotVerifier } from '../../../src/replication/recovery/slot-verifier.ts';
+import { ALL_SLOTS } from '../../../src/ring/slot.ts';
+import { pipeline, subscriber } from '../../gateway/redis/pubsub-rig.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { FIVE, historiesOf, keysOf, notifyingCluster, onKeys } from './rig.ts';
 
 const sleep = (cluster: Cluster, ms: number) =>
   new Promise<void>((resolve) => cluster.clock.setTimer(ms, resolve));

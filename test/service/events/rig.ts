@@ -1,7 +1,7 @@
 /** Helpers for tests of keyspace notifications on a virtual cluster. */
-import { formCluster, subscriber } from '../../gateway/redis/pubsub-rig.js';
-import type { ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { formCluster, subscriber } from '../../gateway/redis/pubsub-rig.ts';
+import type { ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 export const FIVE = ['a', 'b', 'c', 'd', 'e'];
 

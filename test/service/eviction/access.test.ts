@@ -1,8 +1,8 @@
 /** Who may declare a cache. */
 import t from 'tap';
-import { ClusterSettings } from '../../../src/service/system/cluster-settings.js';
-import { answerOf, HttpRig } from '../../gateway/http/rig.js';
-import { SecuredRig } from '../../gateway/redis/secured-rig.js';
+import { ClusterSettings } from '../../../src/service/system/cluster-settings.ts';
+import { answerOf, HttpRig } from '../../gateway/http/rig.ts';
+import { SecuredRig } from '../../gateway/redis/secured-rig.ts';
 
 const rig = await SecuredRig.formed();
 const { admin, cluster } = rig;

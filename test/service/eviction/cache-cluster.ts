@@ -1,12 +1,12 @@
 /** A virtual cluster on the log engine whose prefix `c:` is a cache, with a Redis client on each node. */
 
-import { LIVE_SHARE } from '../../../src/service/eviction/gauges.js';
-import { MEMORY_STORE_SIZES } from '../../../src/storage/space/memory-store-budget.js';
-import { show } from '../../clients/resp-reply.js';
-import { conditionTexts } from '../../monitoring/condition-texts.js';
-import { setCapacity } from '../../support/capacity.js';
-import { addressOf, Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { LIVE_SHARE } from '../../../src/service/eviction/gauges.ts';
+import { MEMORY_STORE_SIZES } from '../../../src/storage/space/memory-store-budget.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { conditionTexts } from '../../monitoring/condition-texts.ts';
+import { setCapacity } from '../../support/capacity.ts';
+import { addressOf, Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 export const MIB = 1024 * 1024;
 export const GRACE_MS = 15_000;

@@ -1,7 +1,7 @@
 /** How much a cluster evicts, and which keys. */
 import t, { type Test } from 'tap';
-import { evictionLine, isEvicting } from '../../../src/monitoring/eviction-status.js';
-import { CacheCluster, GRACE_MS, MIB, named } from './cache-cluster.js';
+import { evictionLine, isEvicting } from '../../../src/monitoring/eviction-status.ts';
+import { CacheCluster, GRACE_MS, MIB, named } from './cache-cluster.ts';
 
 const THREE = ['a', 'b', 'c'];
 

@@ -1,17 +1,17 @@
 /** The declaration, the capacity and the sketch of eviction. */
 import t from 'tap';
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { storedKey } from '../../../src/base/databases.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { USERS_KEY } from '../../../src/base/system-keys.js';
-import { KeyRef } from '../../../src/ring/key-ref.js';
-import { CacheKeys } from '../../../src/service/eviction/cache-keys.js';
-import { Capacity, type Pressure } from '../../../src/service/eviction/capacity.js';
-import { LeafSample } from '../../../src/service/eviction/leaf-sample.js';
-import { SizeSketch } from '../../../src/service/eviction/size-sketch.js';
-import { STAMP_MS, UseSketch } from '../../../src/service/eviction/use-sketch.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { storedKey } from '../../../src/base/databases.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { USERS_KEY } from '../../../src/base/system-keys.ts';
+import { KeyRef } from '../../../src/ring/key-ref.ts';
+import { CacheKeys } from '../../../src/service/eviction/cache-keys.ts';
+import { Capacity, type Pressure } from '../../../src/service/eviction/capacity.ts';
+import { LeafSample } from '../../../src/service/eviction/leaf-sample.ts';
+import { SizeSketch } from '../../../src/service/eviction/size-sketch.ts';
+import { STAMP_MS, UseSketch } from '../../../src/service/eviction/use-sketch.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 t.test('a declaration covers exactly its prefixes', async (t) => {
   const key = (database: number, text: string) => storedKey(database, latin1Bytes(text));

@@ -1,17 +1,17 @@
 /** The deletion of chosen victims, on three nodes. */
 import t from 'tap';
-import { definite } from '../../../src/base/errors.js';
-import { pause } from '../../../src/ports/pause.js';
-import { Notifier } from '../../../src/replication/watch/notifier.js';
-import { formCluster, subscriber } from '../../gateway/redis/pubsub-rig.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { count, keysOf } from '../../simulation/scenario.js';
-import { BackupClient } from '../../support/backup-client.js';
-import { chooseVictims } from '../../support/evictor.js';
-import { RespClient } from '../../support/resp-client.js';
-import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
-import { takeEvents } from '../events/rig.js';
-import { exchange, invalidation, tracking } from '../tracking/rig.js';
+import { definite } from '../../../src/base/errors.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { Notifier } from '../../../src/replication/watch/notifier.ts';
+import { formCluster, subscriber } from '../../gateway/redis/pubsub-rig.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { count, keysOf } from '../../simulation/scenario.ts';
+import { BackupClient } from '../../support/backup-client.ts';
+import { chooseVictims } from '../../support/evictor.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
+import { takeEvents } from '../events/rig.ts';
+import { exchange, invalidation, tracking } from '../tracking/rig.ts';
 
 const GRACE_MS = 5000;
 const KEYS = keysOf(12);

@@ -1,15 +1,15 @@
 /** Cache writes wait for eviction. */
 
 import t from 'tap';
-import { evictionLine } from '../../../src/monitoring/eviction-status.js';
-import { reportedFields } from '../../../src/monitoring/overview-member.js';
-import { Pacer } from '../../../src/service/eviction/pacer.js';
-import { roomOf } from '../../../src/storage/space/disk-budget.js';
-import { PACE } from '../../../src/storage/space/eviction-notice.js';
-import { answerOf, HttpRig } from '../../gateway/http/rig.js';
-import { ownConditionTexts } from '../../monitoring/condition-texts.js';
-import { RespClient } from '../../support/resp-client.js';
-import { CacheCluster, MIB, named } from './cache-cluster.js';
+import { evictionLine } from '../../../src/monitoring/eviction-status.ts';
+import { reportedFields } from '../../../src/monitoring/overview-member.ts';
+import { Pacer } from '../../../src/service/eviction/pacer.ts';
+import { roomOf } from '../../../src/storage/space/disk-budget.ts';
+import { PACE } from '../../../src/storage/space/eviction-notice.ts';
+import { answerOf, HttpRig } from '../../gateway/http/rig.ts';
+import { ownConditionTexts } from '../../monitoring/condition-texts.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { CacheCluster, MIB, named } from './cache-cluster.ts';
 
 t.test("a writer that never pauses does not fill another node's disk", async (t) => {
   const cache = await CacheCluster.start(['a', 'b'], 8 * MIB);

@@ -1,7 +1,7 @@
 /** The options of a pattern, and the choice of victims by what they free. */
 import t, { type Test } from 'tap';
-import { answerOf, HttpRig } from '../../gateway/http/rig.js';
-import { CacheCluster, MIB, named } from './cache-cluster.js';
+import { answerOf, HttpRig } from '../../gateway/http/rig.ts';
+import { CacheCluster, MIB, named } from './cache-cluster.ts';
 
 const VALUE = 'v'.repeat(1000);
 const expiring = (keys: string[], value = VALUE, seconds = 9000) =>

@@ -1,16 +1,16 @@
 /** What eviction must never delete. Each case also runs with a planted bug, which must lose keys. */
 
 import t, { type Test } from 'tap';
-import { CacheKeys } from '../../../src/service/eviction/cache-keys.js';
-import { Deletes } from '../../../src/service/eviction/deletes.js';
-import { Recency } from '../../../src/service/eviction/recency.js';
-import { ClusterSettings } from '../../../src/service/system/cluster-settings.js';
-import { RecordSync } from '../../../src/service/system/record-sync.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { subscriber } from '../../gateway/redis/pubsub-rig.js';
-import { RespClient } from '../../support/resp-client.js';
-import { takeEvents } from '../events/rig.js';
-import { CacheCluster, named } from './cache-cluster.js';
+import { CacheKeys } from '../../../src/service/eviction/cache-keys.ts';
+import { Deletes } from '../../../src/service/eviction/deletes.ts';
+import { Recency } from '../../../src/service/eviction/recency.ts';
+import { ClusterSettings } from '../../../src/service/system/cluster-settings.ts';
+import { RecordSync } from '../../../src/service/system/record-sync.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { subscriber } from '../../gateway/redis/pubsub-rig.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { takeEvents } from '../events/rig.ts';
+import { CacheCluster, named } from './cache-cluster.ts';
 
 const OLD = named('c:old', 40);
 /** Options of SET. Only the last kind of record needs an atomic delete. */

@@ -1,13 +1,13 @@
 /** Every request of every protocol counts once, in the status, the metrics and the console's traffic. */
 import t from 'tap';
-import type { Overview } from '../../../src/base/overview.js';
-import { STEP_MS } from '../../../src/monitoring/traffic-sample.js';
-import * as type from '../../../src/wire/message-type.js';
-import { EXAMPLES } from '../../gateway/http/every-route.js';
-import { HttpRig } from '../../gateway/http/rig.js';
-import { BY_NAME, HARMLESS, nameOf, WRITES } from '../../gateway/redis/every-command.js';
-import { COLLECTION_EXAMPLES } from '../../support/collection-examples.js';
-import { RespClient } from '../../support/resp-client.js';
+import type { Overview } from '../../../src/base/overview.ts';
+import { STEP_MS } from '../../../src/monitoring/traffic-sample.ts';
+import * as type from '../../../src/wire/message-type.ts';
+import { EXAMPLES } from '../../gateway/http/every-route.ts';
+import { HttpRig } from '../../gateway/http/rig.ts';
+import { BY_NAME, HARMLESS, nameOf, WRITES } from '../../gateway/redis/every-command.ts';
+import { COLLECTION_EXAMPLES } from '../../support/collection-examples.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const rig = await HttpRig.formed();
 const { cluster } = rig;

@@ -1,12 +1,12 @@
 /** The estimates of the load tables, with far more requests than samples and far more keys than rows. */
 import t from 'tap';
-import { toBytes } from '../../../src/base/bytes.js';
-import type { Dimension } from '../../../src/base/load-report.js';
-import { FROM_REDIS } from '../../../src/base/origin.js';
-import { ClientLoad } from '../../../src/service/load/client-load.js';
-import { RequestTrace } from '../../../src/service/load/request-trace.js';
-import { SAMPLES_PER_SECOND } from '../../../src/service/load/sampler.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
+import { toBytes } from '../../../src/base/bytes.ts';
+import type { Dimension } from '../../../src/base/load-report.ts';
+import { FROM_REDIS } from '../../../src/base/origin.ts';
+import { ClientLoad } from '../../../src/service/load/client-load.ts';
+import { RequestTrace } from '../../../src/service/load/request-trace.ts';
+import { SAMPLES_PER_SECOND } from '../../../src/service/load/sampler.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 function setUp() {
   const clock = new VirtualClock();

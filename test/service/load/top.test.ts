@@ -1,12 +1,12 @@
 /** The load reports and the slow log name the causes on a cluster. */
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import type { HolderReport, LoadReport } from '../../../src/base/load-report.js';
-import { HttpRig } from '../../gateway/http/rig.js';
-import { RespClient } from '../../support/resp-client.js';
-import { leavePending, numbered } from '../../transactions/readers/rig.js';
-import { formed, SMALL_KEYS_MAX } from '../../transactions/waiters/rig.js';
-import { AccessRig } from '../access/rig.js';
+import type { HolderReport, LoadReport } from '../../../src/base/load-report.ts';
+import { HttpRig } from '../../gateway/http/rig.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { leavePending, numbered } from '../../transactions/readers/rig.ts';
+import { formed, SMALL_KEYS_MAX } from '../../transactions/waiters/rig.ts';
+import { AccessRig } from '../access/rig.ts';
 
 const SCRIPT = "return  redis.call('INCR',\n KEYS[2])";
 const SHA = createHash('sha1').update(SCRIPT).digest('hex');

@@ -1,17 +1,17 @@
 /** Which reads without an order share a quorum read. */
 
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import type { Operation } from '../../../src/ops/table.js';
-import type { Coordinator } from '../../../src/replication/coordinator.js';
-import { RemoteTrees } from '../../../src/replication/pages/remote-trees.js';
-import type { Responder } from '../../../src/replication/peer.js';
-import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
-import { NODE_TERMS } from '../../../src/scheduling/request-terms.js';
-import { WorkBudget } from '../../../src/scheduling/work-budget.js';
-import { Reads } from '../../../src/service/reads/reads.js';
-import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import type { Operation } from '../../../src/ops/table.ts';
+import type { Coordinator } from '../../../src/replication/coordinator.ts';
+import { RemoteTrees } from '../../../src/replication/pages/remote-trees.ts';
+import type { Responder } from '../../../src/replication/peer.ts';
+import { MemoryBudget } from '../../../src/scheduling/memory/budget.ts';
+import { NODE_TERMS } from '../../../src/scheduling/request-terms.ts';
+import { WorkBudget } from '../../../src/scheduling/work-budget.ts';
+import { Reads } from '../../../src/service/reads/reads.ts';
+import { RecordedLog } from '../../storage/fixtures/recorded-log.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const HLEN: Operation = {
   op: 'readCollection',

@@ -1,9 +1,9 @@
 /** A read that is too long for the event loop runs on the worker, on the state that it has found. */
 
 import t from 'tap';
-import { encodeCommand } from '../../support/resp-client.js';
-import { VirtualWorker } from '../../support/virtual-worker.js';
-import { longRig, type Words } from '../../transactions/long/rig.js';
+import { encodeCommand } from '../../support/resp-client.ts';
+import { VirtualWorker } from '../../support/virtual-worker.ts';
+import { longRig, type Words } from '../../transactions/long/rig.ts';
 
 const LOOP_STEPS = 10_000;
 const MEMBERS = Array.from({ length: 600 }, (_, i) => `m${i}`);

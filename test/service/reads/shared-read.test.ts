@@ -1,14 +1,14 @@
 /** Commands that share the read of a large record do not occupy the event loop. */
 
 import t from 'tap';
-import { COPIED_BYTES_PER_STEP } from '../../../src/base/work-meter.js';
-import { MemoryBudget } from '../../../src/scheduling/memory/budget.js';
-import { NODE_TERMS } from '../../../src/scheduling/request-terms.js';
-import { WorkBudget } from '../../../src/scheduling/work-budget.js';
-import { SharedRead } from '../../../src/service/reads/shared-read.js';
-import type { Responder } from '../../../src/service/session.js';
-import { RecordedLog } from '../../storage/fixtures/recorded-log.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
+import { COPIED_BYTES_PER_STEP } from '../../../src/base/work-meter.ts';
+import { MemoryBudget } from '../../../src/scheduling/memory/budget.ts';
+import { NODE_TERMS } from '../../../src/scheduling/request-terms.ts';
+import { WorkBudget } from '../../../src/scheduling/work-budget.ts';
+import { SharedRead } from '../../../src/service/reads/shared-read.ts';
+import type { Responder } from '../../../src/service/session.ts';
+import { RecordedLog } from '../../storage/fixtures/recorded-log.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 for (const [turnSteps, expected] of [
   [1_000_000, 5],

@@ -1,13 +1,13 @@
 /** Streamed replies on a virtual cluster, through all three protocols. */
 import t from 'tap';
-import type { NodeOptions } from '../../../src/node/options.js';
-import { COMMAND } from '../../../src/wire/message-type.js';
-import { show } from '../../clients/resp-reply.js';
-import { HttpRig } from '../../gateway/http/rig.js';
-import { times } from '../../pages/request-rig.js';
-import { codeOf } from '../../support/code-of.js';
-import { RespClient } from '../../support/resp-client.js';
-import { LONG_MS, Rig } from '../transfers/rig.js';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { COMMAND } from '../../../src/wire/message-type.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { HttpRig } from '../../gateway/http/rig.ts';
+import { times } from '../../pages/request-rig.ts';
+import { codeOf } from '../../support/code-of.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { LONG_MS, Rig } from '../transfers/rig.ts';
 
 const PIECE_BYTES = 32 * 1024;
 /** More than a socket takes. */

@@ -1,7 +1,7 @@
 /** A client-side cache that relies on the order of replies and invalidations, as rueidis does. */
-import { type Reply, show } from '../../clients/resp-reply.js';
-import type { RespClient } from '../../support/resp-client.js';
-import { send } from './rig.js';
+import { type Reply, show } from '../../clients/resp-reply.ts';
+import type { RespClient } from '../../support/resp-client.ts';
+import { send } from './rig.ts';
 
 export const READ_FORMS = ['get', 'mget', 'multi', 'script'] as const;
 

@@ -4,17 +4,17 @@
  * Each round races reads, writes and a fault. It then reads the true values, and waits for the stated time while the fault lasts.
  */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { PendingRead } from '../../../src/gateway/redis/clients/pending-read.js';
-import { Broadcasts } from '../../../src/service/tracking/broadcasts.js';
-import { KeyTable } from '../../../src/service/tracking/key-table.js';
-import { formCluster } from '../../gateway/redis/pubsub-rig.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import type { Cluster } from '../../support/cluster.js';
-import { inFull } from '../../support/long.js';
-import { RespClient } from '../../support/resp-client.js';
-import { CachingClient, READ_FORMS } from './caching-client.js';
-import { send, tracking } from './rig.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { PendingRead } from '../../../src/gateway/redis/clients/pending-read.ts';
+import { Broadcasts } from '../../../src/service/tracking/broadcasts.ts';
+import { KeyTable } from '../../../src/service/tracking/key-table.ts';
+import { formCluster } from '../../gateway/redis/pubsub-rig.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { inFull } from '../../support/long.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { CachingClient, READ_FORMS } from './caching-client.ts';
+import { send, tracking } from './rig.ts';
 
 const STALE_MS_MAX = 8000;
 const KEYS = Array.from({ length: 16 }, (_, i) => `k${i}`);

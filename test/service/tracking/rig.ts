@@ -1,7 +1,7 @@
 /** Tracking connections to a virtual cluster. */
-import type { Service } from '../../../src/service/service.js';
-import type { Cluster } from '../../support/cluster.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import type { Service } from '../../../src/service/service.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
 
 export const ALL = '>["invalidate", _]';
 export const invalidation = (key: string): string => `>["invalidate", ["${key}"]]`;

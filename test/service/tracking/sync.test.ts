@@ -1,18 +1,18 @@
 /** QUORAL TRACKING SYNC and DATABASES, and the kinds of change that a follower must hear of. */
 import t from 'tap';
-import type { FoundKey } from '../../../src/ops/key-view.js';
-import { pause } from '../../../src/ports/pause.js';
-import { Fence } from '../../../src/service/flush/fence.js';
-import { Transactions } from '../../../src/transactions/transactions.js';
-import { clientOf } from '../../cli/restore/rig.js';
-import { formCluster } from '../../gateway/redis/pubsub-rig.js';
-import { SecuredRig } from '../../gateway/redis/secured-rig.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import type { ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { sessionAt } from '../../support/watch-recorder.js';
-import { Rig, sample } from '../transfers/rig.js';
-import { ALL, exchange, invalidation, send, tracking } from './rig.js';
+import type { FoundKey } from '../../../src/ops/key-view.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { Fence } from '../../../src/service/flush/fence.ts';
+import { Transactions } from '../../../src/transactions/transactions.ts';
+import { clientOf } from '../../cli/restore/rig.ts';
+import { formCluster } from '../../gateway/redis/pubsub-rig.ts';
+import { SecuredRig } from '../../gateway/redis/secured-rig.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import type { ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { sessionAt } from '../../support/watch-recorder.ts';
+import { Rig, sample } from '../transfers/rig.ts';
+import { ALL, exchange, invalidation, send, tracking } from './rig.ts';
 
 const SYNC = 'QUORAL TRACKING SYNC';
 const DATABASES = 'QUORAL TRACKING DATABASES';

@@ -1,13 +1,13 @@
 /** What tracking does beyond `test/clients/differential-tracking.test.ts`: order, needless invalidations, access and limits. */
 import t from 'tap';
-import { Notifier } from '../../../src/replication/watch/notifier.js';
-import { formCluster } from '../../gateway/redis/pubsub-rig.js';
-import { SecuredRig } from '../../gateway/redis/secured-rig.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import type { ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { sessionAt } from '../../support/watch-recorder.js';
-import { ALL, exchange, invalidation, send, serviceOf, tracking } from './rig.js';
+import { Notifier } from '../../../src/replication/watch/notifier.ts';
+import { formCluster } from '../../gateway/redis/pubsub-rig.ts';
+import { SecuredRig } from '../../gateway/redis/secured-rig.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import type { ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { sessionAt } from '../../support/watch-recorder.ts';
+import { ALL, exchange, invalidation, send, serviceOf, tracking } from './rig.ts';
 
 async function rig(mode: string, options: ClusterOptions = {}) {
   const cluster = await formCluster(options);

@@ -1,9 +1,9 @@
 /** Transfers that outlast sweeps, leases, moves and failures. */
 import t from 'tap';
-import { pause } from '../../../src/ports/pause.js';
-import { Space } from '../../../src/storage/space/space.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { drain, LONG_MS, partsOf, Rig, sample } from './rig.js';
+import { pause } from '../../../src/ports/pause.ts';
+import { Space } from '../../../src/storage/space/space.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { drain, LONG_MS, partsOf, Rig, sample } from './rig.ts';
 
 const HASH = sample('hash');
 

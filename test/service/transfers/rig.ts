@@ -1,12 +1,12 @@
 /** Collections as plain strings, and virtual clusters in which a few hundred elements make a large one. */
-import type { KvClient } from '../../../src/client/kv-client.js';
-import type { CollectionParts, WritePartsOptions } from '../../../src/client/parts.js';
-import { type CollectionType, WIDTHS } from '../../../src/collections/collection.js';
-import { decodePart, encodePart } from '../../../src/collections/parts.js';
-import { scoreKey } from '../../../src/collections/score-key.js';
-import { pageRange } from '../../../src/storage/keyspace.js';
-import { clientOf } from '../../cli/restore/rig.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
+import type { KvClient } from '../../../src/client/kv-client.ts';
+import type { CollectionParts, WritePartsOptions } from '../../../src/client/parts.ts';
+import { type CollectionType, WIDTHS } from '../../../src/collections/collection.ts';
+import { decodePart, encodePart } from '../../../src/collections/parts.ts';
+import { scoreKey } from '../../../src/collections/score-key.ts';
+import { pageRange } from '../../../src/storage/keyspace.ts';
+import { clientOf } from '../../cli/restore/rig.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
 
 export interface Sample {
   readonly type: CollectionType;

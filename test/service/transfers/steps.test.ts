@@ -1,11 +1,11 @@
 /** Downloads and uploads in parts: their results, limits and refusals. */
 import t from 'tap';
-import { encodePart } from '../../../src/collections/parts.js';
-import type { Body } from '../../../src/wire/body.js';
-import { HELLO, PARTS } from '../../../src/wire/message-type.js';
-import { clientOf } from '../../cli/restore/rig.js';
-import { AccessRig } from '../access/rig.js';
-import { nameAt, Rig, sample } from './rig.js';
+import { encodePart } from '../../../src/collections/parts.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { HELLO, PARTS } from '../../../src/wire/message-type.ts';
+import { clientOf } from '../../cli/restore/rig.ts';
+import { AccessRig } from '../access/rig.ts';
+import { nameAt, Rig, sample } from './rig.ts';
 
 const rig = await Rig.start({ nodes: ['a'], options: { collectionBytesMax: 100_000 } });
 const { cluster, kv } = rig;

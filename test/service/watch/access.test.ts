@@ -1,9 +1,9 @@
 /** Watches follow their user's rules. */
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { USERS_KEY } from '../../../src/base/system-keys.js';
-import { WatchRecorder } from '../../support/watch-recorder.js';
-import { AccessRig } from '../access/rig.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { USERS_KEY } from '../../../src/base/system-keys.ts';
+import { WatchRecorder } from '../../support/watch-recorder.ts';
+import { AccessRig } from '../access/rig.ts';
 
 const rig = await AccessRig.formed();
 const { cluster } = rig;

@@ -2,18 +2,18 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import type { Placement } from '../../../src/replication/peer.js';
-import { RoundTrips } from '../../../src/replication/round-trips.js';
-import { Stragglers } from '../../../src/replication/stragglers.js';
-import type { WatchMember } from '../../../src/replication/watch/channel.js';
-import { Notifier } from '../../../src/replication/watch/notifier.js';
-import { BATCH_ITEMS_MAX } from '../../../src/replication/watch/rpcs.js';
-import { Subscriptions } from '../../../src/replication/watch/subscriptions.js';
-import type { KeyHasher } from '../../../src/ring/hash.js';
-import type { KeyRef } from '../../../src/ring/key-ref.js';
-import { callLocally } from '../../../src/wire/peer-rpc.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import type { Placement } from '../../../src/replication/peer.ts';
+import { RoundTrips } from '../../../src/replication/round-trips.ts';
+import { Stragglers } from '../../../src/replication/stragglers.ts';
+import type { WatchMember } from '../../../src/replication/watch/channel.ts';
+import { Notifier } from '../../../src/replication/watch/notifier.ts';
+import { BATCH_ITEMS_MAX } from '../../../src/replication/watch/rpcs.ts';
+import { Subscriptions } from '../../../src/replication/watch/subscriptions.ts';
+import type { KeyHasher } from '../../../src/ring/hash.ts';
+import type { KeyRef } from '../../../src/ring/key-ref.ts';
+import { callLocally } from '../../../src/wire/peer-rpc.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const PREFIX = { text: 'k', isPrefix: true };
 const OWNERS = [{ name: 'a' }];

@@ -1,15 +1,15 @@
 /** The data structures of watches, compared with simple models on seeded input. */
 import t from 'tap';
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { LISTED_PREFIXES_MAX } from '../../../src/replication/replica/scan-rpc.js';
-import { inPasses } from '../../../src/replication/watch/listed-prefixes.js';
-import { WATCH_POLL, WATCH_TARGETS } from '../../../src/replication/watch/rpcs.js';
-import { type Target, TargetIndex, targetId } from '../../../src/replication/watch/target-index.js';
-import { Expiries } from '../../../src/service/watch/expiries.js';
-import { Entry } from '../../../src/service/watch/state-log.js';
-import { readRequest, readResult } from '../../../src/wire/peer-rpc.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { LISTED_PREFIXES_MAX } from '../../../src/replication/replica/scan-rpc.ts';
+import { inPasses } from '../../../src/replication/watch/listed-prefixes.ts';
+import { WATCH_POLL, WATCH_TARGETS } from '../../../src/replication/watch/rpcs.ts';
+import { type Target, TargetIndex, targetId } from '../../../src/replication/watch/target-index.ts';
+import { Expiries } from '../../../src/service/watch/expiries.ts';
+import { Entry } from '../../../src/service/watch/state-log.ts';
+import { readRequest, readResult } from '../../../src/wire/peer-rpc.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 t.test('the index finds exactly the covering targets while they come and go', async (t) => {
   const random = new SeededRandom(1);

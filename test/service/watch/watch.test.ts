@@ -1,15 +1,15 @@
 /** `session.watch` on a virtual cluster. */
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { storedKey } from '../../../src/base/databases.js';
-import type { NodeOptions } from '../../../src/node/options.js';
-import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
-import { Lister } from '../../../src/service/watch/lister.js';
-import { lateCommit } from '../../simulation/late-commit.js';
-import { joinAfterOverflow, joinBeforeNotification } from '../../simulation/late-join.js';
-import { Cluster } from '../../support/cluster.js';
-import { longTest } from '../../support/long-test.js';
-import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { storedKey } from '../../../src/base/databases.ts';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { ClusterReads } from '../../../src/service/cluster/cluster-reads.ts';
+import { Lister } from '../../../src/service/watch/lister.ts';
+import { lateCommit } from '../../simulation/late-commit.ts';
+import { joinAfterOverflow, joinBeforeNotification } from '../../simulation/late-join.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { longTest } from '../../support/long-test.ts';
+import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
 
 /** Far less than a tick, so that a test shows that nothing waited for one. */
 const MOMENT_MS = 50;

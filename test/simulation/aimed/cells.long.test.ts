@@ -1,11 +1,11 @@
 /** The aimed faults: two cells that have found bugs, and in the long form more of those, and two for each step. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { IS_LONG } from '../../support/long.js';
-import { pick } from '../fault.js';
-import { type Cell, cellsMatching } from './cells.js';
-import { PROCEDURES } from './procedures.js';
-import { aimedRuns, runCells } from './report.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { IS_LONG } from '../../support/long.ts';
+import { pick } from '../fault.ts';
+import { type Cell, cellsMatching } from './cells.ts';
+import { PROCEDURES } from './procedures.ts';
+import { aimedRuns, runCells } from './report.ts';
 
 const REGRESSIONS = {
   'a resync from a source with an unreadable name loses no write':

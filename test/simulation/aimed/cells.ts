@@ -1,5 +1,5 @@
 /** The matrix of aimed faults. A cell is named `procedure/step/damage/role/down`, such as `resync/before/name-killed/source/other-down`. */
-import { PROCEDURES, type Procedure } from './procedures.js';
+import { PROCEDURES, type Procedure } from './procedures.ts';
 
 /** A bit flips in a stored value or name, under a running node or a killed one. The other two end the node anyway. */
 const DAMAGES = ['value-running', 'value-killed', 'name-running', 'name-killed', 'tail', 'disk'] as const;

@@ -1,11 +1,11 @@
 /** The client of an aimed run. It checks each reply against the key's register, and allows only the losses that `guarantees.md` lists. */
-import type { Cluster } from '../../support/cluster.js';
-import { type Answer, type AskOptions, brief, type FrameClient } from '../../support/frame-client.js';
-import { RespClient } from '../../support/resp-client.js';
-import { Register, STRIDE } from '../beyond/register.js';
-import { withPatience } from '../port.js';
-import type { Transcript } from '../transcript.js';
-import { type KeyPlan, keyPlans } from './keys.js';
+import type { Cluster } from '../../support/cluster.ts';
+import { type Answer, type AskOptions, brief, type FrameClient } from '../../support/frame-client.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { Register, STRIDE } from '../beyond/register.ts';
+import { withPatience } from '../port.ts';
+import type { Transcript } from '../transcript.ts';
+import { type KeyPlan, keyPlans } from './keys.ts';
 
 /** The exceptions of `guarantees.md` that two faults can meet. Only the first must be logged. */
 export type Exception = 'all copies lost' | 'power outage';

@@ -2,10 +2,10 @@
  * The keys of an aimed run. Each history has a slot to itself, because a second difference in the slot would make the replicas list
  * its keys, and so find damage that they otherwise miss. It also has a part to itself, because one blocked slot holds up its whole part.
  */
-import { firstSlotOf } from '../../../src/membership/config/move.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { buildRing } from '../../../src/ring/ring.js';
-import { slotOf } from '../../../src/ring/slot.js';
+import { firstSlotOf } from '../../../src/membership/config/move.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { buildRing } from '../../../src/ring/ring.ts';
+import { slotOf } from '../../../src/ring/slot.ts';
 
 /**
  * What happens to a key, first while all replicas take part, and then while one lags. A `transient` key is set and deleted at once, so

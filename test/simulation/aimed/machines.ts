@@ -1,9 +1,9 @@
 /** The machines of an aimed run. Like a service manager, it starts every node that is not meant to be down, until the start succeeds. */
-import { messageOf } from '../../../src/base/errors.js';
-import type { ClusterConfig } from '../../../src/membership/config/cluster-config.js';
-import type { Cluster } from '../../support/cluster.js';
-import type { LogDisk } from '../../support/log-disk.js';
-import type { Transcript } from '../transcript.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import type { ClusterConfig } from '../../../src/membership/config/cluster-config.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import type { LogDisk } from '../../support/log-disk.ts';
+import type { Transcript } from '../transcript.ts';
 
 /** A status is expensive, so the condition is checked rarely. */
 const POLL_MS = 1500;

@@ -1,15 +1,15 @@
 /** The procedures at which faults are aimed: their roles, how they begin, and the peer RPC that marks each of their steps. */
-import { type ClusterConfig, memberNamed } from '../../../src/membership/config/cluster-config.js';
-import { hasPart } from '../../../src/membership/config/move.js';
-import { CONFIG_ACCEPT } from '../../../src/membership/rpcs.js';
-import { TREE_DIGEST, TREE_KEYS } from '../../../src/replication/anti-entropy/rpcs.js';
-import { REPLICA_LIST } from '../../../src/replication/ranges/by-key/rpc.js';
-import { BARRIER } from '../../../src/replication/recovery/recovery-reports.js';
-import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE } from '../../../src/replication/tombstones/rpcs.js';
-import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../../src/service/flush/rpcs.js';
-import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
-import type { Call } from '../peer-calls.js';
-import { FIRST_PART, keyPlans } from './keys.js';
+import { type ClusterConfig, memberNamed } from '../../../src/membership/config/cluster-config.ts';
+import { hasPart } from '../../../src/membership/config/move.ts';
+import { CONFIG_ACCEPT } from '../../../src/membership/rpcs.ts';
+import { TREE_DIGEST, TREE_KEYS } from '../../../src/replication/anti-entropy/rpcs.ts';
+import { REPLICA_LIST } from '../../../src/replication/ranges/by-key/rpc.ts';
+import { BARRIER } from '../../../src/replication/recovery/recovery-reports.ts';
+import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE } from '../../../src/replication/tombstones/rpcs.ts';
+import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../../src/service/flush/rpcs.ts';
+import type { PeerRpc } from '../../../src/wire/peer-rpc.ts';
+import type { Call } from '../peer-calls.ts';
+import { FIRST_PART, keyPlans } from './keys.ts';
 
 /** The step is reached when a node is about to send a matching RPC. `before` is reached before the procedure begins. */
 export type Step = ((call: Call) => boolean) | 'before';

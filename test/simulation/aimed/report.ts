@@ -1,10 +1,10 @@
 /** Runs cells of the aimed faults, and prints how to repeat each one that fails. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { collectGarbage } from '../../support/collect-garbage.js';
-import { pick } from '../fault.js';
-import type { LineSink } from '../transcript.js';
-import { CELLS, type Cell } from './cells.js';
-import { runAimed } from './run.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { collectGarbage } from '../../support/collect-garbage.ts';
+import { pick } from '../fault.ts';
+import type { LineSink } from '../transcript.ts';
+import { CELLS, type Cell } from './cells.ts';
+import { runAimed } from './run.ts';
 
 const COLLECT_EVERY = 5;
 

@@ -2,17 +2,17 @@
  * One cell of the aimed faults: writes the keys, brings a procedure to a step, strikes, and checks that the cluster heals and keeps its
  * writes. See `../README.md`.
  */
-import { RecordScrub } from '../../../src/replication/recovery/record-scrub.js';
-import { Audit } from '../../support/audit/audit.js';
-import { Cluster } from '../../support/cluster.js';
-import { TINY_CACHE_BYTES } from '../options.js';
-import { Script } from '../outages/script.js';
-import { patch } from '../planted/planted-bug.js';
-import { type LineSink, Transcript } from '../transcript.js';
-import { type Cell, isSecondLoss } from './cells.js';
-import { Client, type Key } from './client.js';
-import { Machines } from './machines.js';
-import { Strike, SYNCED_MS } from './strike.js';
+import { RecordScrub } from '../../../src/replication/recovery/record-scrub.ts';
+import { Audit } from '../../support/audit/audit.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { TINY_CACHE_BYTES } from '../options.ts';
+import { Script } from '../outages/script.ts';
+import { patch } from '../planted/planted-bug.ts';
+import { type LineSink, Transcript } from '../transcript.ts';
+import { type Cell, isSecondLoss } from './cells.ts';
+import { Client, type Key } from './client.ts';
+import { Machines } from './machines.ts';
+import { Strike, SYNCED_MS } from './strike.ts';
 
 export interface AimedResult {
   readonly violations: readonly string[];

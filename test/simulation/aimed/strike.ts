@@ -1,12 +1,12 @@
 /** The first half of an aimed run: writes the keys, brings the cell's procedure to its step, and applies the damage. */
-import { HINTS_OFFER } from '../../../src/replication/hints/rpcs.js';
-import type { Cluster } from '../../support/cluster.js';
-import type { Script } from '../outages/script.js';
-import type { Transcript } from '../transcript.js';
-import { type Cell, isSecondLoss } from './cells.js';
-import type { Client, Key } from './client.js';
-import { HISTORIES } from './keys.js';
-import type { Machines } from './machines.js';
+import { HINTS_OFFER } from '../../../src/replication/hints/rpcs.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import type { Script } from '../outages/script.ts';
+import type { Transcript } from '../transcript.ts';
+import { type Cell, isSecondLoss } from './cells.ts';
+import type { Client, Key } from './client.ts';
+import { HISTORIES } from './keys.ts';
+import type { Machines } from './machines.ts';
 
 export interface StrikeOptions {
   readonly cell: Cell;

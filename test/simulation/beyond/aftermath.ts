@@ -1,9 +1,9 @@
 /** The oracle's record of one set of losses: what each disk kept, and which evidence each node had in reach when it started. */
-import { compareVersions, type Version } from '../../../src/version/version.js';
-import { type Exception, exceptionFor, type ReplicaFacts } from './exceptions.js';
-import type { Loss } from './losses.js';
-import type { Register } from './register.js';
-import type { Site } from './site.js';
+import { compareVersions, type Version } from '../../../src/version/version.ts';
+import { type Exception, exceptionFor, type ReplicaFacts } from './exceptions.ts';
+import type { Loss } from './losses.ts';
+import type { Register } from './register.ts';
+import type { Site } from './site.ts';
 
 export interface Key {
   readonly name: string;

@@ -1,8 +1,8 @@
 /** The ways in which a node loses data. Unlike the faults of `../forgetting-faults.ts`, they strike any number of nodes together. */
-import { pick } from '../fault.js';
-import { setFlags } from '../restarts.js';
-import { pickWeighted } from '../weighted.js';
-import type { Copy, LossKind, Site } from './site.js';
+import { pick } from '../fault.ts';
+import { setFlags } from '../restarts.ts';
+import { pickWeighted } from '../weighted.ts';
+import type { Copy, LossKind, Site } from './site.ts';
 
 export type Loss =
   | { readonly kind: Exclude<LossKind, 'rollback'> }

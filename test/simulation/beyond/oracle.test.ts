@@ -1,7 +1,7 @@
 /** The oracle of the runs beyond the tolerated faults excuses the stated exceptions, and nothing else. */
 import t from 'tap';
-import { type Exception, exceptionFor, type KeyFacts, type ReplicaFacts } from './exceptions.js';
-import { Register } from './register.js';
+import { type Exception, exceptionFor, type KeyFacts, type ReplicaFacts } from './exceptions.ts';
+import { Register } from './register.ts';
 
 const INTACT: ReplicaFacts = { had: true, has: 'record', loss: 'none', hasMetAll: true };
 const STALE: ReplicaFacts = { ...INTACT, had: false, has: 'nothing' };

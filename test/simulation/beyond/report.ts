@@ -1,10 +1,10 @@
 /** Runs seeds beyond the tolerated faults, and sums up what they covered. */
-import { collectGarbage } from '../../support/collect-garbage.js';
-import { commandOf } from '../command-line.js';
-import type { GivenOptions } from '../options.js';
-import type { LineSink } from '../transcript.js';
-import type { ReadCounts } from './requests.js';
-import { runBeyond } from './run.js';
+import { collectGarbage } from '../../support/collect-garbage.ts';
+import { commandOf } from '../command-line.ts';
+import type { GivenOptions } from '../options.ts';
+import type { LineSink } from '../transcript.ts';
+import type { ReadCounts } from './requests.ts';
+import { runBeyond } from './run.ts';
 
 export interface BeyondTotals {
   readonly failed: readonly number[];

@@ -1,11 +1,11 @@
 /** The client of a run beyond the tolerated faults. It checks each reply against the key's register. */
-import { type Answer, brief, type FrameClient } from '../../support/frame-client.js';
-import { pick } from '../fault.js';
-import { withPatience } from '../port.js';
-import { increment } from '../restarts.js';
-import type { Aftermath, Key } from './aftermath.js';
-import { STRIDE } from './register.js';
-import type { Site } from './site.js';
+import { type Answer, brief, type FrameClient } from '../../support/frame-client.ts';
+import { pick } from '../fault.ts';
+import { withPatience } from '../port.ts';
+import { increment } from '../restarts.ts';
+import type { Aftermath, Key } from './aftermath.ts';
+import { STRIDE } from './register.ts';
+import type { Site } from './site.ts';
 
 /** The reads and increments that were sent between a loss and the end of its recovery. */
 export interface ReadCounts {

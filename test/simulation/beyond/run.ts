@@ -2,17 +2,17 @@
  * A run beyond the tolerated faults. Each round writes while one node lags, lets any number of nodes lose data, restarts them in stages
  * behind partitions, and ends with all nodes up. See `../README.md`.
  */
-import { messageOf } from '../../../src/base/errors.js';
-import { OWNERS } from '../../../src/wire/message-type.js';
-import { pick } from '../fault.js';
-import { isVoting, setFlags, untilReport } from '../restarts.js';
-import type { LineSink } from '../transcript.js';
-import { Aftermath, type Key } from './aftermath.js';
-import type { Exception } from './exceptions.js';
-import { strikeLosses } from './losses.js';
-import { Register } from './register.js';
-import { type ReadCounts, Requests } from './requests.js';
-import { type Shape, Site } from './site.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { OWNERS } from '../../../src/wire/message-type.ts';
+import { pick } from '../fault.ts';
+import { isVoting, setFlags, untilReport } from '../restarts.ts';
+import type { LineSink } from '../transcript.ts';
+import { Aftermath, type Key } from './aftermath.ts';
+import type { Exception } from './exceptions.ts';
+import { strikeLosses } from './losses.ts';
+import { Register } from './register.ts';
+import { type ReadCounts, Requests } from './requests.ts';
+import { type Shape, Site } from './site.ts';
 
 export interface BeyondResult {
   readonly seed: number;

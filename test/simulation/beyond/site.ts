@@ -1,12 +1,12 @@
 /** The machines of a run beyond the tolerated faults, and the evidence that exists of each one's log position. */
 
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { FsyncPolicy } from '../../../src/storage/commit/group-committer.js';
-import { Audit } from '../../support/audit/audit.js';
-import { Cluster } from '../../support/cluster.js';
-import { pick } from '../fault.js';
-import { FSYNC_POLICIES } from '../options.js';
-import { type LineSink, Transcript } from '../transcript.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { FsyncPolicy } from '../../../src/storage/commit/group-committer.ts';
+import { Audit } from '../../support/audit/audit.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { pick } from '../fault.ts';
+import { FSYNC_POLICIES } from '../options.ts';
+import { type LineSink, Transcript } from '../transcript.ts';
 
 export type LossKind = 'wipe' | 'damage' | 'corrupt' | 'power' | 'rollback';
 

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { findBackupProblems } from './backups.js';
+import { findBackupProblems } from './backups.ts';
 
 const write = (value: string, calledAt: number, returnedAt: number) =>
   ({ kind: 'write', value, calledAt, returnedAt, quorum: 2 }) as const;

@@ -1,6 +1,6 @@
 /** A backup has every write that was acknowledged before the backup, or any write in it, began. */
-import { majority } from '../../../src/membership/config/cluster-config.js';
-import { findStaleReads, type QuorumOperation } from './weak-reads.js';
+import { majority } from '../../../src/membership/config/cluster-config.ts';
+import { findStaleReads, type QuorumOperation } from './weak-reads.ts';
 
 export interface TakenBackup {
   readonly by: string;

@@ -1,19 +1,19 @@
 /** Each checker says nothing of what is right, and finds one planted thing that is wrong. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { FLUSH_NODE } from '../../../src/version/version.js';
-import type { DecodedRecord } from '../../support/decoded-record.js';
-import { isLinearizable, type Operation } from '../../support/linearizability.js';
-import { broken, registerHistory } from '../../support/linearizability-histories.js';
-import { findings } from '../operator.js';
-import { findGrowth, type Gauges } from './growth.js';
-import { findLostWrites } from './lost-writes.js';
-import { findReplicaDifferences } from './replicas.js';
-import { findScanProblems, type Scan } from './scans.js';
-import { findReturned } from './stay-away.js';
-import { findReusedVersions } from './unique-versions.js';
-import { findSetbacks, type Sighting } from './version-order.js';
-import { findStaleReads, type QuorumOperation } from './weak-reads.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { FLUSH_NODE } from '../../../src/version/version.ts';
+import type { DecodedRecord } from '../../support/decoded-record.ts';
+import { isLinearizable, type Operation } from '../../support/linearizability.ts';
+import { broken, registerHistory } from '../../support/linearizability-histories.ts';
+import { findings } from '../operator.ts';
+import { findGrowth, type Gauges } from './growth.ts';
+import { findLostWrites } from './lost-writes.ts';
+import { findReplicaDifferences } from './replicas.ts';
+import { findScanProblems, type Scan } from './scans.ts';
+import { findReturned } from './stay-away.ts';
+import { findReusedVersions } from './unique-versions.ts';
+import { findSetbacks, type Sighting } from './version-order.ts';
+import { findStaleReads, type QuorumOperation } from './weak-reads.ts';
 
 function write(value: string, calledAt: number, returnedAt = Infinity): Operation {
   return { kind: 'write', value, calledAt, returnedAt, by: 'writer' };

@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { Operation } from '../../support/linearizability.js';
-import { findIndexDifferences, type IndexedState } from './indexes.js';
-import { findPageProblems, findTooFewListings, type ListedPage } from './listings.js';
+import type { Operation } from '../../support/linearizability.ts';
+import { findIndexDifferences, type IndexedState } from './indexes.ts';
+import { findPageProblems, findTooFewListings, type ListedPage } from './listings.ts';
 
 function write(value: string, calledAt: number, returnedAt = calledAt + 5): Operation {
   return { kind: 'write', value, calledAt, returnedAt };

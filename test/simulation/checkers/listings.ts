@@ -2,9 +2,9 @@
  * A page of a listing has, in order, every key of its span that existed throughout, and none that was absent throughout. The spans of a
  * listing's pages adjoin, so this also gives each key exactly once.
  */
-import type { KeyRange } from '../../../src/base/key-range.js';
-import type { Operation } from '../../support/linearizability.js';
-import { canHaveLived, livedThroughout } from './scans.js';
+import type { KeyRange } from '../../../src/base/key-range.ts';
+import type { Operation } from '../../support/linearizability.ts';
+import { canHaveLived, livedThroughout } from './scans.ts';
 
 /** Its range is what the listing had left, in user keys. */
 export interface ListedPage extends KeyRange {

@@ -2,7 +2,7 @@
  * Background work logs what it catches and tries again, because most failures are those of peers and disks. So a bug there may show
  * only as a line of the debug log, which has the error's message but not its class.
  */
-import type { LogFields } from '../../../src/ports/log.js';
+import type { LogFields } from '../../../src/ports/log.ts';
 
 /** The messages of `assert` and `unreachable`, and those that V8 gives to programming errors. */
 const BUG = new RegExp(

@@ -1,5 +1,5 @@
 /** No acknowledged write is lost: what is there in the end is the outcome of some order of all that was done. */
-import { findViolation, type Operation } from '../../support/linearizability.js';
+import { findViolation, type Operation } from '../../support/linearizability.ts';
 
 /**
  * @param histories what clients saw of each key.

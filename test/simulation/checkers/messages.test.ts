@@ -1,6 +1,6 @@
 /** The checker of published messages, on histories with known verdicts. */
 import t from 'tap';
-import { findMisorderedMessages, findWrongMessages, type Published } from './messages.js';
+import { findMisorderedMessages, findWrongMessages, type Published } from './messages.ts';
 
 const SENT: readonly Published[] = [
   { id: 'a1', connection: 'a', outcome: new Map([['k', 2]]) },

@@ -1,6 +1,6 @@
 /** Each pushed job is popped once or is still there, apart from the stated exceptions, and no pop skips a job. */
-import type { Disturbances, Pop, PopHistory, Push, Snapshot, Verdict } from '../queues/records.js';
-import { countEndings, describeCall, findEarlyTimeouts, mayBeInDoubt } from './waits.js';
+import type { Disturbances, Pop, PopHistory, Push, Snapshot, Verdict } from '../queues/records.ts';
+import { countEndings, describeCall, findEarlyTimeouts, mayBeInDoubt } from './waits.ts';
 
 /** What became of a job. */
 interface Fate {

@@ -8,9 +8,9 @@ import type {
   StreamHistory,
   StreamState,
   Wait,
-} from '../queues/records.js';
-import { checkPops } from './pops.js';
-import { checkStream } from './streams.js';
+} from '../queues/records.ts';
+import { checkPops } from './pops.ts';
+import { checkStream } from './streams.ts';
 
 const CALM: Disturbances = { crashes: [], stops: [], doubts: [] };
 const at = (calledAt: number) => ({ by: 'c', calledAt, returnedAt: calledAt + 5 });

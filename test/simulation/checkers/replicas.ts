@@ -2,8 +2,8 @@
  * In the end all replicas of a key hold the same record, and no other node holds one. Where tombstones are being collected some
  * hold one, and others nothing any more: that is the same.
  */
-import { formatVersion } from '../../../src/version/version.js';
-import type { DecodedRecord } from '../../support/decoded-record.js';
+import { formatVersion } from '../../../src/version/version.ts';
+import type { DecodedRecord } from '../../support/decoded-record.ts';
 
 /** What each node has stored, by key. */
 export type StoredRecords = ReadonlyMap<string, ReadonlyMap<string, DecodedRecord>>;

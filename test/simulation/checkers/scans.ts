@@ -1,5 +1,5 @@
 /** A scan gives every key that lived throughout once, no key twice, and none that did not live while it went on. */
-import type { Operation } from '../../support/linearizability.js';
+import type { Operation } from '../../support/linearizability.ts';
 
 export interface Scan {
   readonly by: string;

@@ -2,7 +2,7 @@
  * What is gone stays away: once a value was known to be in place, and a client has then seen the key without it, no client
  * reads that value again. It holds for deleted, expired and replaced values alike, if every value is written once.
  */
-import type { Operation } from '../../support/linearizability.js';
+import type { Operation } from '../../support/linearizability.ts';
 
 /** @returns a sentence for each read of a value that was known to be gone before the read was called. */
 export function findReturned(key: string, history: readonly Operation[]): string[] {

@@ -1,6 +1,6 @@
 /** A stream keeps each acknowledged entry under a growing id, readers miss none, and a group tracks each one that it has passed. */
-import type { Disturbances, Entry, StreamHistory, StreamState, Verdict } from '../queues/records.js';
-import { countEndings, describeCall, findEarlyTimeouts, mayBeInDoubt } from './waits.js';
+import type { Disturbances, Entry, StreamHistory, StreamState, Verdict } from '../queues/records.ts';
+import { countEndings, describeCall, findEarlyTimeouts, mayBeInDoubt } from './waits.ts';
 
 export function checkStream(history: StreamHistory, disturbances: Disturbances): Verdict {
   const last = history.last!;

@@ -1,14 +1,14 @@
 /** The checkers of transactions, on small histories that are right and wrong. */
 import t from 'tap';
-import type { Access } from '../../support/transaction-history.js';
-import type { Group } from '../transactions/groups.js';
+import type { Access } from '../../support/transaction-history.ts';
+import type { Group } from '../transactions/groups.ts';
 import {
   findExposedIntents,
   findFracturedReads,
   findTornBackup,
   findUnserializable,
   type RecordedTransaction,
-} from './transactions.js';
+} from './transactions.ts';
 
 const GROUPS: readonly Group[] = [{ kind: 'list', keys: ['a', 'b'] }];
 

@@ -1,9 +1,9 @@
 /** Transactions are strictly serializable, and MGET, backups and scans show whole transactions and no intents. */
-import type { Operation } from '../../support/linearizability.js';
-import { findSerializabilityProblem } from '../../support/serializability.js';
-import { type Access, describeTransaction, type Transaction } from '../../support/transaction-history.js';
-import type { Group } from '../transactions/groups.js';
-import type { TakenBackup } from './backups.js';
+import type { Operation } from '../../support/linearizability.ts';
+import { findSerializabilityProblem } from '../../support/serializability.ts';
+import { type Access, describeTransaction, type Transaction } from '../../support/transaction-history.ts';
+import type { Group } from '../transactions/groups.ts';
+import type { TakenBackup } from './backups.ts';
 
 export interface RecordedTransaction extends Transaction {
   /** Its writes as the client requested them, without results. */

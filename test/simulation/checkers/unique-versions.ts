@@ -1,6 +1,6 @@
 /** A version belongs to one key, unless it says that it is shared. Batched reads and Merkle trees rely on that. */
-import { formatVersion, isSharedVersion, versionNode } from '../../../src/version/version.js';
-import type { StoredRecords } from './replicas.js';
+import { formatVersion, isSharedVersion, versionNode } from '../../../src/version/version.ts';
+import type { StoredRecords } from './replicas.ts';
 
 /** @returns a sentence for each version that several keys have, on any nodes. An expired form counts as its record. */
 export function findReusedVersions(stored: StoredRecords): string[] {

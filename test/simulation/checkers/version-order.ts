@@ -4,9 +4,9 @@
  * follows from linearizability where values tell versions apart; it is quicker, and names the two operations that
  * contradict each other.
  */
-import { majority } from '../../../src/membership/config/cluster-config.js';
-import type { Version } from '../../../src/version/version.js';
-import { compareVersions, formatVersion } from '../../../src/version/version.js';
+import { majority } from '../../../src/membership/config/cluster-config.ts';
+import type { Version } from '../../../src/version/version.ts';
+import { compareVersions, formatVersion } from '../../../src/version/version.ts';
 
 /** An operation on one key, and the version that it read or wrote. */
 export interface Sighting {

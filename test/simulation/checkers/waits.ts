@@ -1,5 +1,5 @@
 /** Rules for all blocking commands. */
-import type { Call, Disturbances, Wait } from '../queues/records.js';
+import type { Call, Disturbances, Wait } from '../queues/records.ts';
 
 /** A timer may round its delay. */
 const ROUNDING_MS = 1;

@@ -1,6 +1,6 @@
 import t from 'tap';
-import type { Operation } from '../../support/linearizability.js';
-import { findDisorder, findUncommitted, type RecordedWatch } from './watches.js';
+import type { Operation } from '../../support/linearizability.ts';
+import { findDisorder, findUncommitted, type RecordedWatch } from './watches.ts';
 
 /** A watch of `k` that opened at 100 ms, with one event every 10 ms. */
 function watchOf(...states: [value: string, time: number, isListed?: boolean][]): RecordedWatch {

@@ -1,10 +1,10 @@
 /** A watch shows only states that were committed and current after it began, and each key's states in version order. */
 
-import { compareVersions, formatVersion, type Version } from '../../../src/version/version.js';
-import { findViolation, type Operation } from '../../support/linearizability.js';
-import { findSerializabilityProblem } from '../../support/serializability.js';
-import type { Transaction } from '../../support/transaction-history.js';
-import { atomicParts, type RecordedTransaction } from './transactions.js';
+import { compareVersions, formatVersion, type Version } from '../../../src/version/version.ts';
+import { findViolation, type Operation } from '../../support/linearizability.ts';
+import { findSerializabilityProblem } from '../../support/serializability.ts';
+import type { Transaction } from '../../support/transaction-history.ts';
+import { atomicParts, type RecordedTransaction } from './transactions.ts';
 
 export interface WatchedState {
   readonly key: string;

@@ -2,7 +2,7 @@
  * A read that asks fewer than a majority may miss the newest value, but not any: it gives one that was written, and with
  * R + W > N none that is older than what W replicas had before the read began.
  */
-import type { Operation } from '../../support/linearizability.js';
+import type { Operation } from '../../support/linearizability.ts';
 
 export interface QuorumOperation extends Operation {
   /** How many replicas had to answer: R or W. */

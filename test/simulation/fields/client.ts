@@ -1,16 +1,16 @@
 /** A Redis client that runs random commands on cells: alone, in MULTI, behind WATCH and in scripts. */
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { Reply } from '../../clients/resp-reply.js';
-import { describeTransaction } from '../../support/transaction-history.js';
-import { pick, shuffled } from '../fault.js';
-import { itemsOf, type RedisPort } from '../redis-port.js';
-import type { Failure } from '../transactions/port.js';
-import { SCRIPT, WATCH_FIRED } from '../transactions/redis-port.js';
-import type { Values } from '../values.js';
-import { pickWeighted } from '../weighted.js';
-import type { WorkloadContext } from '../workload.js';
-import { CELLS } from './cells.js';
-import { type FieldCommand, type FieldStep, READS, WRITES } from './steps.js';
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { Reply } from '../../clients/resp-reply.ts';
+import { describeTransaction } from '../../support/transaction-history.ts';
+import { pick, shuffled } from '../fault.ts';
+import { itemsOf, type RedisPort } from '../redis-port.ts';
+import type { Failure } from '../transactions/port.ts';
+import { SCRIPT, WATCH_FIRED } from '../transactions/redis-port.ts';
+import type { Values } from '../values.ts';
+import { pickWeighted } from '../weighted.ts';
+import type { WorkloadContext } from '../workload.ts';
+import { CELLS } from './cells.ts';
+import { type FieldCommand, type FieldStep, READS, WRITES } from './steps.ts';
 
 /** A short TTL ends during the next request. */
 const TTL_MS_MAX = [100, 600, 2500] as const;

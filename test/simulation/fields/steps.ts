@@ -2,10 +2,10 @@
  * Redis commands on cells, and their accesses in the history. The writes of a step never depend on what it finds, so they are known
  * without its reply.
  */
-import type { Reply } from '../../clients/resp-reply.js';
-import { type Access, writeOf } from '../../support/transaction-history.js';
-import { itemsOf, numberOf, textOf } from '../redis-port.js';
-import { type Cell, cellsIn, cellsOf, cellValue } from './cells.js';
+import type { Reply } from '../../clients/resp-reply.ts';
+import { type Access, writeOf } from '../../support/transaction-history.ts';
+import { itemsOf, numberOf, textOf } from '../redis-port.ts';
+import { type Cell, cellsIn, cellsOf, cellValue } from './cells.ts';
 
 export interface FieldCommand {
   /** The second word is a key. */

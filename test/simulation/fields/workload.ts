@@ -1,18 +1,18 @@
 /** The clients of a run with `--fields`, the wait for the sweep, and the final requests through every node. */
 
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import { isTimedHash } from '../../../src/collections/collection.js';
-import { foundByRead } from '../../../src/ops/key-view.js';
-import { pause } from '../../../src/ports/pause.js';
-import { randomStream } from '../../support/random-stream.js';
-import { pick } from '../fault.js';
-import { roundTripMs } from '../options.js';
-import { RedisPort } from '../redis-port.js';
-import type { Values } from '../values.js';
-import type { WorkloadContext } from '../workload.js';
-import { CELLS, HASH_KEYS } from './cells.js';
-import { FieldClient } from './client.js';
-import { type FieldCommand, getAll, set } from './steps.js';
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { isTimedHash } from '../../../src/collections/collection.ts';
+import { foundByRead } from '../../../src/ops/key-view.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { randomStream } from '../../support/random-stream.ts';
+import { pick } from '../fault.ts';
+import { roundTripMs } from '../options.ts';
+import { RedisPort } from '../redis-port.ts';
+import type { Values } from '../values.ts';
+import type { WorkloadContext } from '../workload.ts';
+import { CELLS, HASH_KEYS } from './cells.ts';
+import { FieldClient } from './client.ts';
+import { type FieldCommand, getAll, set } from './steps.ts';
 
 export const FIELD_CLIENTS = 4;
 /** The longest pause of a client, relative to an ordinary client's. With a long one, the sweep finds most expiries first. */

@@ -1,11 +1,11 @@
 /** Reads the ordered index from a disk as a start would, without writing or letting time pass. */
 import { isDeepStrictEqual } from 'node:util';
-import { latin1 } from '../../../src/base/bytes.js';
-import { LIVE } from '../../../src/storage/ordered/changes.js';
-import { StoredIndex } from '../../../src/storage/ordered/stored-index.js';
-import { type IndexStorage, UnreadableIndex } from '../../../src/storage/ordered/stored-values.js';
-import type { LogDisk } from '../../support/log-disk.js';
-import type { IndexedState } from '../checkers/indexes.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { LIVE } from '../../../src/storage/ordered/changes.ts';
+import { StoredIndex } from '../../../src/storage/ordered/stored-index.ts';
+import { type IndexStorage, UnreadableIndex } from '../../../src/storage/ordered/stored-values.ts';
+import type { LogDisk } from '../../support/log-disk.ts';
+import type { IndexedState } from '../checkers/indexes.ts';
 
 export class DiskIndex {
   /** What has been read from the disk. */

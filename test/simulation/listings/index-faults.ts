@@ -1,9 +1,9 @@
 /** The faults of `--ordered`: a rolling upgrade, and flipped bits that make a node rebuild its ordered index under load. */
-import { FEATURE_LEVEL_MAX } from '../../../src/membership/config/feature-level.js';
-import { pause } from '../../../src/ports/pause.js';
-import { pick, type Stage, someNode } from '../fault.js';
-import { startAgain } from '../forgetting-faults.js';
-import { DiskIndex } from './disk-index.js';
+import { FEATURE_LEVEL_MAX } from '../../../src/membership/config/feature-level.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { pick, type Stage, someNode } from '../fault.ts';
+import { startAgain } from '../forgetting-faults.ts';
+import { DiskIndex } from './disk-index.ts';
 
 const FLIP_EVERY_MS_MAX = 10_000;
 

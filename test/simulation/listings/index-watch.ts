@@ -1,11 +1,11 @@
 /** Compares each complete ordered index on a disk with the records there. A node can crash at any time, so they must always agree. */
 
-import type { QuoralNode } from '../../../src/node/node.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Cluster } from '../../support/cluster.js';
-import { sessionAt } from '../../support/watch-recorder.js';
-import { findIndexDifferences, type IndexedState } from '../checkers/indexes.js';
-import { DiskIndex } from './disk-index.js';
+import type { QuoralNode } from '../../../src/node/node.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { sessionAt } from '../../support/watch-recorder.ts';
+import { findIndexDifferences, type IndexedState } from '../checkers/indexes.ts';
+import { DiskIndex } from './disk-index.ts';
 
 const STEP_MS = 100;
 const COMPLETION_MS = 20_000;

@@ -1,13 +1,13 @@
 /** A client that lists ranges through the services of the nodes. It records its pages, and adds each entry to the history as a read. */
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { definite, KvError } from '../../../src/base/errors.js';
-import type { KeyRange } from '../../../src/base/key-range.js';
-import { pause, within } from '../../../src/ports/pause.js';
-import type { ListEntry, ListPage, ListRequest } from '../../../src/service/listing/request.js';
-import { sessionAt, valueText } from '../../support/watch-recorder.js';
-import type { ListedPage } from '../checkers/listings.js';
-import { nameOf } from '../values.js';
-import type { WorkloadContext } from '../workload.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { definite, KvError } from '../../../src/base/errors.ts';
+import type { KeyRange } from '../../../src/base/key-range.ts';
+import { pause, within } from '../../../src/ports/pause.ts';
+import type { ListEntry, ListPage, ListRequest } from '../../../src/service/listing/request.ts';
+import { sessionAt, valueText } from '../../support/watch-recorder.ts';
+import type { ListedPage } from '../checkers/listings.ts';
+import { nameOf } from '../values.ts';
+import type { WorkloadContext } from '../workload.ts';
 
 const PAGE_MS_MAX = 6000;
 const RETRY_MS = 150;

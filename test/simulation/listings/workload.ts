@@ -1,13 +1,13 @@
 /** The clients of `--ordered`: listers of random ranges, and a queue whose keys are created and deleted in turn. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { FLOOR_LEVEL } from '../../../src/membership/config/feature-level.js';
-import type { NodeOptions } from '../../../src/node/options.js';
-import { pause } from '../../../src/ports/pause.js';
-import { pick } from '../fault.js';
-import type { SimulationOptions } from '../options.js';
-import type { Values } from '../values.js';
-import { Client, type WorkloadContext } from '../workload.js';
-import { Lister, type Query } from './lister.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { FLOOR_LEVEL } from '../../../src/membership/config/feature-level.ts';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { pick } from '../fault.ts';
+import type { SimulationOptions } from '../options.ts';
+import type { Values } from '../values.ts';
+import { Client, type WorkloadContext } from '../workload.ts';
+import { Lister, type Query } from './lister.ts';
 
 const LISTERS = 3;
 export const LISTING_CLIENTS = LISTERS + 1;

@@ -1,6 +1,6 @@
 /** The keys that outages delete, a group for each. */
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { slotOf } from '../../../src/ring/slot.js';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { slotOf } from '../../../src/ring/slot.ts';
 
 export const KEYS_PER_OUTAGE = 5;
 const GROUPS = 4;

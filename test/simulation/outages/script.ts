@@ -1,15 +1,15 @@
 /** The frame of scripted outages: a cluster whose last node gets excused, and steps that delay or lose parts of the protocol. */
-import { definite } from '../../../src/base/errors.js';
-import { ClusterState } from '../../../src/membership/cluster-state.js';
-import { memberNamed } from '../../../src/membership/config/cluster-config.js';
-import { partOf } from '../../../src/membership/config/move.js';
-import { Resync } from '../../../src/replication/absence/resync.js';
-import { slotOfEngineKey } from '../../../src/storage/keyspace.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { type AskOptions, brief } from '../../support/frame-client.js';
-import { beforeCalls, type Call } from '../peer-calls.js';
-import { type Finder, finder } from '../planted/finders.js';
-import { patch } from '../planted/planted-bug.js';
+import { definite } from '../../../src/base/errors.ts';
+import { ClusterState } from '../../../src/membership/cluster-state.ts';
+import { memberNamed } from '../../../src/membership/config/cluster-config.ts';
+import { partOf } from '../../../src/membership/config/move.ts';
+import { Resync } from '../../../src/replication/absence/resync.ts';
+import { slotOfEngineKey } from '../../../src/storage/keyspace.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { type AskOptions, brief } from '../../support/frame-client.ts';
+import { beforeCalls, type Call } from '../peer-calls.ts';
+import { type Finder, finder } from '../planted/finders.ts';
+import { patch } from '../planted/planted-bug.ts';
 
 const OPTIONS = { tombstoneGraceMs: 2000, excuseAfterMs: 1000, excuseAboveBytes: 0 };
 const SYNCED_MS = 1100;

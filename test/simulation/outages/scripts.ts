@@ -1,15 +1,15 @@
 /** Outages with a second fault at one exact step, which random runs rarely reach. Node c is the absent member. */
 
-import { latin1 } from '../../../src/base/bytes.js';
-import { HINTS_OFFER } from '../../../src/replication/hints/rpcs.js';
-import { ROLLBACK_MESSAGE } from '../../../src/replication/recovery/log-history.js';
-import { BARRIER } from '../../../src/replication/recovery/recovery-reports.js';
-import { COLLECT, COLLECT_EXCLUDE } from '../../../src/replication/tombstones/rpcs.js';
-import { floorKey, slotOfEngineKey } from '../../../src/storage/keyspace.js';
-import type { PeerRpc } from '../../../src/wire/peer-rpc.js';
-import { isVoting } from '../restarts.js';
-import { FIVE } from '../scenario.js';
-import { type Script, scripted } from './script.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { HINTS_OFFER } from '../../../src/replication/hints/rpcs.ts';
+import { ROLLBACK_MESSAGE } from '../../../src/replication/recovery/log-history.ts';
+import { BARRIER } from '../../../src/replication/recovery/recovery-reports.ts';
+import { COLLECT, COLLECT_EXCLUDE } from '../../../src/replication/tombstones/rpcs.ts';
+import { floorKey, slotOfEngineKey } from '../../../src/storage/keyspace.ts';
+import type { PeerRpc } from '../../../src/wire/peer-rpc.ts';
+import { isVoting } from '../restarts.ts';
+import { FIVE } from '../scenario.ts';
+import { type Script, scripted } from './script.ts';
 
 /** Enough to excuse a member and collect without it, or for a round of anti-entropy. */
 const ROUND_MS = 15_000;

@@ -2,15 +2,15 @@
  * Keeps one member after another away until the others have collected tombstones without it (`src/docs/outages.md`). Each outage
  * deletes keys that nobody writes again, so the checkers of histories see a value that returns.
  */
-import type { NodeOptions } from '../../../src/node/options.js';
-import type { Admin } from '../admin.js';
-import type { ConfigWatch } from '../config-watch.js';
-import { pick, type Stage } from '../fault.js';
-import { startAgain } from '../forgetting-faults.js';
-import type { SimulationOptions } from '../options.js';
-import type { Values } from '../values.js';
-import { Client, type WorkloadContext } from '../workload.js';
-import { KEYS_PER_OUTAGE } from './keys.js';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import type { Admin } from '../admin.ts';
+import type { ConfigWatch } from '../config-watch.ts';
+import { pick, type Stage } from '../fault.ts';
+import { startAgain } from '../forgetting-faults.ts';
+import type { SimulationOptions } from '../options.ts';
+import type { Values } from '../values.ts';
+import { Client, type WorkloadContext } from '../workload.ts';
+import { KEYS_PER_OUTAGE } from './keys.ts';
 
 const CLIENT_NUMBER = 900;
 const TRIES_MAX = 100;

@@ -1,24 +1,24 @@
 /** Collections through the client library: retried commands, blind deletes, whole values, downloads and uploads. */
-import type { KvClient } from '../../../src/client/kv-client.js';
-import { type Collection, WIDTHS } from '../../../src/collections/collection.js';
-import { decodePart, readPart } from '../../../src/collections/parts.js';
-import type { Random } from '../../../src/ports/random.js';
+import type { KvClient } from '../../../src/client/kv-client.ts';
+import { type Collection, WIDTHS } from '../../../src/collections/collection.ts';
+import { decodePart, readPart } from '../../../src/collections/parts.ts';
+import type { Random } from '../../../src/ports/random.ts';
 import {
   collectionOf,
   elementsOf,
   spelledBy,
   spelledIn,
   spellingTypeOf,
-} from '../../support/spelled-values.js';
-import type { Access } from '../../support/transaction-history.js';
-import { expiryOf, outcomeOf } from '../transactions/library-port.js';
+} from '../../support/spelled-values.ts';
+import type { Access } from '../../support/transaction-history.ts';
+import { expiryOf, outcomeOf } from '../transactions/library-port.ts';
 import {
   type Method,
   type Outcome,
   type Step,
   type TransactionPort,
   writesOf,
-} from '../transactions/port.js';
+} from '../transactions/port.ts';
 
 const PART_BYTES = 200;
 

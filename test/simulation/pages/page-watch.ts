@@ -1,13 +1,13 @@
 /** Audits the pages on every disk of a run, damages some of them, and finally waits for their repair and the sweep. */
 
-import type { NodeOptions } from '../../../src/node/options.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Cluster } from '../../support/cluster.js';
-import { PageAudit } from '../../support/page-audit.js';
-import type { TakenBackup } from '../checkers/backups.js';
-import { pick, type Stage } from '../fault.js';
-import { hasDamagedReplica, mayLoseName } from '../forgetting-faults.js';
-import type { SimulationOptions } from '../options.js';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { PageAudit } from '../../support/page-audit.ts';
+import type { TakenBackup } from '../checkers/backups.ts';
+import { pick, type Stage } from '../fault.ts';
+import { hasDamagedReplica, mayLoseName } from '../forgetting-faults.ts';
+import type { SimulationOptions } from '../options.ts';
 
 const PAGE_BYTES = [16, 64, 128] as const;
 /** The second append to a key makes it a paged string. */

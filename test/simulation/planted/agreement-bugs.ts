@@ -1,21 +1,21 @@
 /** Rules by which the members agree on the next configuration, tested on configuration acceptors alone. */
 
-import { Handshake } from '../../../src/links/handshake.js';
-import { Agreement } from '../../../src/membership/agreement.js';
-import { compareBallots, type Vote } from '../../../src/membership/ballot.js';
-import { ClusterState } from '../../../src/membership/cluster-state.js';
+import { Handshake } from '../../../src/links/handshake.ts';
+import { Agreement } from '../../../src/membership/agreement.ts';
+import { compareBallots, type Vote } from '../../../src/membership/ballot.ts';
+import { ClusterState } from '../../../src/membership/cluster-state.ts';
 import {
   type ClusterConfig,
   type Member,
   memberNamed,
-} from '../../../src/membership/config/cluster-config.js';
-import { acceptorsByZone } from '../../../src/membership/config/config-acceptors.js';
-import type { Body } from '../../../src/wire/body.js';
-import { agree, agreeDuringUpgrade } from '../../membership/acceptors/agree.js';
-import * as plots from '../../membership/acceptors/plots.js';
-import { finder } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import { FORKED_CONFIG } from './violations.js';
+} from '../../../src/membership/config/cluster-config.ts';
+import { acceptorsByZone } from '../../../src/membership/config/config-acceptors.ts';
+import type { Body } from '../../../src/wire/body.ts';
+import { agree, agreeDuringUpgrade } from '../../membership/acceptors/agree.ts';
+import * as plots from '../../membership/acceptors/plots.ts';
+import { finder } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import { FORKED_CONFIG } from './violations.ts';
 
 const ACCEPTORS = finder('explorer', agree);
 const after = (plot: plots.Plot) => finder('explorer', (seed) => agree(seed, plot), plot);

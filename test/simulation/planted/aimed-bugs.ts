@@ -1,12 +1,12 @@
 /** Bugs that the aimed faults must find. The first two leave out rules for slots in doubt (`src/docs/repair.md`). */
-import { DoubtfulSlots } from '../../../src/replication/recovery/doubtful-slots.js';
-import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
-import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
-import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
-import { cellsMatching } from '../aimed/cells.js';
-import { runAimed } from '../aimed/run.js';
-import { type Finder, finder } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { DoubtfulSlots } from '../../../src/replication/recovery/doubtful-slots.ts';
+import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.ts';
+import { ClusterReads } from '../../../src/service/cluster/cluster-reads.ts';
+import { SlotTrees } from '../../../src/storage/trees/slot-trees.ts';
+import { cellsMatching } from '../aimed/cells.ts';
+import { runAimed } from '../aimed/run.ts';
+import { type Finder, finder } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 /** The run of one cell. */
 function aimed(name: string): Finder {

@@ -1,8 +1,8 @@
 /** All planted bugs: the arrays that the files `…-bugs.ts` export. */
 import { readdirSync } from 'node:fs';
-import type { PlantedBug } from './planted-bug.js';
+import type { PlantedBug } from './planted-bug.ts';
 
-const FILE = /-bugs\.js$/;
+const FILE = /-bugs\.[jt]s$/;
 
 export async function allPlantedBugs(): Promise<readonly PlantedBug[]> {
   const bugs: PlantedBug[] = [];

@@ -1,29 +1,29 @@
 /** Rules of atomic operations, one left out at a time. */
 
-import { FastPath } from '../../../src/replication/atomic/fast-path.js';
-import { COMPUTE, PromiseQuorum, WRITE_BACK } from '../../../src/replication/atomic/promise-quorum.js';
-import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
-import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
-import { PromiseSpan } from '../../../src/replication/replica/acceptor/promise-span.js';
-import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
-import { Replica } from '../../../src/replication/replica/replica.js';
-import { Reply } from '../../../src/replication/reply.js';
-import { EarlyExpiry } from '../../../src/service/eviction/early-expiry.js';
-import { COUNTER_LIMIT, isInChain } from '../../../src/version/version.js';
-import type { WorkloadOptions } from '../../support/workload.js';
-import { appendThatOnlyOneHas } from '../scenarios/append-that-only-one-has.js';
-import { appendToAnUncommittedWrite } from '../scenarios/append-to-an-uncommitted-write.js';
-import { evictionRacesAnIncrement } from '../scenarios/eviction-races-an-increment.js';
-import { lostDiskBesideADeadCoordinator } from '../scenarios/lost-disk-beside-a-dead-coordinator.js';
-import { ownerDiesWithAnOutstandingPromise } from '../scenarios/owner-dies-with-an-outstanding-promise.js';
-import { promiseAfterARestart } from '../scenarios/promise-after-a-restart.js';
-import { promiseLostWithADisk } from '../scenarios/promise-lost-with-a-disk.js';
-import { promisesAfterABlackout } from '../scenarios/promises-after-a-blackout.js';
-import { twoPhaseWriteRacesAnAppend } from '../scenarios/two-phase-write-races-an-append.js';
-import { explored, playing, workload } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import * as schedules from './schedules.js';
-import { NOT_LINEARIZABLE } from './violations.js';
+import { FastPath } from '../../../src/replication/atomic/fast-path.ts';
+import { COMPUTE, PromiseQuorum, WRITE_BACK } from '../../../src/replication/atomic/promise-quorum.ts';
+import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.ts';
+import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.ts';
+import { PromiseSpan } from '../../../src/replication/replica/acceptor/promise-span.ts';
+import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.ts';
+import { Replica } from '../../../src/replication/replica/replica.ts';
+import { Reply } from '../../../src/replication/reply.ts';
+import { EarlyExpiry } from '../../../src/service/eviction/early-expiry.ts';
+import { COUNTER_LIMIT, isInChain } from '../../../src/version/version.ts';
+import type { WorkloadOptions } from '../../support/workload.ts';
+import { appendThatOnlyOneHas } from '../scenarios/append-that-only-one-has.ts';
+import { appendToAnUncommittedWrite } from '../scenarios/append-to-an-uncommitted-write.ts';
+import { evictionRacesAnIncrement } from '../scenarios/eviction-races-an-increment.ts';
+import { lostDiskBesideADeadCoordinator } from '../scenarios/lost-disk-beside-a-dead-coordinator.ts';
+import { ownerDiesWithAnOutstandingPromise } from '../scenarios/owner-dies-with-an-outstanding-promise.ts';
+import { promiseAfterARestart } from '../scenarios/promise-after-a-restart.ts';
+import { promiseLostWithADisk } from '../scenarios/promise-lost-with-a-disk.ts';
+import { promisesAfterABlackout } from '../scenarios/promises-after-a-blackout.ts';
+import { twoPhaseWriteRacesAnAppend } from '../scenarios/two-phase-write-races-an-append.ts';
+import { explored, playing, workload } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import * as schedules from './schedules.ts';
+import { NOT_LINEARIZABLE } from './violations.ts';
 
 /** One key that every client appends to, over slow links. */
 const CROWDED: Partial<WorkloadOptions> = {

@@ -1,18 +1,18 @@
 /** Rules of the point-in-time cut. */
 
-import type { BACKUP_HOLD } from '../../../src/replication/backup/rpcs.js';
-import { View } from '../../../src/replication/backup/view.js';
-import { BackupViews } from '../../../src/replication/backup/views.js';
-import { Replica } from '../../../src/replication/replica/replica.js';
-import { ReplicaScan } from '../../../src/service/cluster/replica-scan.js';
-import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
-import { RecordRef } from '../../../src/version/record-ref.js';
-import type { RequestOf } from '../../../src/wire/peer-rpc.js';
-import { backupBesideARecoveringReplica } from '../scenarios/backup-beside-a-recovering-replica.js';
-import { backupWithALateReplica } from '../scenarios/backup-with-a-late-replica.js';
-import { SHORT } from './checked-bugs.js';
-import { playing, simulated } from './finders.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
+import type { BACKUP_HOLD } from '../../../src/replication/backup/rpcs.ts';
+import { View } from '../../../src/replication/backup/view.ts';
+import { BackupViews } from '../../../src/replication/backup/views.ts';
+import { Replica } from '../../../src/replication/replica/replica.ts';
+import { ReplicaScan } from '../../../src/service/cluster/replica-scan.ts';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
+import { RecordRef } from '../../../src/version/record-ref.ts';
+import type { RequestOf } from '../../../src/wire/peer-rpc.ts';
+import { backupBesideARecoveringReplica } from '../scenarios/backup-beside-a-recovering-replica.ts';
+import { backupWithALateReplica } from '../scenarios/backup-with-a-late-replica.ts';
+import { SHORT } from './checked-bugs.ts';
+import { playing, simulated } from './finders.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
 
 const { onHold, onResume } = BackupViews.prototype;
 const { read } = View.prototype;

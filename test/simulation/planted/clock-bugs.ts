@@ -1,14 +1,14 @@
 /** Rules that keep a wrong clock from doing harm. */
 
-import { StallGuard } from '../../../src/gateway/stall-guard.js';
-import { PeerLink } from '../../../src/links/peer-link.js';
-import { CheckedClock } from '../../../src/membership/time/checked-clock.js';
-import { HybridClock } from '../../../src/version/hybrid-clock.js';
-import { clockOfAnotherYear } from '../scenarios/clock-of-another-year.js';
-import { versionsOfAnotherYear } from '../scenarios/versions-of-another-year.js';
-import { wrongClocksExpireNothing } from '../scenarios/wrong-clocks-expire-nothing.js';
-import { playing } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { StallGuard } from '../../../src/gateway/stall-guard.ts';
+import { PeerLink } from '../../../src/links/peer-link.ts';
+import { CheckedClock } from '../../../src/membership/time/checked-clock.ts';
+import { HybridClock } from '../../../src/version/hybrid-clock.ts';
+import { clockOfAnotherYear } from '../scenarios/clock-of-another-year.ts';
+import { versionsOfAnotherYear } from '../scenarios/versions-of-another-year.ts';
+import { wrongClocksExpireNothing } from '../scenarios/wrong-clocks-expire-nothing.ts';
+import { playing } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 const ownClockBelieved: PlantedBug = {
   name: 'a node believes its wall clock though all others contradict it',

@@ -1,19 +1,19 @@
 /** Rules of the log, of the clock's bound and of expiry: what may be said before it is certain. */
 
-import { LOST_TAIL, storeLosses } from '../../../src/node/startup/loss-marker.js';
-import { RESPOND, ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
-import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
-import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
-import { CLOCK_KEY } from '../../../src/storage/keyspace.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { CacheRing } from '../../../src/storage/records/cache-ring.js';
-import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/records/record-store.js';
-import type { WorkloadOptions } from '../../support/workload.js';
-import { coldReadsBesideAWrite } from '../scenarios/cold-reads-beside-a-write.js';
-import { runFallBack } from './fall-back.js';
-import { finder, playing, simulated, workload } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import { NOT_LINEARIZABLE } from './violations.js';
+import { LOST_TAIL, storeLosses } from '../../../src/node/startup/loss-marker.ts';
+import { RESPOND, ReadQuorum } from '../../../src/replication/coordinator/read-quorum.ts';
+import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.ts';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
+import { CLOCK_KEY } from '../../../src/storage/keyspace.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { CacheRing } from '../../../src/storage/records/cache-ring.ts';
+import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/records/record-store.ts';
+import type { WorkloadOptions } from '../../support/workload.ts';
+import { coldReadsBesideAWrite } from '../scenarios/cold-reads-beside-a-write.ts';
+import { runFallBack } from './fall-back.ts';
+import { finder, playing, simulated, workload } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import { NOT_LINEARIZABLE } from './violations.ts';
 
 /** Slow disks, and now and then the power fails everywhere. */
 const POWER_CUTS: Partial<WorkloadOptions> = {

@@ -2,16 +2,16 @@
  * Bugs of `transaction-…-bugs.ts` and `sharing-bugs.ts` that the explorer must catch as well, without hooks in the protocol's steps.
  * Where a plot reaches the race too rarely, a schedule fixes its choices.
  */
-import { explore, type GivenPlan, ORDER_ONLY, replay } from '../../explorer/exploration.js';
-import { transactionPlanOf } from '../../explorer/transaction-plan.js';
-import { type Finder, finder } from './finders.js';
-import type { PlantedBug } from './planted-bug.js';
-import { PLAN } from './schedules.js';
-import { SHARING_BUGS } from './sharing-bugs.js';
-import { CLEANUP_BUGS } from './transaction-cleanup-bugs.js';
-import { COMMIT_BUGS } from './transaction-commit-bugs.js';
-import { LOCK_BUGS } from './transaction-lock-bugs.js';
-import { READ_BUGS } from './transaction-read-bugs.js';
+import { explore, type GivenPlan, ORDER_ONLY, replay } from '../../explorer/exploration.ts';
+import { transactionPlanOf } from '../../explorer/transaction-plan.ts';
+import { type Finder, finder } from './finders.ts';
+import type { PlantedBug } from './planted-bug.ts';
+import { PLAN } from './schedules.ts';
+import { SHARING_BUGS } from './sharing-bugs.ts';
+import { CLEANUP_BUGS } from './transaction-cleanup-bugs.ts';
+import { COMMIT_BUGS } from './transaction-commit-bugs.ts';
+import { LOCK_BUGS } from './transaction-lock-bugs.ts';
+import { READ_BUGS } from './transaction-read-bugs.ts';
 
 /** A run that has one plot, and little besides. */
 export const ONE_PLOT: GivenPlan = { steps: 45, weights: ORDER_ONLY };

@@ -2,8 +2,8 @@
  * A cluster whose wall clocks fall back by hours while it is down. A version that one node had issued just before, and
  * that only one replica has, must not be issued again: two records would have it, and no replica could tell.
  */
-import { Cluster } from '../../support/cluster.js';
-import { isLinearizable, type Operation } from '../../support/linearizability.js';
+import { Cluster } from '../../support/cluster.ts';
+import { isLinearizable, type Operation } from '../../support/linearizability.ts';
 
 const KEY = 'key';
 const AHEAD_MS = 2 * 3_600_000;

@@ -1,10 +1,10 @@
 /** Rules that make hash fields expire on time, and for good. */
-import { HashEditor } from '../../../src/collections/editors.js';
-import { Deadlines } from '../../../src/collections/hash/deadlines.js';
-import { FieldSweep } from '../../../src/replication/tombstones/field-sweep.js';
-import { Locks } from '../../../src/transactions/sharing/locks.js';
-import { finder, simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { HashEditor } from '../../../src/collections/editors.ts';
+import { Deadlines } from '../../../src/collections/hash/deadlines.ts';
+import { FieldSweep } from '../../../src/replication/tombstones/field-sweep.ts';
+import { Locks } from '../../../src/transactions/sharing/locks.ts';
+import { finder, simulated } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 const SMALL = {
   fields: true,

@@ -1,11 +1,11 @@
 /** The runs in which planted bugs show. */
-import { explore, type GivenPlan, planOf } from '../../explorer/exploration.js';
-import { runWorkload, type WorkloadOptions } from '../../support/workload.js';
-import { runBeyond } from '../beyond/run.js';
-import type { Shape } from '../beyond/site.js';
-import type { GivenOptions } from '../options.js';
-import { play, type Scenario } from '../scenario.js';
-import { simulate } from '../simulator.js';
+import { explore, type GivenPlan, planOf } from '../../explorer/exploration.ts';
+import { runWorkload, type WorkloadOptions } from '../../support/workload.ts';
+import { runBeyond } from '../beyond/run.ts';
+import type { Shape } from '../beyond/site.ts';
+import type { GivenOptions } from '../options.ts';
+import { play, type Scenario } from '../scenario.ts';
+import { simulate } from '../simulator.ts';
 
 export interface Finder {
   /** Each kind has its own test file. */

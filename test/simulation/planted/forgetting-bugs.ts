@@ -5,39 +5,39 @@
  * that follows it sees to both.
  */
 
-import { RollbackDetection } from '../../../src/node/background/rollback-detection.js';
-import { StartConfirmation } from '../../../src/node/background/start-confirmation.js';
-import { OwnMembership } from '../../../src/node/own-membership.js';
-import { Coordinator } from '../../../src/replication/coordinator.js';
-import { CorruptRecovery } from '../../../src/replication/recovery/corrupt-recovery.js';
-import { LogHistory } from '../../../src/replication/recovery/log-history.js';
-import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
-import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.js';
-import { ReplicaRecovery } from '../../../src/replication/recovery/replica-recovery.js';
-import { CorruptKeys } from '../../../src/replication/replica/corrupt-keys.js';
-import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
-import { LOSS_KEY, WITNESSED_KEY } from '../../../src/storage/keyspace.js';
-import { LogBatch } from '../../../src/storage/log/log-batch.js';
-import { ORDER_ONLY } from '../../explorer/exploration.js';
-import { VirtualMachine } from '../../support/virtual-machine.js';
-import type { LossKind } from '../beyond/site.js';
-import { copyFromBeforeTheJoins } from '../scenarios/copy-from-before-the-joins.js';
-import { corruptWipedAndStale } from '../scenarios/corrupt-wiped-and-stale.js';
-import { corruptionRepairNeedsTwoReplicas } from '../scenarios/corruption-repair-needs-two-replicas.js';
-import { corruptionRepairWaitsForRequests } from '../scenarios/corruption-repair-waits-for-requests.js';
-import { killedAfterReportingARollback } from '../scenarios/killed-after-reporting-a-rollback.js';
-import { oldCopyOfADisk } from '../scenarios/old-copy-of-a-disk.js';
-import { oldFilesLostOnTwoReplicas } from '../scenarios/old-files-lost-on-two-replicas.js';
-import { oldWriteMeetsACorruptRecord } from '../scenarios/old-write-meets-a-corrupt-record.js';
-import { powerLossIsWaitedOut } from '../scenarios/power-loss-is-waited-out.js';
-import { powerLossOfOneMachine } from '../scenarios/power-loss-of-one-machine.js';
-import { rollbackSeenByARestartedPeer } from '../scenarios/rollback-seen-by-a-restarted-peer.js';
-import { rollbackSeenByASlowPeer } from '../scenarios/rollback-seen-by-a-slow-peer.js';
-import { rollbackSeenByItsMachine } from '../scenarios/rollback-seen-by-its-machine.js';
-import { writeOfARollbackFails } from '../scenarios/write-of-a-rollback-fails.js';
-import { beyond, explored, playing } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import { NOT_COMMITTED } from './violations.js';
+import { RollbackDetection } from '../../../src/node/background/rollback-detection.ts';
+import { StartConfirmation } from '../../../src/node/background/start-confirmation.ts';
+import { OwnMembership } from '../../../src/node/own-membership.ts';
+import { Coordinator } from '../../../src/replication/coordinator.ts';
+import { CorruptRecovery } from '../../../src/replication/recovery/corrupt-recovery.ts';
+import { LogHistory } from '../../../src/replication/recovery/log-history.ts';
+import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.ts';
+import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.ts';
+import { ReplicaRecovery } from '../../../src/replication/recovery/replica-recovery.ts';
+import { CorruptKeys } from '../../../src/replication/replica/corrupt-keys.ts';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
+import { LOSS_KEY, WITNESSED_KEY } from '../../../src/storage/keyspace.ts';
+import { LogBatch } from '../../../src/storage/log/log-batch.ts';
+import { ORDER_ONLY } from '../../explorer/exploration.ts';
+import { VirtualMachine } from '../../support/virtual-machine.ts';
+import type { LossKind } from '../beyond/site.ts';
+import { copyFromBeforeTheJoins } from '../scenarios/copy-from-before-the-joins.ts';
+import { corruptWipedAndStale } from '../scenarios/corrupt-wiped-and-stale.ts';
+import { corruptionRepairNeedsTwoReplicas } from '../scenarios/corruption-repair-needs-two-replicas.ts';
+import { corruptionRepairWaitsForRequests } from '../scenarios/corruption-repair-waits-for-requests.ts';
+import { killedAfterReportingARollback } from '../scenarios/killed-after-reporting-a-rollback.ts';
+import { oldCopyOfADisk } from '../scenarios/old-copy-of-a-disk.ts';
+import { oldFilesLostOnTwoReplicas } from '../scenarios/old-files-lost-on-two-replicas.ts';
+import { oldWriteMeetsACorruptRecord } from '../scenarios/old-write-meets-a-corrupt-record.ts';
+import { powerLossIsWaitedOut } from '../scenarios/power-loss-is-waited-out.ts';
+import { powerLossOfOneMachine } from '../scenarios/power-loss-of-one-machine.ts';
+import { rollbackSeenByARestartedPeer } from '../scenarios/rollback-seen-by-a-restarted-peer.ts';
+import { rollbackSeenByASlowPeer } from '../scenarios/rollback-seen-by-a-slow-peer.ts';
+import { rollbackSeenByItsMachine } from '../scenarios/rollback-seen-by-its-machine.ts';
+import { writeOfARollbackFails } from '../scenarios/write-of-a-rollback-fails.ts';
+import { beyond, explored, playing } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import { NOT_COMMITTED } from './violations.ts';
 
 const oneWordIsEnough: PlantedBug = {
   name: 'a recovering replica votes after one report',

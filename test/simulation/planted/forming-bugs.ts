@@ -1,9 +1,9 @@
 /** The rules that keep `--bootstrap-expect` from forming two clusters. */
-import { majority } from '../../../src/membership/config/cluster-config.js';
-import { Forming } from '../../../src/membership/startup/forming.js';
-import { exploreForming, wipeMostFounders } from '../../explorer/forming-exploration.js';
-import { finder } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { majority } from '../../../src/membership/config/cluster-config.ts';
+import { Forming } from '../../../src/membership/startup/forming.ts';
+import { exploreForming, wipeMostFounders } from '../../explorer/forming-exploration.ts';
+import { finder } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 const noConfirmation: PlantedBug = {
   name: 'a founder forms the cluster without waiting for the proposals of the others',

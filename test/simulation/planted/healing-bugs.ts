@@ -1,27 +1,27 @@
 /** Rules of what heals replicas by itself: hints, anti-entropy, and the collecting of tombstones. */
-import { equalBytes } from '../../../src/base/bytes.js';
-import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
-import { HINT_DONE, HintReceiver } from '../../../src/replication/hints/hint-receiver.js';
-import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
-import { Replica } from '../../../src/replication/replica/replica.js';
-import { SlotCollection } from '../../../src/replication/tombstones/slot-collection.js';
-import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
-import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
-import { HintStore } from '../../../src/storage/hints/hint-store.js';
-import { TREES_KEY } from '../../../src/storage/keyspace.js';
-import { crashAfterACleanStop } from '../scenarios/crash-after-a-clean-stop.js';
-import { expiredWhileCollecting } from '../scenarios/expired-while-collecting.js';
-import { fullDiskDuringRecovery } from '../scenarios/full-disk-during-recovery.js';
-import { hintReplayedWhileWritten } from '../scenarios/hint-replayed-while-written.js';
-import { hintsRefusedByAFullDisk } from '../scenarios/hints-refused-by-a-full-disk.js';
-import { oldValueOfferedDuringRecovery } from '../scenarios/old-value-offered-during-recovery.js';
-import { readerOutlivesATombstone } from '../scenarios/reader-outlives-a-tombstone.js';
-import { tombstoneLostWithTheLog } from '../scenarios/tombstone-lost-with-the-log.js';
-import { writeOutlivesItsTombstone } from '../scenarios/write-outlives-its-tombstone.js';
-import { explored, playing } from './finders.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
-import { keepsReportsAfterFailure } from './state-bugs.js';
-import { NOT_COMMITTED } from './violations.js';
+import { equalBytes } from '../../../src/base/bytes.ts';
+import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.ts';
+import { HINT_DONE, HintReceiver } from '../../../src/replication/hints/hint-receiver.ts';
+import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.ts';
+import { Replica } from '../../../src/replication/replica/replica.ts';
+import { SlotCollection } from '../../../src/replication/tombstones/slot-collection.ts';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
+import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.ts';
+import { HintStore } from '../../../src/storage/hints/hint-store.ts';
+import { TREES_KEY } from '../../../src/storage/keyspace.ts';
+import { crashAfterACleanStop } from '../scenarios/crash-after-a-clean-stop.ts';
+import { expiredWhileCollecting } from '../scenarios/expired-while-collecting.ts';
+import { fullDiskDuringRecovery } from '../scenarios/full-disk-during-recovery.ts';
+import { hintReplayedWhileWritten } from '../scenarios/hint-replayed-while-written.ts';
+import { hintsRefusedByAFullDisk } from '../scenarios/hints-refused-by-a-full-disk.ts';
+import { oldValueOfferedDuringRecovery } from '../scenarios/old-value-offered-during-recovery.ts';
+import { readerOutlivesATombstone } from '../scenarios/reader-outlives-a-tombstone.ts';
+import { tombstoneLostWithTheLog } from '../scenarios/tombstone-lost-with-the-log.ts';
+import { writeOutlivesItsTombstone } from '../scenarios/write-outlives-its-tombstone.ts';
+import { explored, playing } from './finders.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
+import { keepsReportsAfterFailure } from './state-bugs.ts';
+import { NOT_COMMITTED } from './violations.ts';
 
 const floorsIgnored: PlantedBug = {
   name: 'a replica accepts records below its GC watermark',

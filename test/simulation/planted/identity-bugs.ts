@@ -1,12 +1,12 @@
 /** Rules of who a node is: its number is in all versions that it issues, and whose place was taken has no say any more. */
-import { ConfigExchange } from '../../../src/links/config-exchange.js';
-import { Handshake } from '../../../src/links/handshake.js';
-import { Coordinator } from '../../../src/replication/coordinator.js';
-import { lostNodeIssuesNewVersions } from '../scenarios/lost-node-issues-new-versions.js';
-import { removedNodeLearnsIt } from '../scenarios/removed-node-learns-it.js';
-import { numberInherited, numbersAgain } from './agreement-bugs.js';
-import { playing } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { ConfigExchange } from '../../../src/links/config-exchange.ts';
+import { Handshake } from '../../../src/links/handshake.ts';
+import { Coordinator } from '../../../src/replication/coordinator.ts';
+import { lostNodeIssuesNewVersions } from '../scenarios/lost-node-issues-new-versions.ts';
+import { removedNodeLearnsIt } from '../scenarios/removed-node-learns-it.ts';
+import { numberInherited, numbersAgain } from './agreement-bugs.ts';
+import { playing } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 /** As it was before nodes had numbers. */
 const namesInVersions: PlantedBug = {

@@ -1,9 +1,9 @@
 /** Rules of inquiries about forwarded requests (`src/docs/atomic-operations.md`). */
-import { Inquiries } from '../../../src/transactions/forwarding/inquiries.js';
-import { NEVER, ReplyLog } from '../../../src/transactions/forwarding/reply-log.js';
-import { erasedReceiptOnASilentLink } from '../scenarios/erased-receipt-on-a-silent-link.js';
-import { playing } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { Inquiries } from '../../../src/transactions/forwarding/inquiries.ts';
+import { NEVER, ReplyLog } from '../../../src/transactions/forwarding/reply-log.ts';
+import { erasedReceiptOnASilentLink } from '../scenarios/erased-receipt-on-a-silent-link.ts';
+import { playing } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 const RAN_TWICE = /the number in the end: expected 100, found 101/;
 const { send } = Inquiries.prototype;

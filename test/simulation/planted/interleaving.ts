@@ -6,34 +6,34 @@
  * A script expects nothing, and goes on if a step never comes. Only the simulator's checkers judge the history and the
  * disks. No node waits for another's transaction, as if every coordinator were suspected to be dead.
  */
-import { latin1 } from '../../../src/base/bytes.js';
-import { indefinite } from '../../../src/base/errors.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { PeerLink } from '../../../src/links/peer-link.js';
-import type { NodeOptions } from '../../../src/node/options.js';
-import { Coordinator } from '../../../src/replication/coordinator.js';
-import type { KeyRef } from '../../../src/ring/key-ref.js';
-import { Contention } from '../../../src/transactions/contention/contention.js';
-import { Running } from '../../../src/transactions/contention/running.js';
-import { Registers } from '../../../src/transactions/protocol/registers.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { BackupClient } from '../../support/backup-client.js';
-import { Cluster } from '../../support/cluster.js';
-import { withExpiryWindows } from '../../support/transaction-history.js';
-import type { TakenBackup } from '../checkers/backups.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { indefinite } from '../../../src/base/errors.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { PeerLink } from '../../../src/links/peer-link.ts';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { Coordinator } from '../../../src/replication/coordinator.ts';
+import type { KeyRef } from '../../../src/ring/key-ref.ts';
+import { Contention } from '../../../src/transactions/contention/contention.ts';
+import { Running } from '../../../src/transactions/contention/running.ts';
+import { Registers } from '../../../src/transactions/protocol/registers.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { BackupClient } from '../../support/backup-client.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { withExpiryWindows } from '../../support/transaction-history.ts';
+import type { TakenBackup } from '../checkers/backups.ts';
 import {
   findFracturedReads,
   findTornBackup,
   findUnserializable,
   type RecordedTransaction,
-} from '../checkers/transactions.js';
-import { RedisPort } from '../redis-port.js';
-import { findProvisional } from '../transactions/at-rest.js';
-import type { Group } from '../transactions/groups.js';
-import { type Outcome, recordOf, type Step } from '../transactions/port.js';
-import { RedisTransactionPort } from '../transactions/redis-port.js';
-import { type Finder, finder } from './finders.js';
-import { patch, undoAll } from './planted-bug.js';
+} from '../checkers/transactions.ts';
+import { RedisPort } from '../redis-port.ts';
+import { findProvisional } from '../transactions/at-rest.ts';
+import type { Group } from '../transactions/groups.ts';
+import { type Outcome, recordOf, type Step } from '../transactions/port.ts';
+import { RedisTransactionPort } from '../transactions/redis-port.ts';
+import { type Finder, finder } from './finders.ts';
+import { patch, undoAll } from './planted-bug.ts';
 
 const STEP_NAMES = [
   'begin',

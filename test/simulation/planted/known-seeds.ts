@@ -4,10 +4,10 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { collectGarbage } from '../../support/collect-garbage.js';
-import { projectRoot } from '../../support/project-root.js';
-import { allPlantedBugs } from './all-planted-bugs.js';
-import { type PlantedBug, type Trial, tryBug } from './planted-bug.js';
+import { collectGarbage } from '../../support/collect-garbage.ts';
+import { projectRoot } from '../../support/project-root.ts';
+import { allPlantedBugs } from './all-planted-bugs.ts';
+import { type PlantedBug, type Trial, tryBug } from './planted-bug.ts';
 
 const PATH = join(projectRoot(), 'test/simulation/planted/known-seeds.json');
 /** A finder must catch its bug with this share of the seeds. A search then fails by chance less than once in 500,000 times. */

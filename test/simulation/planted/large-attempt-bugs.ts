@@ -1,16 +1,16 @@
 /** Rules for the rounds of a large attempt (`src/docs/large-transactions.md`). */
 
-import { latin1 } from '../../../src/base/bytes.js';
-import { definite, type KvError } from '../../../src/base/errors.js';
-import { DroppedState } from '../../../src/transactions/dropped-state.js';
-import { Claimant } from '../../../src/transactions/large/claimant.js';
-import { HeldValues } from '../../../src/transactions/large/held-values.js';
-import { LargeLocks } from '../../../src/transactions/large/large-locks.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { type Interleaving, interleaved } from './interleaving.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import { append, appendBoth, get, set } from './transaction-scripts.js';
-import { NOT_SERIALIZABLE } from './violations.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { definite, type KvError } from '../../../src/base/errors.ts';
+import { DroppedState } from '../../../src/transactions/dropped-state.ts';
+import { Claimant } from '../../../src/transactions/large/claimant.ts';
+import { HeldValues } from '../../../src/transactions/large/held-values.ts';
+import { LargeLocks } from '../../../src/transactions/large/large-locks.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { type Interleaving, interleaved } from './interleaving.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import { append, appendBoth, get, set } from './transaction-scripts.ts';
+import { NOT_SERIALIZABLE } from './violations.ts';
 
 const { acquire } = LargeLocks.prototype;
 const { isSame } = HeldValues.prototype;

@@ -1,18 +1,18 @@
-import { ListQuorum } from '../../../src/replication/ranges/by-key/list-quorum.js';
-import { Listings } from '../../../src/replication/ranges/by-key/listings.js';
-import { KeyVotes, Merge } from '../../../src/replication/ranges/by-key/merge.js';
-import { RunReader } from '../../../src/replication/ranges/by-key/run-reader.js';
-import { GroupCommitter } from '../../../src/storage/commit/group-committer.js';
-import { journalKey, leafKey, ORDERED_RANGE } from '../../../src/storage/keyspace.js';
-import { IndexTask } from '../../../src/storage/ordered/index-task.js';
-import { Journal } from '../../../src/storage/ordered/journal.js';
-import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
-import { Cluster } from '../../support/cluster.js';
-import { brief } from '../../support/frame-client.js';
-import { sessionAt, WatchRecorder } from '../../support/watch-recorder.js';
-import { IndexWatch } from '../listings/index-watch.js';
-import { finder, simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { ListQuorum } from '../../../src/replication/ranges/by-key/list-quorum.ts';
+import { Listings } from '../../../src/replication/ranges/by-key/listings.ts';
+import { KeyVotes, Merge } from '../../../src/replication/ranges/by-key/merge.ts';
+import { RunReader } from '../../../src/replication/ranges/by-key/run-reader.ts';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
+import { journalKey, leafKey, ORDERED_RANGE } from '../../../src/storage/keyspace.ts';
+import { IndexTask } from '../../../src/storage/ordered/index-task.ts';
+import { Journal } from '../../../src/storage/ordered/journal.ts';
+import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { brief } from '../../support/frame-client.ts';
+import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
+import { IndexWatch } from '../listings/index-watch.ts';
+import { finder, simulated } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 const LISTING = {
   ordered: true,

@@ -1,12 +1,12 @@
 /** Rules of the log engine, whose files lose what was not synced when the power fails. */
-import { LogBatch } from '../../../src/storage/log/log-batch.js';
-import { LogSession } from '../../../src/storage/log/log-session.js';
-import type { LogEnd } from '../../../src/storage/log/recovery.js';
-import { ORDER_ONLY } from '../../explorer/exploration.js';
-import { failedFsyncDropsAPage } from '../scenarios/failed-fsync-drops-a-page.js';
-import { powerLostEverywhere } from '../scenarios/power-lost-everywhere.js';
-import { explored, playing } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { LogBatch } from '../../../src/storage/log/log-batch.ts';
+import { LogSession } from '../../../src/storage/log/log-session.ts';
+import type { LogEnd } from '../../../src/storage/log/recovery.ts';
+import { ORDER_ONLY } from '../../explorer/exploration.ts';
+import { failedFsyncDropsAPage } from '../scenarios/failed-fsync-drops-a-page.ts';
+import { powerLostEverywhere } from '../scenarios/power-lost-everywhere.ts';
+import { explored, playing } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 const acknowledgedBeforeDisk: PlantedBug = {
   name: 'the log engine acknowledges what is not on the disk yet',

@@ -1,8 +1,8 @@
 /** Rules that make messages follow the order of their commits. */
-import { MessageOrder } from '../../../src/gateway/redis/execution/message-order.js';
-import { Publishing } from '../../../src/transactions/sharing/publishing.js';
-import { simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { MessageOrder } from '../../../src/gateway/redis/execution/message-order.ts';
+import { Publishing } from '../../../src/transactions/sharing/publishing.ts';
+import { simulated } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 const CALM = simulated({
   pubsub: true,

@@ -1,15 +1,15 @@
 /** Rules of data that moves between members. */
-import { ClusterState } from '../../../src/membership/cluster-state.js';
-import { SlotOwners } from '../../../src/membership/config/slot-owners.js';
-import { Coordinator } from '../../../src/replication/coordinator.js';
-import { ORDER_ONLY } from '../../explorer/exploration.js';
-import { forgetOwners } from '../../explorer/ownership.js';
-import type { GivenOptions } from '../options.js';
-import { readReachesOnlyPreviousOwners } from '../scenarios/read-reaches-only-previous-owners.js';
-import { SHORT } from './checked-bugs.js';
-import { explored, playing, simulated } from './finders.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
-import { FORKED_CONFIG, NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
+import { ClusterState } from '../../../src/membership/cluster-state.ts';
+import { SlotOwners } from '../../../src/membership/config/slot-owners.ts';
+import { Coordinator } from '../../../src/replication/coordinator.ts';
+import { ORDER_ONLY } from '../../explorer/exploration.ts';
+import { forgetOwners } from '../../explorer/ownership.ts';
+import type { GivenOptions } from '../options.ts';
+import { readReachesOnlyPreviousOwners } from '../scenarios/read-reaches-only-previous-owners.ts';
+import { SHORT } from './checked-bugs.ts';
+import { explored, playing, simulated } from './finders.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
+import { FORKED_CONFIG, NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.ts';
 
 /** The cluster changes continuously. */
 const MOVING: GivenOptions = {

@@ -1,22 +1,22 @@
 /** Rules that matter only when messages, logs and timers come in an order that chance seldom draws: found by exploring. */
 
-import { RemoteRead } from '../../../src/replication/coordinator/lookup.js';
-import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
-import { ReadRequest } from '../../../src/replication/coordinator/read-request.js';
-import { Request, type RequestContext } from '../../../src/replication/coordinator/request.js';
-import { HeldVersions } from '../../../src/replication/replica/held-versions.js';
-import { Inbox } from '../../../src/replication/replica/inbox.js';
-import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
-import { Reply } from '../../../src/replication/reply.js';
-import { ReplicaScan } from '../../../src/service/cluster/replica-scan.js';
-import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/records/record-store.js';
-import { compareVersions, EXPIRED_BIT } from '../../../src/version/version.js';
-import { ORDER_ONLY } from '../../explorer/exploration.js';
-import { writeOfAnOldEpoch } from '../scenarios/write-of-an-old-epoch.js';
-import { explored, playing } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import * as schedules from './schedules.js';
-import { NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
+import { RemoteRead } from '../../../src/replication/coordinator/lookup.ts';
+import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.ts';
+import { ReadRequest } from '../../../src/replication/coordinator/read-request.ts';
+import { Request, type RequestContext } from '../../../src/replication/coordinator/request.ts';
+import { HeldVersions } from '../../../src/replication/replica/held-versions.ts';
+import { Inbox } from '../../../src/replication/replica/inbox.ts';
+import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.ts';
+import { Reply } from '../../../src/replication/reply.ts';
+import { ReplicaScan } from '../../../src/service/cluster/replica-scan.ts';
+import { COMMITTED, QUEUED, RecordStore } from '../../../src/storage/records/record-store.ts';
+import { compareVersions, EXPIRED_BIT } from '../../../src/version/version.ts';
+import { ORDER_ONLY } from '../../explorer/exploration.ts';
+import { writeOfAnOldEpoch } from '../scenarios/write-of-an-old-epoch.ts';
+import { explored, playing } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import * as schedules from './schedules.ts';
+import { NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.ts';
 
 /** Coordinators that are no replicas, and much at once on one key. */
 const CROWDED = { nodes: 5, keys: ['k1'], clients: 6, budgetMs: 2000, steps: 600, isChanging: false };

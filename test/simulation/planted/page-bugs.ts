@@ -1,21 +1,21 @@
 /** Planted bugs in the rules that keep a stored tree complete, and that free all other pages (`src/docs/pages.md`). */
-import { copyBytes } from '../../../src/base/bytes.js';
-import { TreeCompletion } from '../../../src/replication/pages/completion.js';
-import { TreeRepair } from '../../../src/replication/pages/tree-repair.js';
-import { Replica } from '../../../src/replication/replica/replica.js';
-import { KeySweep } from '../../../src/storage/pages/key-sweep.js';
-import { PageListing } from '../../../src/storage/pages/page-listing.js';
-import { PageStore } from '../../../src/storage/pages/page-store.js';
-import { PageSweeper } from '../../../src/storage/pages/page-sweeper.js';
-import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/records/record-store.js';
-import { isProvisional } from '../../../src/version/record.js';
-import { RecordRef } from '../../../src/version/record-ref.js';
-import { explore } from '../../explorer/exploration.js';
-import { pagePlanOf } from '../../explorer/page-plan.js';
-import { ONE_PLOT } from './explored-transaction-bugs.js';
-import { type Finder, finder, simulated } from './finders.js';
-import * as scripts from './page-scripts.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
+import { copyBytes } from '../../../src/base/bytes.ts';
+import { TreeCompletion } from '../../../src/replication/pages/completion.ts';
+import { TreeRepair } from '../../../src/replication/pages/tree-repair.ts';
+import { Replica } from '../../../src/replication/replica/replica.ts';
+import { KeySweep } from '../../../src/storage/pages/key-sweep.ts';
+import { PageListing } from '../../../src/storage/pages/page-listing.ts';
+import { PageStore } from '../../../src/storage/pages/page-store.ts';
+import { PageSweeper } from '../../../src/storage/pages/page-sweeper.ts';
+import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/records/record-store.ts';
+import { isProvisional } from '../../../src/version/record.ts';
+import { RecordRef } from '../../../src/version/record-ref.ts';
+import { explore } from '../../explorer/exploration.ts';
+import { pagePlanOf } from '../../explorer/page-plan.ts';
+import { ONE_PLOT } from './explored-transaction-bugs.ts';
+import { type Finder, finder, simulated } from './finders.ts';
+import * as scripts from './page-scripts.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
 
 const NEVER_STORED = / holds a root of \S+ with a page that it never had/;
 const SWEPT_TOO_EARLY = / holds a root of \S+ with a page that it no longer has/;

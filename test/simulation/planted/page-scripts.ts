@@ -1,16 +1,16 @@
 /** Scripts for the rules on pages that random runs rarely depend on. Each starts with one tree on three replicas, and a proxy. */
-import type { NodeOptions } from '../../../src/node/options.js';
-import { pause } from '../../../src/ports/pause.js';
-import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
-import { Replica } from '../../../src/replication/replica/replica.js';
-import { isProvisional } from '../../../src/version/record.js';
-import { BackupClient } from '../../support/backup-client.js';
-import { Cluster } from '../../support/cluster.js';
-import { PageAudit } from '../../support/page-audit.js';
-import { elementsOf } from '../../support/spelled-values.js';
-import { numberOf, RedisPort } from '../redis-port.js';
-import { type Finder, finder } from './finders.js';
-import { patch, undoAll } from './planted-bug.js';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { PageFetcher } from '../../../src/replication/pages/fetcher.ts';
+import { Replica } from '../../../src/replication/replica/replica.ts';
+import { isProvisional } from '../../../src/version/record.ts';
+import { BackupClient } from '../../support/backup-client.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { PageAudit } from '../../support/page-audit.ts';
+import { elementsOf } from '../../support/spelled-values.ts';
+import { numberOf, RedisPort } from '../redis-port.ts';
+import { type Finder, finder } from './finders.ts';
+import { patch, undoAll } from './planted-bug.ts';
 
 const KEY = 'tree';
 const LENGTH = 40;

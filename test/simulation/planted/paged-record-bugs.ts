@@ -1,19 +1,19 @@
 /** The rules of the paged transaction record (`src/docs/large-transactions.md`). */
 import { isDeepStrictEqual } from 'node:util';
-import { isSystemKey } from '../../../src/base/system-keys.js';
-import { TreeCompletion } from '../../../src/replication/pages/completion.js';
-import { PageLoader } from '../../../src/replication/pages/page-loader.js';
-import { PageScope, PagesGone } from '../../../src/replication/pages/page-scope.js';
-import { PageGate } from '../../../src/replication/replica/page-gate.js';
-import { BackupIntents } from '../../../src/service/backup/backup-intents.js';
-import { SnapshotPins } from '../../../src/storage/pages/snapshot-pins.js';
-import { PagedWrites } from '../../../src/transactions/protocol/committed-writes.js';
-import { RecordTrees } from '../../../src/transactions/protocol/record-trees.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { NO_WRITES } from '../../../src/transactions/protocol/transaction-record.js';
-import { TreeReader } from '../../../src/transactions/protocol/tree-reader.js';
-import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.js';
-import { BackupClient } from '../../support/backup-client.js';
+import { isSystemKey } from '../../../src/base/system-keys.ts';
+import { TreeCompletion } from '../../../src/replication/pages/completion.ts';
+import { PageLoader } from '../../../src/replication/pages/page-loader.ts';
+import { PageScope, PagesGone } from '../../../src/replication/pages/page-scope.ts';
+import { PageGate } from '../../../src/replication/replica/page-gate.ts';
+import { BackupIntents } from '../../../src/service/backup/backup-intents.ts';
+import { SnapshotPins } from '../../../src/storage/pages/snapshot-pins.ts';
+import { PagedWrites } from '../../../src/transactions/protocol/committed-writes.ts';
+import { RecordTrees } from '../../../src/transactions/protocol/record-trees.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { NO_WRITES } from '../../../src/transactions/protocol/transaction-record.ts';
+import { TreeReader } from '../../../src/transactions/protocol/tree-reader.ts';
+import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.ts';
+import { BackupClient } from '../../support/backup-client.ts';
 import {
   AFTER,
   contentOfBackup,
@@ -21,12 +21,12 @@ import {
   SWEPT_MS,
   stall,
   withoutEarlyUploads,
-} from '../../transactions/record/rig.js';
-import { type Finder, finder } from './finders.js';
-import { type Interleaving, interleaved } from './interleaving.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
-import { commitWithoutRelease, get } from './transaction-scripts.js';
-import { NOT_SERIALIZABLE } from './violations.js';
+} from '../../transactions/record/rig.ts';
+import { type Finder, finder } from './finders.ts';
+import { type Interleaving, interleaved } from './interleaving.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
+import { commitWithoutRelease, get } from './transaction-scripts.ts';
+import { NOT_SERIALIZABLE } from './violations.ts';
 
 const ALL_PAGED = { pageBytes: 16, cacheBytes: 0, transactionLimits: { flatRecordBytesMax: 0 } };
 const { store } = PageGate.prototype;

@@ -1,7 +1,7 @@
 /** What counts as catching a planted bug. */
 import t from 'tap';
-import { findSeed } from './known-seeds.js';
-import { patch, type Trial, tryBug } from './planted-bug.js';
+import { findSeed } from './known-seeds.ts';
+import { patch, type Trial, tryBug } from './planted-bug.ts';
 
 class Store {
   value = 'new';

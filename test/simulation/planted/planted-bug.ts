@@ -1,5 +1,5 @@
 /** A planted bug leaves out one rule of the store for the duration of a run, to show that the checkers notice. */
-import type { Finder } from './finders.js';
+import type { Finder } from './finders.ts';
 
 export interface PlantedBug {
   readonly name: string;

@@ -1,9 +1,9 @@
 /** Each planted bug causes its declared violation with some seed, and that run passes without the bug. */
 import t from 'tap';
-import { sampleOf } from '../../support/long.js';
-import { allPlantedBugs } from './all-planted-bugs.js';
-import type { Finder } from './finders.js';
-import { findSeed } from './known-seeds.js';
+import { sampleOf } from '../../support/long.ts';
+import { allPlantedBugs } from './all-planted-bugs.ts';
+import type { Finder } from './finders.ts';
+import { findSeed } from './known-seeds.ts';
 
 /** Defines a test for each bug with this kind of finder. The short form takes one in `every`. */
 export async function testPlantedBugs(kind: Finder['kind'], every = 1): Promise<void> {

@@ -1,11 +1,11 @@
 /** Rules that make blocking pops wake up, and lose nothing. */
-import { Line } from '../../../src/service/blocking/line.js';
-import { Returns } from '../../../src/service/blocking/returns.js';
-import { WaitedKey } from '../../../src/service/blocking/waited-keys.js';
-import { Waiter } from '../../../src/service/blocking/waiter.js';
-import { simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import * as scripts from './queue-scripts.js';
+import { Line } from '../../../src/service/blocking/line.ts';
+import { Returns } from '../../../src/service/blocking/returns.ts';
+import { WaitedKey } from '../../../src/service/blocking/waited-keys.ts';
+import { Waiter } from '../../../src/service/blocking/waiter.ts';
+import { simulated } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import * as scripts from './queue-scripts.ts';
 
 const SMALL = {
   queues: true,

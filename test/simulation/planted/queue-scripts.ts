@@ -2,17 +2,17 @@
  * Scripts for the rules of blocking pops that random runs rarely depend on. Each has one producer and one consumer, and the checker of
  * queues judges it. A fault that must strike during a commit is repeated at every stage of a pop, so no exact timing is needed.
  */
-import { Cluster } from '../../support/cluster.js';
-import { History } from '../history.js';
-import { keysOf } from '../keys.js';
-import { drawOptions } from '../options.js';
-import type { WaitPlan } from '../queues/consumer.js';
-import { queueContextOf } from '../queues/context.js';
-import { PopQueue } from '../queues/pop-queue.js';
-import { RedisConsumer } from '../queues/redis-consumer.js';
-import { Sender } from '../queues/sender.js';
-import { Transcript } from '../transcript.js';
-import { type Finder, finder } from './finders.js';
+import { Cluster } from '../../support/cluster.ts';
+import { History } from '../history.ts';
+import { keysOf } from '../keys.ts';
+import { drawOptions } from '../options.ts';
+import type { WaitPlan } from '../queues/consumer.ts';
+import { queueContextOf } from '../queues/context.ts';
+import { PopQueue } from '../queues/pop-queue.ts';
+import { RedisConsumer } from '../queues/redis-consumer.ts';
+import { Sender } from '../queues/sender.ts';
+import { Transcript } from '../transcript.ts';
+import { type Finder, finder } from './finders.ts';
 
 const HOP_MS = 20;
 /** Between the messages of a pop, from its arrival to its reply. */

@@ -1,14 +1,14 @@
 /** Rules of quorums: how many must agree, and what their answers count for. */
-import { RESPOND, ReadQuorum, WRITE_BACK } from '../../../src/replication/coordinator/read-quorum.js';
-import { ReadRequest } from '../../../src/replication/coordinator/read-request.js';
-import { RESEND, WAIT, WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
-import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.js';
-import type { WorkloadOptions } from '../../support/workload.js';
-import { readNeverGoesBack } from '../scenarios/read-never-goes-back.js';
-import { playing, workload } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import * as schedules from './schedules.js';
-import { NOT_LINEARIZABLE } from './violations.js';
+import { RESPOND, ReadQuorum, WRITE_BACK } from '../../../src/replication/coordinator/read-quorum.ts';
+import { ReadRequest } from '../../../src/replication/coordinator/read-request.ts';
+import { RESEND, WAIT, WriteQuorum } from '../../../src/replication/coordinator/write-quorum.ts';
+import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.ts';
+import type { WorkloadOptions } from '../../support/workload.ts';
+import { readNeverGoesBack } from '../scenarios/read-never-goes-back.ts';
+import { playing, workload } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import * as schedules from './schedules.ts';
+import { NOT_LINEARIZABLE } from './violations.ts';
 
 const BUSY: Partial<WorkloadOptions> = { durationMs: 4000, quietMs: 2000, keys: 1, thinkMs: 30 };
 

@@ -1,21 +1,21 @@
 /** The rules that make retries safe (`src/replication/receipts/`), one broken at a time. The explorer finds each with the real client library. */
-import { FROM_NODE } from '../../../src/base/origin.js';
-import { Dispatcher } from '../../../src/client/dispatcher.js';
-import type { Request } from '../../../src/client/transport/request.js';
-import { RequestIds } from '../../../src/client/transport/request-ids.js';
-import { RequestTable } from '../../../src/client/transport/request-table.js';
-import { AtomicBatch } from '../../../src/replication/atomic/batch.js';
-import { FastPath } from '../../../src/replication/atomic/fast-path.js';
-import { COMPUTE, PromiseQuorum, WRITE_BACK } from '../../../src/replication/atomic/promise-quorum.js';
-import { Proposer } from '../../../src/replication/atomic/proposer.js';
-import { ReceiptTable } from '../../../src/replication/atomic/receipts/receipt-table.js';
-import { RESEND, UNKNOWN, WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
-import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
-import { Executor } from '../../../src/service/execution/executor.js';
-import { type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.js';
-import { explored, type Finder } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import { EXECUTED_TWICE, NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.js';
+import { FROM_NODE } from '../../../src/base/origin.ts';
+import { Dispatcher } from '../../../src/client/dispatcher.ts';
+import type { Request } from '../../../src/client/transport/request.ts';
+import { RequestIds } from '../../../src/client/transport/request-ids.ts';
+import { RequestTable } from '../../../src/client/transport/request-table.ts';
+import { AtomicBatch } from '../../../src/replication/atomic/batch.ts';
+import { FastPath } from '../../../src/replication/atomic/fast-path.ts';
+import { COMPUTE, PromiseQuorum, WRITE_BACK } from '../../../src/replication/atomic/promise-quorum.ts';
+import { Proposer } from '../../../src/replication/atomic/proposer.ts';
+import { ReceiptTable } from '../../../src/replication/atomic/receipts/receipt-table.ts';
+import { RESEND, UNKNOWN, WriteQuorum } from '../../../src/replication/coordinator/write-quorum.ts';
+import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.ts';
+import { Executor } from '../../../src/service/execution/executor.ts';
+import { type GivenPlan, ORDER_ONLY } from '../../explorer/exploration.ts';
+import { explored, type Finder } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import { EXECUTED_TWICE, NOT_COMMITTED, NOT_LINEARIZABLE } from './violations.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,4 +1,4 @@
 /** The planted bugs that scenarios catch. */
-import { testPlantedBugs } from './planted-tests.js';
+import { testPlantedBugs } from './planted-tests.ts';
 
 await testPlantedBugs('scenario');

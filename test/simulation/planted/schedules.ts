@@ -2,8 +2,8 @@
  * Schedules of the explorer for races on one key that random runs rarely reach. They hold links and let time pass instead of naming
  * single messages, so that they survive changes of the protocol. They expect nothing: the explorer's checkers judge the run.
  */
-import { type GivenPlan, ORDER_ONLY, planOf, replay } from '../../explorer/exploration.js';
-import { type Finder, finder } from './finders.js';
+import { type GivenPlan, ORDER_ONLY, planOf, replay } from '../../explorer/exploration.ts';
+import { type Finder, finder } from './finders.ts';
 
 /** The replicas of the key are b, d and e. Nodes a and c only coordinate. */
 const KEY = 'k4';

@@ -1,4 +1,4 @@
 /** The planted bugs that scripted interleavings catch. */
-import { testPlantedBugs } from './planted-tests.js';
+import { testPlantedBugs } from './planted-tests.ts';
 
 await testPlantedBugs('script');

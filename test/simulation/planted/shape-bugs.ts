@@ -1,15 +1,15 @@
 /** Bugs that show only under loads of some kind: quorums that requests name, Redis clients, large values, repairs. */
-import { Invocation } from '../../../src/gateway/redis/execution/invocation.js';
-import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
-import { WriteQuorum } from '../../../src/replication/coordinator/write-quorum.js';
-import { Coordinator } from '../../../src/replication/coordinator.js';
-import { Repairs } from '../../../src/service/cluster/repairs.js';
-import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
-import type { GivenOptions } from '../options.js';
-import { SHORT } from './checked-bugs.js';
-import { simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import { NOT_LINEARIZABLE } from './violations.js';
+import { Invocation } from '../../../src/gateway/redis/execution/invocation.ts';
+import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.ts';
+import { WriteQuorum } from '../../../src/replication/coordinator/write-quorum.ts';
+import { Coordinator } from '../../../src/replication/coordinator.ts';
+import { Repairs } from '../../../src/service/cluster/repairs.ts';
+import { SlotTrees } from '../../../src/storage/trees/slot-trees.ts';
+import type { GivenOptions } from '../options.ts';
+import { SHORT } from './checked-bugs.ts';
+import { simulated } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import { NOT_LINEARIZABLE } from './violations.ts';
 
 /** Replicas are behind now and then, while clients read. */
 const BEHIND: GivenOptions = {

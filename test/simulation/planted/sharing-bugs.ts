@@ -1,17 +1,17 @@
 /** Rules of shared attempts and of forwarding (`src/docs/transactions.md`), each with the interleaving that needs it. */
-import { latin1 } from '../../../src/base/bytes.js';
-import { Forwarder } from '../../../src/transactions/forwarding/forwarder.js';
-import { type Holder, Steps } from '../../../src/transactions/protocol/steps.js';
-import { CONFLICT } from '../../../src/transactions/run-end.js';
-import { Attempt } from '../../../src/transactions/sharing/attempt.js';
-import { Locks } from '../../../src/transactions/sharing/locks.js';
-import { Series } from '../../../src/transactions/sharing/series.js';
-import { simulateLossyForwarding } from '../transactions/lossy-forwarding.js';
-import { finder, simulated } from './finders.js';
-import type { HeldStep, Interleaving } from './interleaving.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
-import { append, appendBoth, bug, get, SMALL_RUN, set } from './transaction-scripts.js';
-import { NOT_SERIALIZABLE } from './violations.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { Forwarder } from '../../../src/transactions/forwarding/forwarder.ts';
+import { type Holder, Steps } from '../../../src/transactions/protocol/steps.ts';
+import { CONFLICT } from '../../../src/transactions/run-end.ts';
+import { Attempt } from '../../../src/transactions/sharing/attempt.ts';
+import { Locks } from '../../../src/transactions/sharing/locks.ts';
+import { Series } from '../../../src/transactions/sharing/series.ts';
+import { simulateLossyForwarding } from '../transactions/lossy-forwarding.ts';
+import { finder, simulated } from './finders.ts';
+import type { HeldStep, Interleaving } from './interleaving.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
+import { append, appendBoth, bug, get, SMALL_RUN, set } from './transaction-scripts.ts';
+import { NOT_SERIALIZABLE } from './violations.ts';
 
 const { confirm, commit, announce } = Attempt.prototype;
 const { evict } = Locks.prototype;

@@ -1,4 +1,4 @@
 /** The planted bugs that full runs of the simulator catch. */
-import { testPlantedBugs } from './planted-tests.js';
+import { testPlantedBugs } from './planted-tests.ts';
 
 await testPlantedBugs('simulator');

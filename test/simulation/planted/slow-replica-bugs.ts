@@ -1,8 +1,8 @@
 /** Rules that keep requests from waiting for a slow replica. */
-import { Lag } from '../../../src/replication/lag.js';
-import { slowReplicaIsAvoided } from '../scenarios/slow-replica-is-avoided.js';
-import { playing, simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { Lag } from '../../../src/replication/lag.ts';
+import { slowReplicaIsAvoided } from '../scenarios/slow-replica-is-avoided.ts';
+import { playing, simulated } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 const lagIsIgnored: PlantedBug = {
   name: 'a replica that answers late is never avoided',

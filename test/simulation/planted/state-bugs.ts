@@ -1,21 +1,21 @@
 /** Bugs that the audit must see at their first wrong state. Those of the first list were in a release, and long soaks missed them. */
-import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.js';
-import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.js';
-import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.js';
-import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.js';
-import { Acceptor } from '../../../src/replication/replica/acceptor.js';
-import { LocalRecords } from '../../../src/replication/replica/local-records.js';
-import { Replier } from '../../../src/replication/replica/replier.js';
-import { ClusterReads } from '../../../src/service/cluster/cluster-reads.js';
-import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
-import { Generation } from '../../../src/storage/generation.js';
-import { LoggedVersions } from '../../../src/storage/records/logged-versions.js';
-import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/records/record-store.js';
-import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
-import { type GivenOptions, TINY_CACHE_BYTES } from '../options.js';
-import { playPurgedSource } from '../purged-source.js';
-import { type Finder, finder, simulated } from './finders.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
+import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.ts';
+import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.ts';
+import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.ts';
+import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.ts';
+import { Acceptor } from '../../../src/replication/replica/acceptor.ts';
+import { LocalRecords } from '../../../src/replication/replica/local-records.ts';
+import { Replier } from '../../../src/replication/replica/replier.ts';
+import { ClusterReads } from '../../../src/service/cluster/cluster-reads.ts';
+import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.ts';
+import { Generation } from '../../../src/storage/generation.ts';
+import { LoggedVersions } from '../../../src/storage/records/logged-versions.ts';
+import { CORRUPT, MISSING, RecordStore } from '../../../src/storage/records/record-store.ts';
+import { SlotTrees } from '../../../src/storage/trees/slot-trees.ts';
+import { type GivenOptions, TINY_CACHE_BYTES } from '../options.ts';
+import { playPurgedSource } from '../purged-source.ts';
+import { type Finder, finder, simulated } from './finders.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
 
 /** A short run like those of the dense mix, with the faults and limits that the bug needs. */
 function dense(given: GivenOptions): Finder {

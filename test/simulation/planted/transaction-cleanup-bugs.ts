@@ -1,19 +1,19 @@
 /** Rules for releasing the intents, the record and the lane of a transaction. */
 
-import { copyBytes } from '../../../src/base/bytes.js';
-import { encodeValue } from '../../../src/collections/collection.js';
-import { ABSENT } from '../../../src/ops/key-view.js';
-import { ID_BYTES } from '../../../src/transactions/protocol/intent.js';
-import { Lanes } from '../../../src/transactions/protocol/lanes.js';
-import type { Registers } from '../../../src/transactions/protocol/registers.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { isRecordKey, recordKeyOf } from '../../../src/transactions/protocol/transaction-record.js';
-import { Resolver } from '../../../src/transactions/resolver.js';
-import { Attempt } from '../../../src/transactions/sharing/attempt.js';
-import { simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import { appendBoth, bug, commitWithoutRelease, get, SMALL_RUN } from './transaction-scripts.js';
-import { NOT_SERIALIZABLE } from './violations.js';
+import { copyBytes } from '../../../src/base/bytes.ts';
+import { encodeValue } from '../../../src/collections/collection.ts';
+import { ABSENT } from '../../../src/ops/key-view.ts';
+import { ID_BYTES } from '../../../src/transactions/protocol/intent.ts';
+import { Lanes } from '../../../src/transactions/protocol/lanes.ts';
+import type { Registers } from '../../../src/transactions/protocol/registers.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { isRecordKey, recordKeyOf } from '../../../src/transactions/protocol/transaction-record.ts';
+import { Resolver } from '../../../src/transactions/resolver.ts';
+import { Attempt } from '../../../src/transactions/sharing/attempt.ts';
+import { simulated } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import { appendBoth, bug, commitWithoutRelease, get, SMALL_RUN } from './transaction-scripts.ts';
+import { NOT_SERIALIZABLE } from './violations.ts';
 
 const { storeRelease } = Steps.prototype;
 const { cleanUp } = Attempt.prototype;

@@ -1,17 +1,17 @@
 /** Rules by which the record of a transaction decides its outcome. */
 
-import { latin1 } from '../../../src/base/bytes.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
 import {
   encodeTransactionRecord,
   recordKeyOf,
-} from '../../../src/transactions/protocol/transaction-record.js';
-import { Resolver } from '../../../src/transactions/resolver.js';
-import { Attempt } from '../../../src/transactions/sharing/attempt.js';
-import type { Interleaving } from './interleaving.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import { appendBoth, bug, get } from './transaction-scripts.js';
-import { NOT_SERIALIZABLE } from './violations.js';
+} from '../../../src/transactions/protocol/transaction-record.ts';
+import { Resolver } from '../../../src/transactions/resolver.ts';
+import { Attempt } from '../../../src/transactions/sharing/attempt.ts';
+import type { Interleaving } from './interleaving.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import { appendBoth, bug, get } from './transaction-scripts.ts';
+import { NOT_SERIALIZABLE } from './violations.ts';
 
 const { begin, commit } = Steps.prototype;
 const { settle } = Attempt.prototype;

@@ -1,20 +1,20 @@
 /** Rules for locking and validating the keys of a transaction. */
 
-import { ABSENT, type KeyState } from '../../../src/ops/key-view.js';
-import { Coordinator } from '../../../src/replication/coordinator.js';
-import { NODE_TERMS } from '../../../src/scheduling/request-terms.js';
-import { Job } from '../../../src/transactions/job.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { Locks } from '../../../src/transactions/sharing/locks.js';
-import { SpeculativeSeries } from '../../../src/transactions/sharing/speculation.js';
-import { copyOf } from '../../../src/transactions/snapshot.js';
-import { NO_VERSION } from '../../../src/version/version.js';
-import type { Step } from '../transactions/port.js';
-import { simulated } from './finders.js';
-import type { Interleaving } from './interleaving.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
-import { append, appendBoth, bug, commitWithoutRelease, get, SMALL_RUN, set } from './transaction-scripts.js';
-import { NOT_SERIALIZABLE } from './violations.js';
+import { ABSENT, type KeyState } from '../../../src/ops/key-view.ts';
+import { Coordinator } from '../../../src/replication/coordinator.ts';
+import { NODE_TERMS } from '../../../src/scheduling/request-terms.ts';
+import { Job } from '../../../src/transactions/job.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { Locks } from '../../../src/transactions/sharing/locks.ts';
+import { SpeculativeSeries } from '../../../src/transactions/sharing/speculation.ts';
+import { copyOf } from '../../../src/transactions/snapshot.ts';
+import { NO_VERSION } from '../../../src/version/version.ts';
+import type { Step } from '../transactions/port.ts';
+import { simulated } from './finders.ts';
+import type { Interleaving } from './interleaving.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
+import { append, appendBoth, bug, commitWithoutRelease, get, SMALL_RUN, set } from './transaction-scripts.ts';
+import { NOT_SERIALIZABLE } from './violations.ts';
 
 const { lock } = Steps.prototype;
 const { acquire, expire, validate } = Locks.prototype;

@@ -1,19 +1,19 @@
 /** Rules that keep readers and backups from seeing part of a transaction. */
 
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { encodeValue } from '../../../src/collections/collection.js';
-import { ManyValues } from '../../../src/gateway/redis/execution/many-values.js';
-import { KeyView } from '../../../src/ops/key-view.js';
-import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.js';
-import { BackupIntents } from '../../../src/service/backup/backup-intents.js';
-import { decodeIntent } from '../../../src/transactions/protocol/intent.js';
-import { decodeTransactionRecord } from '../../../src/transactions/protocol/transaction-record.js';
-import { Snapshot } from '../../../src/transactions/snapshot.js';
-import { encodeRecord, recordValue } from '../../../src/version/record.js';
-import { decodeRecord } from '../../support/decoded-record.js';
-import { storePlainMarks } from '../../transactions/plain-marks.js';
-import type { Interleaving } from './interleaving.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { encodeValue } from '../../../src/collections/collection.ts';
+import { ManyValues } from '../../../src/gateway/redis/execution/many-values.ts';
+import { KeyView } from '../../../src/ops/key-view.ts';
+import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.ts';
+import { BackupIntents } from '../../../src/service/backup/backup-intents.ts';
+import { decodeIntent } from '../../../src/transactions/protocol/intent.ts';
+import { decodeTransactionRecord } from '../../../src/transactions/protocol/transaction-record.ts';
+import { Snapshot } from '../../../src/transactions/snapshot.ts';
+import { encodeRecord, recordValue } from '../../../src/version/record.ts';
+import { decodeRecord } from '../../support/decoded-record.ts';
+import { storePlainMarks } from '../../transactions/plain-marks.ts';
+import type { Interleaving } from './interleaving.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 import {
   append,
   appendBoth,
@@ -22,8 +22,8 @@ import {
   get,
   set,
   withLiveSteps,
-} from './transaction-scripts.js';
-import { FRACTURED_READ, NOT_SERIALIZABLE } from './violations.js';
+} from './transaction-scripts.ts';
+import { FRACTURED_READ, NOT_SERIALIZABLE } from './violations.ts';
 
 const { pass } = Snapshot.prototype;
 const { write } = KeyView.prototype;

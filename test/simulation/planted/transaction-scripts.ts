@@ -1,11 +1,11 @@
 /** What the planted bugs of transactions share. Each breaks a rule of `src/docs/transactions.md` in an interleaving that needs it. */
 
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { markOf } from '../../support/appends.js';
-import type { GivenOptions } from '../options.js';
-import type { Step } from '../transactions/port.js';
-import { type HeldStep, type Interleaving, interleaved } from './interleaving.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { markOf } from '../../support/appends.ts';
+import type { GivenOptions } from '../options.ts';
+import type { Step } from '../transactions/port.ts';
+import { type HeldStep, type Interleaving, interleaved } from './interleaving.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
 
 const { begin } = Steps.prototype;
 

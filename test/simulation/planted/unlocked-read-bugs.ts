@@ -1,21 +1,21 @@
 /** Rules for the keys that a speculating transaction reads without a lock (`src/docs/transactions.md`). */
 
-import { latin1 } from '../../../src/base/bytes.js';
-import { type FoundKey, provisionalBytes } from '../../../src/ops/key-view.js';
-import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.js';
-import { HeldVersions } from '../../../src/replication/replica/held-versions.js';
-import { Replica } from '../../../src/replication/replica/replica.js';
-import { LocalStates } from '../../../src/transactions/local-states.js';
-import { decodeIntent } from '../../../src/transactions/protocol/intent.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { Locks } from '../../../src/transactions/sharing/locks.js';
-import { copyOf } from '../../../src/transactions/snapshot.js';
-import { isSameVersion } from '../../../src/version/version.js';
-import type { Step } from '../transactions/port.js';
-import { type Interleaving, interleaved } from './interleaving.js';
-import { type PlantedBug, patch, undoAll } from './planted-bug.js';
-import { append, bug, get, set } from './transaction-scripts.js';
-import { NOT_SERIALIZABLE } from './violations.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { type FoundKey, provisionalBytes } from '../../../src/ops/key-view.ts';
+import { ReadQuorum } from '../../../src/replication/coordinator/read-quorum.ts';
+import { HeldVersions } from '../../../src/replication/replica/held-versions.ts';
+import { Replica } from '../../../src/replication/replica/replica.ts';
+import { LocalStates } from '../../../src/transactions/local-states.ts';
+import { decodeIntent } from '../../../src/transactions/protocol/intent.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { Locks } from '../../../src/transactions/sharing/locks.ts';
+import { copyOf } from '../../../src/transactions/snapshot.ts';
+import { isSameVersion } from '../../../src/version/version.ts';
+import type { Step } from '../transactions/port.ts';
+import { type Interleaving, interleaved } from './interleaving.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
+import { append, bug, get, set } from './transaction-scripts.ts';
+import { NOT_SERIALIZABLE } from './violations.ts';
 
 const { apply } = Replica.prototype;
 const { peek } = LocalStates.prototype;

@@ -1,11 +1,11 @@
 /** Rules of versions, and of those that a replica keeps for its uncached records. */
-import { LoggedVersions } from '../../../src/storage/records/logged-versions.js';
-import { HybridClock } from '../../../src/version/hybrid-clock.js';
-import { COUNTER_LIMIT } from '../../../src/version/version.js';
-import { type GivenOptions, TINY_CACHE_BYTES } from '../options.js';
-import { SHORT } from './checked-bugs.js';
-import { simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
+import { LoggedVersions } from '../../../src/storage/records/logged-versions.ts';
+import { HybridClock } from '../../../src/version/hybrid-clock.ts';
+import { COUNTER_LIMIT } from '../../../src/version/version.ts';
+import { type GivenOptions, TINY_CACHE_BYTES } from '../options.ts';
+import { SHORT } from './checked-bugs.ts';
+import { simulated } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
 
 const EVICTING: GivenOptions = {
   ...SHORT,

@@ -1,13 +1,13 @@
 /** Rules that make a watch show the latest state. */
-import { Notifier } from '../../../src/replication/watch/notifier.js';
-import { Subscriptions } from '../../../src/replication/watch/subscriptions.js';
-import { Feed } from '../../../src/service/watch/feed.js';
-import { KeyReads } from '../../../src/service/watch/key-reads.js';
-import { lateCommit } from '../late-commit.js';
-import { joinAfterOverflow, joinBeforeNotification } from '../late-join.js';
-import { finder, simulated } from './finders.js';
-import { type PlantedBug, patch } from './planted-bug.js';
-import { OUTDATED_WATCH } from './violations.js';
+import { Notifier } from '../../../src/replication/watch/notifier.ts';
+import { Subscriptions } from '../../../src/replication/watch/subscriptions.ts';
+import { Feed } from '../../../src/service/watch/feed.ts';
+import { KeyReads } from '../../../src/service/watch/key-reads.ts';
+import { lateCommit } from '../late-commit.ts';
+import { joinAfterOverflow, joinBeforeNotification } from '../late-join.ts';
+import { finder, simulated } from './finders.ts';
+import { type PlantedBug, patch } from './planted-bug.ts';
+import { OUTDATED_WATCH } from './violations.ts';
 
 const WATCHING = {
   watch: true,

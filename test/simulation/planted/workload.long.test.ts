@@ -1,4 +1,4 @@
 /** The planted bugs that the small workload catches. */
-import { testPlantedBugs } from './planted-tests.js';
+import { testPlantedBugs } from './planted-tests.ts';
 
 await testPlantedBugs('workload');

@@ -1,7 +1,7 @@
 /** A client for blocking commands, in any protocol. */
-import type { Reply } from '../../clients/resp-reply.js';
-import type { Words } from './context.js';
-import type { Wait } from './records.js';
+import type { Reply } from '../../clients/resp-reply.ts';
+import type { Words } from './context.ts';
+import type { Wait } from './records.ts';
 
 export const RECONNECT_MS = 200;
 

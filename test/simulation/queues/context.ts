@@ -1,13 +1,13 @@
 /** What the clients of queues share, and how they report a reply. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { type Reply, show } from '../../clients/resp-reply.js';
-import { brief } from '../../support/frame-client.js';
-import type { Failure } from '../transactions/port.js';
-import type { WorkloadContext } from '../workload.js';
-import { DoubtWatch } from './doubt-watch.js';
-import { Jobs, withoutPadding } from './jobs.js';
-import type { Call } from './records.js';
-import { WireTap } from './wire-tap.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { type Reply, show } from '../../clients/resp-reply.ts';
+import { brief } from '../../support/frame-client.ts';
+import type { Failure } from '../transactions/port.ts';
+import type { WorkloadContext } from '../workload.ts';
+import { DoubtWatch } from './doubt-watch.ts';
+import { Jobs, withoutPadding } from './jobs.ts';
+import type { Call } from './records.ts';
+import { WireTap } from './wire-tap.ts';
 
 export interface QueueContext extends WorkloadContext {
   readonly random: SeededRandom;

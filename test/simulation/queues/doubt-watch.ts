@@ -1,7 +1,7 @@
 /** Notes when a node counts an outcome as unknown. Only that may cause a duplicate. */
-import type { BlockingCounters } from '../../../src/base/counters.js';
-import type { Cluster } from '../../support/cluster.js';
-import type { Incident } from './records.js';
+import type { BlockingCounters } from '../../../src/base/counters.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import type { Incident } from './records.ts';
 
 export class DoubtWatch {
   readonly doubts: Incident[] = [];

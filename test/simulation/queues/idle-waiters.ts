@@ -1,7 +1,7 @@
 /** Checks that waiters cause no polling. */
-import { pause } from '../../../src/ports/pause.js';
-import { RespClient } from '../../support/resp-client.js';
-import type { QueueContext } from './context.js';
+import { pause } from '../../../src/ports/pause.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import type { QueueContext } from './context.ts';
 
 /** No client writes a key with this prefix. */
 const IDLE = 'idle_';

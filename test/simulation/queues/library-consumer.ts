@@ -1,11 +1,11 @@
 /** A consumer that uses the client library, and aborts where others disconnect. It has no retries, so each wait has one node. */
-import { KvError, requireKvError } from '../../../src/base/errors.js';
-import type { KvClient } from '../../../src/client/kv-client.js';
-import { pause } from '../../../src/ports/pause.js';
-import { openLibrary } from '../port.js';
-import { type Consumer, RECONNECT_MS, type Waited, type WaitPlan } from './consumer.js';
-import { type QueueContext, report, type Words } from './context.js';
-import { jobsIn } from './jobs.js';
+import { KvError, requireKvError } from '../../../src/base/errors.ts';
+import type { KvClient } from '../../../src/client/kv-client.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { openLibrary } from '../port.ts';
+import { type Consumer, RECONNECT_MS, type Waited, type WaitPlan } from './consumer.ts';
+import { type QueueContext, report, type Words } from './context.ts';
+import { jobsIn } from './jobs.ts';
 
 export class LibraryConsumer implements Consumer {
   readonly name: string;

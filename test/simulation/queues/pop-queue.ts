@@ -1,15 +1,15 @@
 /** A queue of two lists or two sorted sets, with all eight blocking pops. */
-import { show } from '../../clients/resp-reply.js';
-import { checkPops } from '../checkers/pops.js';
-import { pick } from '../fault.js';
-import { itemsOf } from '../redis-port.js';
-import type { Consumer, WaitPlan } from './consumer.js';
-import type { QueueContext, Words } from './context.js';
-import { elementOf, jobsIn, numberOfJob } from './jobs.js';
-import { type Layout, popKeysOf } from './layout.js';
-import type { Queue } from './queue.js';
-import type { Disturbances, PopHistory, Verdict } from './records.js';
-import type { Sender, Sent } from './sender.js';
+import { show } from '../../clients/resp-reply.ts';
+import { checkPops } from '../checkers/pops.ts';
+import { pick } from '../fault.ts';
+import { itemsOf } from '../redis-port.ts';
+import type { Consumer, WaitPlan } from './consumer.ts';
+import type { QueueContext, Words } from './context.ts';
+import { elementOf, jobsIn, numberOfJob } from './jobs.ts';
+import { type Layout, popKeysOf } from './layout.ts';
+import type { Queue } from './queue.ts';
+import type { Disturbances, PopHistory, Verdict } from './records.ts';
+import type { Sender, Sent } from './sender.ts';
 
 const JOBS_PER_PUSH = [1, 1, 1, 1, 2, 6] as const;
 const COUNT = 3;

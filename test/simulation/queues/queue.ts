@@ -1,8 +1,8 @@
 /** What the workload needs of a queue of any type. Each method draws its commands at random, and records their results. */
-import type { Consumer, WaitPlan } from './consumer.js';
-import type { Layout } from './layout.js';
-import type { Disturbances, Verdict } from './records.js';
-import type { Sender } from './sender.js';
+import type { Consumer, WaitPlan } from './consumer.ts';
+import type { Layout } from './layout.ts';
+import type { Disturbances, Verdict } from './records.ts';
+import type { Sender } from './sender.ts';
 
 export interface Queue {
   readonly layout: Layout;

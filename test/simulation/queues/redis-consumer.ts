@@ -1,13 +1,13 @@
 /** A Redis client for blocking commands. It waits as long as its connection lasts, and then moves to a random node. */
-import { pause, within } from '../../../src/ports/pause.js';
-import type { Reply } from '../../clients/resp-reply.js';
-import { LOST } from '../../support/frame-client.js';
-import { RespClient } from '../../support/resp-client.js';
-import { pick } from '../fault.js';
-import { errorAnswer } from '../redis-port.js';
-import { type Consumer, type Interruption, RECONNECT_MS, type Waited, type WaitPlan } from './consumer.js';
-import { type QueueContext, report, type Words } from './context.js';
-import type { Wait } from './records.js';
+import { pause, within } from '../../../src/ports/pause.ts';
+import type { Reply } from '../../clients/resp-reply.ts';
+import { LOST } from '../../support/frame-client.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { pick } from '../fault.ts';
+import { errorAnswer } from '../redis-port.ts';
+import { type Consumer, type Interruption, RECONNECT_MS, type Waited, type WaitPlan } from './consumer.ts';
+import { type QueueContext, report, type Words } from './context.ts';
+import type { Wait } from './records.ts';
 
 interface Connection {
   readonly client: RespClient;

@@ -1,10 +1,10 @@
 /** A Redis client for the commands that do not block. */
-import type { Reply } from '../../clients/resp-reply.js';
-import { pick } from '../fault.js';
-import { RedisPort } from '../redis-port.js';
-import type { Failure } from '../transactions/port.js';
-import { type QueueContext, report, type Words } from './context.js';
-import type { Write } from './records.js';
+import type { Reply } from '../../clients/resp-reply.ts';
+import { pick } from '../fault.ts';
+import { RedisPort } from '../redis-port.ts';
+import type { Failure } from '../transactions/port.ts';
+import { type QueueContext, report, type Words } from './context.ts';
+import type { Write } from './records.ts';
 
 export interface Sent extends Write {
   /** Undefined unless the outcome is `ok`. */

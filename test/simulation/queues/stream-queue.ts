@@ -1,15 +1,15 @@
 /** A stream with one consumer group, and readers outside it. */
-import { type Reply, show } from '../../clients/resp-reply.js';
-import { checkStream } from '../checkers/streams.js';
-import { pick } from '../fault.js';
-import { itemsOf, textOf } from '../redis-port.js';
-import type { Consumer, WaitPlan } from './consumer.js';
-import type { QueueContext } from './context.js';
-import { elementOf, jobsIn } from './jobs.js';
-import type { Layout } from './layout.js';
-import type { Queue } from './queue.js';
-import type { Disturbances, Entry, StreamHistory, Verdict } from './records.js';
-import type { Sender } from './sender.js';
+import { type Reply, show } from '../../clients/resp-reply.ts';
+import { checkStream } from '../checkers/streams.ts';
+import { pick } from '../fault.ts';
+import { itemsOf, textOf } from '../redis-port.ts';
+import type { Consumer, WaitPlan } from './consumer.ts';
+import type { QueueContext } from './context.ts';
+import { elementOf, jobsIn } from './jobs.ts';
+import type { Layout } from './layout.ts';
+import type { Queue } from './queue.ts';
+import type { Disturbances, Entry, StreamHistory, Verdict } from './records.ts';
+import type { Sender } from './sender.ts';
 
 const GROUP = 'workers';
 const LANE_LENGTH_MAX = 8;

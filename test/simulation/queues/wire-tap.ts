@@ -1,7 +1,7 @@
 /** Shows what hosts write to connections that they still consider open. */
-import { latin1 } from '../../../src/base/bytes.js';
-import type { VirtualNetwork } from '../../support/virtual-network.js';
-import { jobsIn } from './jobs.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import type { VirtualNetwork } from '../../support/virtual-network.ts';
+import { jobsIn } from './jobs.ts';
 
 type Listener = (text: string, otherHost: string) => void;
 

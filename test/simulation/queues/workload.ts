@@ -1,18 +1,18 @@
 /** The producers and consumers of a run with `--queues`. */
-import { pause, within } from '../../../src/ports/pause.js';
-import { pick } from '../fault.js';
-import { roundTripMs } from '../options.js';
-import type { WorkloadContext } from '../workload.js';
-import { type Consumer, INTERRUPTIONS, type WaitPlan } from './consumer.js';
-import { type QueueContext, queueContextOf } from './context.js';
-import { findPolling } from './idle-waiters.js';
-import { LAYOUTS } from './layout.js';
-import { LibraryConsumer } from './library-consumer.js';
-import { PopQueue } from './pop-queue.js';
-import type { Queue } from './queue.js';
-import { RedisConsumer } from './redis-consumer.js';
-import { Sender } from './sender.js';
-import { StreamQueue } from './stream-queue.js';
+import { pause, within } from '../../../src/ports/pause.ts';
+import { pick } from '../fault.ts';
+import { roundTripMs } from '../options.ts';
+import type { WorkloadContext } from '../workload.ts';
+import { type Consumer, INTERRUPTIONS, type WaitPlan } from './consumer.ts';
+import { type QueueContext, queueContextOf } from './context.ts';
+import { findPolling } from './idle-waiters.ts';
+import { LAYOUTS } from './layout.ts';
+import { LibraryConsumer } from './library-consumer.ts';
+import { PopQueue } from './pop-queue.ts';
+import type { Queue } from './queue.ts';
+import { RedisConsumer } from './redis-consumer.ts';
+import { Sender } from './sender.ts';
+import { StreamQueue } from './stream-queue.ts';
 
 /** Of each shared queue. */
 const PRODUCERS = 2;

@@ -1,4 +1,4 @@
-import { FIVE, type Scenario } from '../scenario.js';
+import { FIVE, type Scenario } from '../scenario.ts';
 
 export const acceptedLossEndsAWait: Scenario = {
   name: 'accepted-loss-ends-a-wait',

@@ -1,5 +1,5 @@
-import { brief } from '../../support/frame-client.js';
-import type { Scenario } from '../scenario.js';
+import { brief } from '../../support/frame-client.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const appendThatOnlyOneHas: Scenario = {
   name: 'append-that-only-one-has',

@@ -1,5 +1,5 @@
-import { brief } from '../../support/frame-client.js';
-import { FOUR, type Scenario } from '../scenario.js';
+import { brief } from '../../support/frame-client.ts';
+import { FOUR, type Scenario } from '../scenario.ts';
 
 /** Longer than the scenario. */
 const NEVER_MS = 60_000;

@@ -1,5 +1,5 @@
-import { BackupClient } from '../../support/backup-client.js';
-import { keysOf, type Scenario } from '../scenario.js';
+import { BackupClient } from '../../support/backup-client.ts';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 export const backupBesideARecoveringReplica: Scenario = {
   name: 'backup-beside-a-recovering-replica',

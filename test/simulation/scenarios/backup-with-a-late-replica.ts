@@ -1,5 +1,5 @@
-import { BackupClient } from '../../support/backup-client.js';
-import type { Scenario } from '../scenario.js';
+import { BackupClient } from '../../support/backup-client.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const backupWithALateReplica: Scenario = {
   name: 'backup-with-a-late-replica',

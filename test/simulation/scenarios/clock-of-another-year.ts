@@ -1,4 +1,4 @@
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../scenario.ts';
 
 const YEAR_MS = 366 * 86_400_000;
 

@@ -1,6 +1,6 @@
-import { brief } from '../../support/frame-client.js';
+import { brief } from '../../support/frame-client.ts';
 
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../scenario.ts';
 
 const HOUR_MS = 3_600_000;
 const NODES = ['a', 'b', 'c'];

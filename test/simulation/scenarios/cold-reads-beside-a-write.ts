@@ -1,6 +1,6 @@
-import { brief } from '../../support/frame-client.js';
+import { brief } from '../../support/frame-client.ts';
 
-import { keysOf, type Scenario } from '../scenario.js';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 export const coldReadsBesideAWrite: Scenario = {
   name: 'cold-reads-beside-a-write',

@@ -1,5 +1,5 @@
-import { compareVersions } from '../../../src/version/version.js';
-import { FIVE, type Scenario } from '../scenario.js';
+import { compareVersions } from '../../../src/version/version.ts';
+import { FIVE, type Scenario } from '../scenario.ts';
 
 export const concurrentSetsOneWinner: Scenario = {
   name: 'concurrent-sets-one-winner',

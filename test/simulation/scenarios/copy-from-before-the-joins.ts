@@ -1,6 +1,6 @@
-import { expectRecovery, incremented, setCounter, WITNESSED_MS } from '../lost-counter.js';
-import { setFlags } from '../restarts.js';
-import type { Scenario, World } from '../scenario.js';
+import { expectRecovery, incremented, setCounter, WITNESSED_MS } from '../lost-counter.ts';
+import { setFlags } from '../restarts.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 interface Variant {
   readonly copied: 'stopped' | 'running';

@@ -1,5 +1,5 @@
-import { type Answer, brief } from '../../support/frame-client.js';
-import type { Scenario, World } from '../scenario.js';
+import { type Answer, brief } from '../../support/frame-client.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 /** A write that a alone has accepted when its record is damaged. b gets it after four seconds, c later. */
 export async function damagedWhileWriting(

@@ -1,6 +1,6 @@
-import { COUNTER, expectRecovery, expectRefusals, setCounter } from '../lost-counter.js';
-import { isVoting } from '../restarts.js';
-import type { Scenario, World } from '../scenario.js';
+import { COUNTER, expectRecovery, expectRefusals, setCounter } from '../lost-counter.ts';
+import { isVoting } from '../restarts.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 export const corruptWipedAndStale: Scenario = {
   name: 'corrupt-wiped-and-stale',

@@ -1,7 +1,7 @@
-import { brief } from '../../support/frame-client.js';
-import { neverWrittenAgain } from '../never-written-again.js';
-import type { Scenario } from '../scenario.js';
-import { damagedWhileWriting } from './corrupt-record-is-rewritten.js';
+import { brief } from '../../support/frame-client.ts';
+import { neverWrittenAgain } from '../never-written-again.ts';
+import type { Scenario } from '../scenario.ts';
+import { damagedWhileWriting } from './corrupt-record-is-rewritten.ts';
 
 export const corruptionRepairWaitsForRequests: Scenario = {
   name: 'corruption-repair-waits-for-requests',

@@ -1,4 +1,4 @@
-import { FIVE, keysOf, type Scenario } from '../scenario.js';
+import { FIVE, keysOf, type Scenario } from '../scenario.ts';
 
 export const delete100Keys: Scenario = {
   name: 'delete-100-keys',

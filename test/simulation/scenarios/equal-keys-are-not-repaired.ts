@@ -1,5 +1,5 @@
-import type { Cluster } from '../../support/cluster.js';
-import { keysOf, type Scenario } from '../scenario.js';
+import type { Cluster } from '../../support/cluster.ts';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 const MINUTE_MS = 60_000;
 

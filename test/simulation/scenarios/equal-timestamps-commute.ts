@@ -1,5 +1,5 @@
-import { compareVersions } from '../../../src/version/version.js';
-import type { Scenario } from '../scenario.js';
+import { compareVersions } from '../../../src/version/version.ts';
+import type { Scenario } from '../scenario.ts';
 
 const NODES = ['a', 'b', 'c'];
 /** Delay of each link, so that the three writes arrive in other orders at every node. */

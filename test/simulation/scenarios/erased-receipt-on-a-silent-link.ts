@@ -1,6 +1,6 @@
-import { CHANGE } from '../../../src/wire/message-type.js';
-import { brief } from '../../support/frame-client.js';
-import type { Scenario, World } from '../scenario.js';
+import { CHANGE } from '../../../src/wire/message-type.ts';
+import { brief } from '../../support/frame-client.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 export const erasedReceiptOnASilentLink: Scenario = {
   name: 'erased-receipt-on-a-silent-link',

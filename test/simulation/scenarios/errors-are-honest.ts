@@ -1,5 +1,5 @@
-import type { Answer } from '../../support/frame-client.js';
-import type { Scenario, World } from '../scenario.js';
+import type { Answer } from '../../support/frame-client.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 const HOUR_MS = 3_600_000;
 

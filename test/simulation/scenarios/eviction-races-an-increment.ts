@@ -1,7 +1,7 @@
-import { CHANGE } from '../../../src/wire/message-type.js';
-import { chooseVictims } from '../../support/evictor.js';
-import { brief } from '../../support/frame-client.js';
-import type { Scenario, World } from '../scenario.js';
+import { CHANGE } from '../../../src/wire/message-type.ts';
+import { chooseVictims } from '../../support/evictor.ts';
+import { brief } from '../../support/frame-client.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 /** From the start of the increment to that of the eviction. The increment's messages take 10 ms. */
 const LAGS_MS = [0, 5, 9, 10, 15, 25, 35];

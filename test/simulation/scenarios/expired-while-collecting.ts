@@ -1,6 +1,6 @@
-import { COLLECT_PROMISE } from '../../../src/replication/tombstones/rpcs.js';
-import { written } from '../../support/written.js';
-import type { Scenario, World } from '../scenario.js';
+import { COLLECT_PROMISE } from '../../../src/replication/tombstones/rpcs.ts';
+import { written } from '../../support/written.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,5 +1,5 @@
-import { RespClient } from '../../support/resp-client.js';
-import { keysOf, type Scenario } from '../scenario.js';
+import { RespClient } from '../../support/resp-client.ts';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 const FIELDS = keysOf(200, 'field');
 const CHANGED = FIELDS.filter((_, i) => i % 20 === 0);

@@ -1,5 +1,5 @@
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { FIVE, keysOf, type Scenario } from '../scenario.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { FIVE, keysOf, type Scenario } from '../scenario.ts';
 
 const ROUNDS = 60;
 

@@ -1,4 +1,4 @@
-import { keysOf, type Scenario } from '../scenario.js';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 /** Modelled on a bug in NATS 2.12.1. */
 export const flippedBit: Scenario = {

@@ -1,6 +1,6 @@
-import { TREE_KEYS } from '../../../src/replication/anti-entropy/rpcs.js';
-import { written } from '../../support/written.js';
-import { keysOf, type Scenario } from '../scenario.js';
+import { TREE_KEYS } from '../../../src/replication/anti-entropy/rpcs.ts';
+import { written } from '../../support/written.ts';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 export const fullDiskDuringRecovery: Scenario = {
   name: 'full-disk-during-recovery',

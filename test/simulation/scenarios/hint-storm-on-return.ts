@@ -1,5 +1,5 @@
-import { HintCredit } from '../../../src/replication/hints/hint-credit.js';
-import { FIVE, keysOf, type Scenario } from '../scenario.js';
+import { HintCredit } from '../../../src/replication/hints/hint-credit.ts';
+import { FIVE, keysOf, type Scenario } from '../scenario.ts';
 
 /** What one message of a holder may bring. */
 const MESSAGE_MAX = 256;

@@ -1,6 +1,6 @@
-import { HINT } from '../../../src/replication/hints/rpcs.js';
-import { written } from '../../support/written.js';
-import { keysOf, type Scenario } from '../scenario.js';
+import { HINT } from '../../../src/replication/hints/rpcs.ts';
+import { written } from '../../support/written.ts';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 export const hintsRefusedByAFullDisk: Scenario = {
   name: 'hints-refused-by-a-full-disk',

@@ -1,6 +1,6 @@
-import { encodeBody } from '../../../src/wire/body.js';
-import { membersSeenBy, states } from '../../support/member-states.js';
-import { FIVE, type Scenario } from '../scenario.js';
+import { encodeBody } from '../../../src/wire/body.ts';
+import { membersSeenBy, states } from '../../support/member-states.ts';
+import { FIVE, type Scenario } from '../scenario.ts';
 
 export const implausibleIncarnation: Scenario = {
   name: 'implausible-incarnation',

@@ -1,7 +1,7 @@
-import type { Body } from '../../../src/wire/body.js';
-import { CHANGE } from '../../../src/wire/message-type.js';
-import { attemptsOf } from '../../support/request-ids.js';
-import type { Scenario, World } from '../scenario.js';
+import type { Body } from '../../../src/wire/body.ts';
+import { CHANGE } from '../../../src/wire/message-type.ts';
+import { attemptsOf } from '../../support/request-ids.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 export const incrementSentAgain: Scenario = {
   name: 'increment-sent-again',

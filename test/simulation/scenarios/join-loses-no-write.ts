@@ -1,6 +1,6 @@
-import { codeOf } from '../../support/code-of.js';
-import { brief } from '../../support/frame-client.js';
-import { count, type Scenario } from '../scenario.js';
+import { codeOf } from '../../support/code-of.ts';
+import { brief } from '../../support/frame-client.ts';
+import { count, type Scenario } from '../scenario.ts';
 
 /** When the first write starts, in milliseconds after the new node asked to join. */
 const STARTS_MS = [-50, 0, 3, 6, 9, 12, 20, 200];

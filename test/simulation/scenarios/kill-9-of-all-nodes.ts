@@ -1,4 +1,4 @@
-import { FIVE, keysOf, type Scenario } from '../scenario.js';
+import { FIVE, keysOf, type Scenario } from '../scenario.ts';
 
 export const kill9OfAllNodes: Scenario = {
   name: 'kill-9-of-all-nodes',

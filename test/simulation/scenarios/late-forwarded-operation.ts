@@ -1,5 +1,5 @@
-import { CHANGE } from '../../../src/wire/message-type.js';
-import type { Scenario, World } from '../scenario.js';
+import { CHANGE } from '../../../src/wire/message-type.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 const TOGETHER = 5;
 

@@ -1,4 +1,4 @@
-import type { Scenario, World } from '../scenario.js';
+import type { Scenario, World } from '../scenario.ts';
 
 /** How far the clock of the proxy is ahead: no other clock reaches its timestamps. */
 const AHEAD_MS = 3_600_000;

@@ -1,5 +1,5 @@
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { type Scenario, TEN } from '../scenario.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { type Scenario, TEN } from '../scenario.ts';
 
 const ROUNDS = 60;
 const ROUND_MS = 100;

@@ -1,4 +1,4 @@
-import { type Scenario, TEN } from '../scenario.js';
+import { type Scenario, TEN } from '../scenario.ts';
 
 export const membershipMultipleFailures: Scenario = {
   name: 'membership-multiple-failures',

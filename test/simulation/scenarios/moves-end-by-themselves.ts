@@ -1,4 +1,4 @@
-import { keysOf, type Scenario } from '../scenario.js';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 export const movesEndByThemselves: Scenario = {
   name: 'moves-end-by-themselves',

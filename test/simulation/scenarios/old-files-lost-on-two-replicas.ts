@@ -1,5 +1,5 @@
-import { COUNTER, expectRecovery, expectRefusals, setCounter } from '../lost-counter.js';
-import type { Scenario } from '../scenario.js';
+import { COUNTER, expectRecovery, expectRefusals, setCounter } from '../lost-counter.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const oldFilesLostOnTwoReplicas: Scenario = {
   name: 'old-files-lost-on-two-replicas',

@@ -1,5 +1,5 @@
-import { collectedTombstone, hasSynced } from '../collected-tombstone.js';
-import type { Scenario } from '../scenario.js';
+import { collectedTombstone, hasSynced } from '../collected-tombstone.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const oldValueOfferedDuringRecovery: Scenario = {
   name: 'old-value-offered-during-recovery',

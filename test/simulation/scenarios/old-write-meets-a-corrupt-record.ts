@@ -1,5 +1,5 @@
-import { neverWrittenAgain } from '../never-written-again.js';
-import { keysOf, type Scenario } from '../scenario.js';
+import { neverWrittenAgain } from '../never-written-again.ts';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 export const oldWriteMeetsACorruptRecord: Scenario = {
   name: 'old-write-meets-a-corrupt-record',

@@ -1,6 +1,6 @@
-import { brief } from '../../support/frame-client.js';
-import type { Scenario } from '../scenario.js';
-import { leaveAPromiseOpen } from './promise-from-before-a-move.js';
+import { brief } from '../../support/frame-client.ts';
+import type { Scenario } from '../scenario.ts';
+import { leaveAPromiseOpen } from './promise-from-before-a-move.ts';
 
 export const ownerDiesWithAnOutstandingPromise: Scenario = {
   name: 'owner-dies-with-an-outstanding-promise',

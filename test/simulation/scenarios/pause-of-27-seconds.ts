@@ -1,4 +1,4 @@
-import { keysOf, type Scenario } from '../scenario.js';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 export const pauseOf27Seconds: Scenario = {
   name: 'pause-of-27-seconds',

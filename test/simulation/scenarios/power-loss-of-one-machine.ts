@@ -1,4 +1,4 @@
-import { keysOf, type Scenario } from '../scenario.js';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 export const powerLossOfOneMachine: Scenario = {
   name: 'power-loss-of-one-machine',

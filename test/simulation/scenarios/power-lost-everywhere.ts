@@ -1,4 +1,4 @@
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../scenario.ts';
 
 /** A disk may keep unsynced bytes by chance, so one outage proves little. */
 const OUTAGES = 12;

@@ -1,5 +1,5 @@
-import { brief } from '../../support/frame-client.js';
-import { keysOf, type Scenario } from '../scenario.js';
+import { brief } from '../../support/frame-client.ts';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 /** When the power fails, in milliseconds after b was asked to leave. */
 const MOMENTS_MS = [10, 20, 30, 45, 60, 100, 300];

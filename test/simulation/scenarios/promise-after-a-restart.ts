@@ -1,6 +1,6 @@
-import { brief } from '../../support/frame-client.js';
-import type { Scenario } from '../scenario.js';
-import { unheardAppend } from '../unheard-append.js';
+import { brief } from '../../support/frame-client.ts';
+import type { Scenario } from '../scenario.ts';
+import { unheardAppend } from '../unheard-append.ts';
 
 export const promiseAfterARestart: Scenario = {
   name: 'promise-after-a-restart',

@@ -1,4 +1,4 @@
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../scenario.ts';
 
 /** Longer than the scenario. */
 const NEVER_MS = 60_000;

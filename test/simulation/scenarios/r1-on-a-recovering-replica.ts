@@ -1,4 +1,4 @@
-import { keysOf, type Scenario } from '../scenario.js';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 export const r1OnARecoveringReplica: Scenario = {
   name: 'r1-on-a-recovering-replica',

@@ -1,4 +1,4 @@
-import { FIVE, keysOf, type Scenario } from '../scenario.js';
+import { FIVE, keysOf, type Scenario } from '../scenario.ts';
 
 export const readAbsentKey: Scenario = {
   name: 'read-absent-key',

@@ -1,4 +1,4 @@
-import { type Scenario, SEVEN } from '../scenario.js';
+import { type Scenario, SEVEN } from '../scenario.ts';
 
 const OLD_OWNERS = ['d', 'e', 'f'];
 

@@ -1,6 +1,6 @@
-import { brief } from '../../support/frame-client.js';
+import { brief } from '../../support/frame-client.ts';
 
-import { FOUR, type Scenario } from '../scenario.js';
+import { FOUR, type Scenario } from '../scenario.ts';
 
 const HOUR_MS = 3_600_000;
 /** A read that has to ask a replica a second time, over links that take 10 ms. */

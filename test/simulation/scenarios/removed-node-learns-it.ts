@@ -1,5 +1,5 @@
-import { addressOf } from '../../support/cluster.js';
-import type { Scenario } from '../scenario.js';
+import { addressOf } from '../../support/cluster.ts';
+import type { Scenario } from '../scenario.ts';
 
 /** Members try to reach each other once a second at least. */
 const MEETING_MS = 1500;

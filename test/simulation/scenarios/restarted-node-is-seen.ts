@@ -1,5 +1,5 @@
-import { membersSeenBy, states } from '../../support/member-states.js';
-import { FIVE, type Scenario } from '../scenario.js';
+import { membersSeenBy, states } from '../../support/member-states.ts';
+import { FIVE, type Scenario } from '../scenario.ts';
 
 export const restartedNodeIsSeen: Scenario = {
   name: 'restarted-node-is-seen',

@@ -1,8 +1,8 @@
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { openClient } from '../../../src/client/kv-client.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { codeOf } from '../../support/code-of.js';
-import type { Scenario } from '../scenario.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { openClient } from '../../../src/client/kv-client.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { codeOf } from '../../support/code-of.ts';
+import type { Scenario } from '../scenario.ts';
 
 /** Modelled on jedis #3187: a retry is applied twice or out of order. */
 export const retryIsNotOutOfOrder: Scenario = {

@@ -1,6 +1,6 @@
-import { expectRecovery, expectRefusals, rollBackBehindPartition } from '../lost-counter.js';
-import { setFlags } from '../restarts.js';
-import type { Scenario } from '../scenario.js';
+import { expectRecovery, expectRefusals, rollBackBehindPartition } from '../lost-counter.ts';
+import { setFlags } from '../restarts.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const rollbackDeclaredByTheOperator: Scenario = {
   name: 'rollback-declared-by-the-operator',

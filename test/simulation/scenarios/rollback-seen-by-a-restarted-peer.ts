@@ -3,8 +3,8 @@ import {
   expectRefusals,
   restartBesideWitness,
   rollBackBehindPartition,
-} from '../lost-counter.js';
-import type { Scenario } from '../scenario.js';
+} from '../lost-counter.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const rollbackSeenByARestartedPeer: Scenario = {
   name: 'rollback-seen-by-a-restarted-peer',

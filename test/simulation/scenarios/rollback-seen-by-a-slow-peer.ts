@@ -1,5 +1,5 @@
-import { expectRecovery, incremented, rollBackBehindPartition } from '../lost-counter.js';
-import type { Scenario } from '../scenario.js';
+import { expectRecovery, incremented, rollBackBehindPartition } from '../lost-counter.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const rollbackSeenByASlowPeer: Scenario = {
   name: 'rollback-seen-by-a-slow-peer',

@@ -1,5 +1,5 @@
-import { expectRecovery, expectRefusals, rollBackBehindPartition } from '../lost-counter.js';
-import type { Scenario } from '../scenario.js';
+import { expectRecovery, expectRefusals, rollBackBehindPartition } from '../lost-counter.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const rollbackSeenByItsMachine: Scenario = {
   name: 'rollback-seen-by-its-machine',

@@ -1,7 +1,7 @@
-import { SCAN } from '../../../src/wire/message-type.js';
-import { brief } from '../../support/frame-client.js';
+import { SCAN } from '../../../src/wire/message-type.ts';
+import { brief } from '../../support/frame-client.ts';
 
-import { count, FIVE, keysOf, type Scenario } from '../scenario.js';
+import { count, FIVE, keysOf, type Scenario } from '../scenario.ts';
 
 /** See valkey #33: a cluster-wide scan must neither repeat nor miss a key. */
 export const scanOverFailures: Scenario = {

@@ -1,4 +1,4 @@
-import { FIVE, type Scenario } from '../scenario.js';
+import { FIVE, type Scenario } from '../scenario.ts';
 
 const AWKWARD = [
   '::',

@@ -1,5 +1,5 @@
-import { codeOf } from '../../support/code-of.js';
-import type { Scenario } from '../scenario.js';
+import { codeOf } from '../../support/code-of.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const slowJoinerBlocksNoWrite: Scenario = {
   name: 'slow-joiner-blocks-no-write',

@@ -1,6 +1,6 @@
-import type { Scenario } from '../scenario.js';
-import type { PairName } from '../slow/pairs.js';
-import { findWaits, type SlowCase } from '../slow/waits.js';
+import type { Scenario } from '../scenario.ts';
+import type { PairName } from '../slow/pairs.ts';
+import { findWaits, type SlowCase } from '../slow/waits.ts';
 
 /** Node a sorts first, so it is the arbiter of transactions. */
 const NODES = { slow: 'a', through: ['b', 'c'] };

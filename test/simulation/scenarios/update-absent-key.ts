@@ -1,4 +1,4 @@
-import { FIVE, type Scenario } from '../scenario.js';
+import { FIVE, type Scenario } from '../scenario.ts';
 
 export const updateAbsentKey: Scenario = {
   name: 'update-absent-key',

@@ -1,7 +1,7 @@
-import { encodeU64 } from '../../../src/base/bytes.js';
-import { CLOCK_KEY } from '../../../src/storage/keyspace.js';
-import { packTime, timeToWallMs } from '../../../src/version/version.js';
-import type { Scenario } from '../scenario.js';
+import { encodeU64 } from '../../../src/base/bytes.ts';
+import { CLOCK_KEY } from '../../../src/storage/keyspace.ts';
+import { packTime, timeToWallMs } from '../../../src/version/version.ts';
+import type { Scenario } from '../scenario.ts';
 
 const YEAR_MS = 366 * 86_400_000;
 

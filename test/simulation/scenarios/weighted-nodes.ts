@@ -1,4 +1,4 @@
-import { keysOf, type Scenario } from '../scenario.js';
+import { keysOf, type Scenario } from '../scenario.ts';
 
 const WEIGHTS = { a: 1, b: 1, c: 2, d: 4 };
 const KEYS = 1600;

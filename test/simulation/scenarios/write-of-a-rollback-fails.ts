@@ -3,9 +3,9 @@ import {
   expectRefusals,
   restartBesideWitness,
   rollBackBehindPartition,
-} from '../lost-counter.js';
-import { untilReport } from '../restarts.js';
-import type { Scenario } from '../scenario.js';
+} from '../lost-counter.ts';
+import { untilReport } from '../restarts.ts';
+import type { Scenario } from '../scenario.ts';
 
 export const writeOfARollbackFails: Scenario = {
   name: 'write-of-a-rollback-fails',

@@ -1,6 +1,6 @@
-import { brief } from '../../support/frame-client.js';
+import { brief } from '../../support/frame-client.ts';
 
-import type { Scenario } from '../scenario.js';
+import type { Scenario } from '../scenario.ts';
 
 export const writeOfAnOldEpoch: Scenario = {
   name: 'write-of-an-old-epoch',

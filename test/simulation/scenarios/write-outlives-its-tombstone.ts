@@ -1,4 +1,4 @@
-import { FOUR, type Scenario } from '../scenario.js';
+import { FOUR, type Scenario } from '../scenario.ts';
 
 const HOUR_MS = 3_600_000;
 

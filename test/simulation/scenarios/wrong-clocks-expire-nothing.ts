@@ -1,8 +1,8 @@
-import type { Cluster } from '../../support/cluster.js';
-import { type Answer, brief } from '../../support/frame-client.js';
-import { pick } from '../fault.js';
-import { withPatience } from '../port.js';
-import type { Scenario, World } from '../scenario.js';
+import type { Cluster } from '../../support/cluster.ts';
+import { type Answer, brief } from '../../support/frame-client.ts';
+import { pick } from '../fault.ts';
+import { withPatience } from '../port.ts';
+import type { Scenario, World } from '../scenario.ts';
 
 const HOUR_MS = 3_600_000;
 const ERRORS_MS = [0, 1500, -1500, 20_000, -20_000, 2 * HOUR_MS, -2 * HOUR_MS, 72 * HOUR_MS, -72 * HOUR_MS];

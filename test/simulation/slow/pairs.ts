@@ -1,7 +1,7 @@
 /** Pairs of Redis commands that start at the same moment on two nodes, and mostly conflict. */
-import { pause } from '../../../src/ports/pause.js';
-import type { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 type Commands = readonly (readonly string[])[];
 /** What one side sends in one round. Its keys start with `key`. */

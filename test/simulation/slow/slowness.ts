@@ -1,5 +1,5 @@
 /** The ways in which one node can be slow without being down. */
-import type { Cluster } from '../../support/cluster.js';
+import type { Cluster } from '../../support/cluster.ts';
 
 /** Makes a node slow by about `ms`. @returns a function that ends it. */
 export type Slowness = (cluster: Cluster, name: string, ms: number) => () => void;

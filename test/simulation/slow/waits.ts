@@ -1,12 +1,12 @@
 /** The liveness check for a slow replica: a few seconds after a node has become slow, requests through other nodes do not wait for it. */
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.js';
-import { pause } from '../../../src/ports/pause.js';
-import type { Cluster } from '../../support/cluster.js';
-import { randomStream } from '../../support/random-stream.js';
-import { shuffled } from '../fault.js';
-import type { SimulationOptions } from '../options.js';
-import { PAIRS, type PairName, runPairs } from './pairs.js';
-import { SLOWNESS, type SlownessKind, WRITES_PER_SYNC } from './slowness.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../src/base/limits.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { randomStream } from '../../support/random-stream.ts';
+import { shuffled } from '../fault.ts';
+import type { SimulationOptions } from '../options.ts';
+import { PAIRS, type PairName, runPairs } from './pairs.ts';
+import { SLOWNESS, type SlownessKind, WRITES_PER_SYNC } from './slowness.ts';
 
 export interface SlowCase {
   readonly kind: SlownessKind;

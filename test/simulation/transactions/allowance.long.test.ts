@@ -1,18 +1,18 @@
 /** The time that the liveness check allows for the final transactions. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { Cluster } from '../../support/cluster.js';
-import { History } from '../history.js';
-import { keysOf } from '../keys.js';
-import { drawOptions, type GivenOptions, roundTripMs } from '../options.js';
-import { pageOptionsOf } from '../pages/page-watch.js';
-import { errorAnswer, RedisPort } from '../redis-port.js';
-import { Transcript } from '../transcript.js';
-import { Values } from '../values.js';
-import { groupsOf } from './groups.js';
-import { isFailure } from './port.js';
-import { RedisTransactionPort } from './redis-port.js';
-import { TransactionWorkload } from './workload.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { History } from '../history.ts';
+import { keysOf } from '../keys.ts';
+import { drawOptions, type GivenOptions, roundTripMs } from '../options.ts';
+import { pageOptionsOf } from '../pages/page-watch.ts';
+import { errorAnswer, RedisPort } from '../redis-port.ts';
+import { Transcript } from '../transcript.ts';
+import { Values } from '../values.ts';
+import { groupsOf } from './groups.ts';
+import { isFailure } from './port.ts';
+import { RedisTransactionPort } from './redis-port.ts';
+import { TransactionWorkload } from './workload.ts';
 
 /** Its clients often choose WATCH, the only method whose reads are streamed. */
 const SEED = 4;

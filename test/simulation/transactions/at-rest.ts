@@ -1,9 +1,9 @@
 /** Finds intents and transaction records on the disks of a cluster. */
 
-import { isSlot } from '../../../src/ring/slot.js';
-import { keyOfEngineKey, slotOfEngineKey } from '../../../src/storage/keyspace.js';
-import { isProvisional } from '../../../src/version/record.js';
-import type { Cluster } from '../../support/cluster.js';
+import { isSlot } from '../../../src/ring/slot.ts';
+import { keyOfEngineKey, slotOfEngineKey } from '../../../src/storage/keyspace.ts';
+import { isProvisional } from '../../../src/version/record.ts';
+import type { Cluster } from '../../support/cluster.ts';
 
 /** @returns a sentence for each intent that a node stores under one of these keys. */
 export function provisionalKeys(cluster: Cluster, keys: readonly string[]): string[] {

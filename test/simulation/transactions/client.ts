@@ -1,12 +1,12 @@
 /** A client that runs random transactions and single-key operations on the keys of {@link GROUPS}, and records them. */
-import type { SeededRandom } from '../../../src/base/seeded-random.js';
-import { markOf } from '../../support/appends.js';
-import { describeTransaction } from '../../support/transaction-history.js';
-import { pick, shuffled } from '../fault.js';
-import type { Values } from '../values.js';
-import type { WorkloadContext } from '../workload.js';
-import { type Group, hasSingleKeyWrites } from './groups.js';
-import { isFailure, type Outcome, recordOf, type Step, type TransactionPort } from './port.js';
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { markOf } from '../../support/appends.ts';
+import { describeTransaction } from '../../support/transaction-history.ts';
+import { pick, shuffled } from '../fault.ts';
+import type { Values } from '../values.ts';
+import type { WorkloadContext } from '../workload.ts';
+import { type Group, hasSingleKeyWrites } from './groups.ts';
+import { isFailure, type Outcome, recordOf, type Step, type TransactionPort } from './port.ts';
 
 /** A short TTL ends during the next transaction. */
 const TTL_MS_MAX = [100, 1500] as const;

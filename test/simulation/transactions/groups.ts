@@ -1,6 +1,6 @@
 /** The keys that transactions use, in independent groups. The kind of a group says which operations its keys receive. */
-import { SPELLING_TYPES, spellingKey } from '../../support/spelled-values.js';
-import type { SimulationOptions } from '../options.js';
+import { SPELLING_TYPES, spellingKey } from '../../support/spelled-values.ts';
+import type { SimulationOptions } from '../options.ts';
 
 export interface Group {
   /**

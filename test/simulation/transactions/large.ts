@@ -1,8 +1,8 @@
 /** Thresholds so low that the transactions of a run, which have two to four short keys, are often large or long. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { NodeOptions } from '../../../src/node/options.js';
-import { pick } from '../fault.js';
-import type { SimulationOptions } from '../options.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { pick } from '../fault.ts';
+import type { SimulationOptions } from '../options.ts';
 
 const PIECE_BYTES = [1, 48, 200] as const;
 const KEYS_MAX = [1, 2, 3] as const;

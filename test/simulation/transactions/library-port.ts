@@ -1,9 +1,9 @@
 /** Transactions through the client library's `transaction`, and its plain and atomic operations beside them. */
-import { KvError } from '../../../src/base/errors.js';
-import type { KvClient } from '../../../src/client/kv-client.js';
-import type { Transaction } from '../../../src/client/recipes/transaction.js';
-import type { Access } from '../../support/transaction-history.js';
-import { type Method, type Outcome, type Step, type TransactionPort, writesOf } from './port.js';
+import { KvError } from '../../../src/base/errors.ts';
+import type { KvClient } from '../../../src/client/kv-client.ts';
+import type { Transaction } from '../../../src/client/recipes/transaction.ts';
+import type { Access } from '../../support/transaction-history.ts';
+import { type Method, type Outcome, type Step, type TransactionPort, writesOf } from './port.ts';
 
 export class LibraryTransactionPort implements TransactionPort {
   readonly where = 'library';

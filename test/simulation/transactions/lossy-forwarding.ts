@@ -1,11 +1,11 @@
 /** Runs in which FORWARD and OFFER often fail. Random faults rarely strike between an offer and its reply. */
-import { indefinite } from '../../../src/base/errors.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { PeerLink } from '../../../src/links/peer-link.js';
-import { FORWARD, OFFER } from '../../../src/transactions/forwarding/rpcs.js';
-import type { GivenOptions } from '../options.js';
-import { patch } from '../planted/planted-bug.js';
-import { simulate } from '../simulator.js';
+import { indefinite } from '../../../src/base/errors.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { PeerLink } from '../../../src/links/peer-link.ts';
+import { FORWARD, OFFER } from '../../../src/transactions/forwarding/rpcs.ts';
+import type { GivenOptions } from '../options.ts';
+import { patch } from '../planted/planted-bug.ts';
+import { simulate } from '../simulator.ts';
 
 /** Each kind of failure hits one call in this many. */
 const FAILURE_EVERY = 10;

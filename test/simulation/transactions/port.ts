@@ -1,7 +1,7 @@
 /** How a simulated client runs a transaction, whatever its protocol. */
-import type { Answer } from '../../support/frame-client.js';
-import { type Access, writeOf } from '../../support/transaction-history.js';
-import type { RecordedTransaction } from '../checkers/transactions.js';
+import type { Answer } from '../../support/frame-client.ts';
+import { type Access, writeOf } from '../../support/transaction-history.ts';
+import type { RecordedTransaction } from '../checkers/transactions.ts';
 
 export type Step = { readonly key: string } & (
   | { readonly kind: 'get' | 'delete' }

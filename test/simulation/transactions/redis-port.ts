@@ -1,9 +1,9 @@
 /** Transactions over the Redis protocol: MULTI, WATCH, and scripts that declare all their keys or only the first. */
 
-import type { Reply } from '../../clients/resp-reply.js';
-import { spelledBy, spellingCommand, spellingScript } from '../../support/spelled-values.js';
-import type { Access } from '../../support/transaction-history.js';
-import { itemsOf, numberOf, type RedisPort, textOf } from '../redis-port.js';
+import type { Reply } from '../../clients/resp-reply.ts';
+import { spelledBy, spellingCommand, spellingScript } from '../../support/spelled-values.ts';
+import type { Access } from '../../support/transaction-history.ts';
+import { itemsOf, numberOf, type RedisPort, textOf } from '../redis-port.ts';
 import {
   type Failure,
   isFailure,
@@ -12,7 +12,7 @@ import {
   type Step,
   type TransactionPort,
   writesOf,
-} from './port.js';
+} from './port.ts';
 
 export const WATCH_FIRED: Failure = { kind: 'error', code: 'CHANGED', message: '', definite: true };
 

@@ -1,23 +1,23 @@
 /** The transaction clients of a run, a reader that looks for intents, and the final transactions through every node. */
 
-import { latin1 } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { parseCollection } from '../../../src/collections/parse.js';
-import { SCAN } from '../../../src/wire/message-type.js';
-import type { Answer, FrameClient } from '../../support/frame-client.js';
-import { valueText } from '../../support/watch-recorder.js';
-import { pick } from '../fault.js';
-import { roundTripMs } from '../options.js';
-import { LibraryCollectionPort } from '../pages/library-port.js';
-import { openLibrary, withPatience } from '../port.js';
-import { RedisPort } from '../redis-port.js';
-import type { Values } from '../values.js';
-import { drawBudget, type WorkloadContext } from '../workload.js';
-import { TransactionClient } from './client.js';
-import { GROUP_PREFIX, type Group, groupsOf } from './groups.js';
-import { LibraryTransactionPort } from './library-port.js';
-import { isFailure, type Outcome, type TransactionPort } from './port.js';
-import { RedisTransactionPort } from './redis-port.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { parseCollection } from '../../../src/collections/parse.ts';
+import { SCAN } from '../../../src/wire/message-type.ts';
+import type { Answer, FrameClient } from '../../support/frame-client.ts';
+import { valueText } from '../../support/watch-recorder.ts';
+import { pick } from '../fault.ts';
+import { roundTripMs } from '../options.ts';
+import { LibraryCollectionPort } from '../pages/library-port.ts';
+import { openLibrary, withPatience } from '../port.ts';
+import { RedisPort } from '../redis-port.ts';
+import type { Values } from '../values.ts';
+import { drawBudget, type WorkloadContext } from '../workload.ts';
+import { TransactionClient } from './client.ts';
+import { GROUP_PREFIX, type Group, groupsOf } from './groups.ts';
+import { LibraryTransactionPort } from './library-port.ts';
+import { isFailure, type Outcome, type TransactionPort } from './port.ts';
+import { RedisTransactionPort } from './redis-port.ts';
 
 export const TRANSACTION_CLIENTS = 6;
 /** The longest pause of a client between two operations. */

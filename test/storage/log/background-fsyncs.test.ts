@@ -4,11 +4,11 @@
  * chooses the worst order, and lets everything else overtake the one sync.
  */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import type { FileCallback } from '../../../src/ports/directory.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import type { FileCallback } from '../../../src/ports/directory.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
 
 const LOG_BYTES = 64 * 1024;
 const VALUE = new Uint8Array(1000);

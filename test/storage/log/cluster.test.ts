@@ -4,14 +4,14 @@
  */
 
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { Cluster } from '../../support/cluster.js';
-import { damageFile } from '../../support/file-damage.js';
-import { brief } from '../../support/frame-client.js';
-import { FUZZ_SEED } from '../../support/seeds.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { damageFile } from '../../support/file-damage.ts';
+import { brief } from '../../support/frame-client.ts';
+import { FUZZ_SEED } from '../../support/seeds.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
 
 const { SEED, SEEDS: COUNT, QUORAL_CRASH_SEEDS } = process.env;
 const SEEDS = Number(COUNT ?? Math.ceil(Number(QUORAL_CRASH_SEEDS ?? 1) / 10));

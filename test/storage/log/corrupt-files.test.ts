@@ -1,14 +1,14 @@
 /** What parses the engine's files takes any bytes: it gives what is sound or nothing, and always comes to an end. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { encodeIndex, GROUP_WORDS, groupsOf } from '../../../src/storage/log/index-file.js';
-import { KeyHash } from '../../../src/storage/log/key-hash.js';
-import { KeyIndex } from '../../../src/storage/log/key-index.js';
-import { LogBatch } from '../../../src/storage/log/log-batch.js';
-import { sumOf } from '../../../src/storage/log/log-entry.js';
-import { Dropped, decodeManifest, encodeManifest, type Manifest } from '../../../src/storage/log/manifest.js';
-import { decodeMetadata, encodeMetadata } from '../../../src/storage/log/metadata-copy.js';
-import { scanEntries } from '../../../src/storage/log/scan-entries.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { encodeIndex, GROUP_WORDS, groupsOf } from '../../../src/storage/log/index-file.ts';
+import { KeyHash } from '../../../src/storage/log/key-hash.ts';
+import { KeyIndex } from '../../../src/storage/log/key-index.ts';
+import { LogBatch } from '../../../src/storage/log/log-batch.ts';
+import { sumOf } from '../../../src/storage/log/log-entry.ts';
+import { Dropped, decodeManifest, encodeManifest, type Manifest } from '../../../src/storage/log/manifest.ts';
+import { decodeMetadata, encodeMetadata } from '../../../src/storage/log/metadata-copy.ts';
+import { scanEntries } from '../../../src/storage/log/scan-entries.ts';
 
 const seed = Number(process.env.SEED ?? 20260105);
 const ROUNDS = Number(process.env.ROUNDS ?? 3000);

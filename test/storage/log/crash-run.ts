@@ -2,11 +2,11 @@
  * One store that is killed, loses power, is damaged, fills up and fails, over and over, beside a map of what was acknowledged.
  * Everything follows from the seed.
  */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
-import { LogHistory } from './log-history.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
+import { LogHistory } from './log-history.ts';
 
 const ROUNDS = 12;
 const clock = new SystemClock();

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { diskMessage } from '../../../src/storage/log/disk-problem.js';
-import { crashEngine } from '../../process/fixtures/crash-engine.js';
+import { diskMessage } from '../../../src/storage/log/disk-problem.ts';
+import { crashEngine } from '../../process/fixtures/crash-engine.ts';
 
 t.test('errors of the disk say what to do, and what the system said', async (t) => {
   const full = Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' });

@@ -3,10 +3,10 @@
  * what had been acknowledged is there after the next opening and a loss of power, if the system had kept it until that opening.
  */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
 
 const clock = new SystemClock();
 const WRITES = 120;

@@ -1,11 +1,11 @@
 /** Wherever a write or an fsync fails, the log loses only an unsynced suffix, and reports no damage. See `fault-run.ts`. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { inFull, inLong } from '../../support/long.js';
-import { FUZZ_SEED } from '../../support/seeds.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
-import { FaultRun } from './fault-run.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { inFull, inLong } from '../../support/long.ts';
+import { FUZZ_SEED } from '../../support/seeds.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
+import { FaultRun } from './fault-run.ts';
 
 const { SEED, SEEDS: COUNT } = process.env;
 const SEEDS = Number(COUNT ?? inFull(200, inLong(60, 20)));

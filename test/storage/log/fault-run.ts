@@ -3,12 +3,12 @@
  * loses power. No file is damaged. Each open must find a prefix of the batches that includes all fsynced ones, and must
  * report no damage.
  */
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { IDENTITY_KEY } from '../../../src/storage/keyspace.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { IDENTITY_KEY } from '../../../src/storage/keyspace.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
 
 const ROUNDS = 14;
 const ENDS = ['reopen', 'reopen', 'restart', 'kill', 'power', 'power'] as const;

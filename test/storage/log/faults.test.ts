@@ -1,13 +1,13 @@
 /** Faults of the log engine that were found by reading it, each as the shortest way to meet it. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { IDENTITY_KEY, LOSS_KEY, UNSYNCED_KEY } from '../../../src/storage/keyspace.js';
-import { LogBatch } from '../../../src/storage/log/log-batch.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { sumOf } from '../../../src/storage/log/log-entry.js';
-import { Dropped, ManifestFiles } from '../../../src/storage/log/manifest.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { IDENTITY_KEY, LOSS_KEY, UNSYNCED_KEY } from '../../../src/storage/keyspace.ts';
+import { LogBatch } from '../../../src/storage/log/log-batch.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { sumOf } from '../../../src/storage/log/log-entry.ts';
+import { Dropped, ManifestFiles } from '../../../src/storage/log/manifest.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
 
 const clock = new SystemClock();
 const random = new SeededRandom(1);

@@ -1,9 +1,9 @@
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { recycleWords, takeWords } from '../../../src/base/spare-memory.js';
-import { encodeIndex } from '../../../src/storage/log/index-file.js';
-import { KeyIndex } from '../../../src/storage/log/key-index.js';
-import { Operations } from '../../../src/storage/log/operations.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { recycleWords, takeWords } from '../../../src/base/spare-memory.ts';
+import { encodeIndex } from '../../../src/storage/log/index-file.ts';
+import { KeyIndex } from '../../../src/storage/log/key-index.ts';
+import { Operations } from '../../../src/storage/log/operations.ts';
 
 const COUNT = 20_000;
 

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { IndexSnapshot } from '../../../src/storage/log/index-snapshot.js';
-import { KeyIndex } from '../../../src/storage/log/key-index.js';
-import { KeyTable } from '../../../src/storage/log/key-table.js';
-import { fc } from '../../support/fast-check.js';
+import { IndexSnapshot } from '../../../src/storage/log/index-snapshot.ts';
+import { KeyIndex } from '../../../src/storage/log/key-index.ts';
+import { KeyTable } from '../../../src/storage/log/key-table.ts';
+import { fc } from '../../support/fast-check.ts';
 
 function entriesOf(words: Int32Array): string {
   const entries: string[] = [];

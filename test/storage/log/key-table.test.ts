@@ -1,8 +1,8 @@
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { KeyIndex } from '../../../src/storage/log/key-index.js';
-import { ENTRY_WORDS } from '../../../src/storage/log/key-table.js';
-import { extentOf, FILES_MAX } from '../../../src/storage/log/location.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { KeyIndex } from '../../../src/storage/log/key-index.ts';
+import { ENTRY_WORDS } from '../../../src/storage/log/key-table.ts';
+import { extentOf, FILES_MAX } from '../../../src/storage/log/location.ts';
 
 t.test('tables agree with maps under random changes, and release their memory', async (t) => {
   const seed = Number(process.env.SEED ?? 20260104);

@@ -1,17 +1,17 @@
 /** Slots that are too large to read whole: what iterators return, and what they read and hold for it. */
 import { deepStrictEqual } from 'node:assert';
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { KEY_TTL } from '../../../src/ports/due-entries.js';
-import type { EngineEntry, EngineIterator } from '../../../src/ports/storage-engine.js';
-import { DueMarks } from '../../../src/storage/log/due-marks.js';
-import { EntryReader } from '../../../src/storage/log/entry-reader.js';
-import { KeyIndex } from '../../../src/storage/log/key-index.js';
-import { LogSession } from '../../../src/storage/log/log-session.js';
-import { VERSION_EPOCH_MS } from '../../../src/version/version.js';
-import { inLong } from '../../support/long.js';
-import { FUZZ_SEED } from '../../support/seeds.js';
-import { VirtualStore } from './virtual-store.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { KEY_TTL } from '../../../src/ports/due-entries.ts';
+import type { EngineEntry, EngineIterator } from '../../../src/ports/storage-engine.ts';
+import { DueMarks } from '../../../src/storage/log/due-marks.ts';
+import { EntryReader } from '../../../src/storage/log/entry-reader.ts';
+import { KeyIndex } from '../../../src/storage/log/key-index.ts';
+import { LogSession } from '../../../src/storage/log/log-session.ts';
+import { VERSION_EPOCH_MS } from '../../../src/version/version.ts';
+import { inLong } from '../../support/long.ts';
+import { FUZZ_SEED } from '../../support/seeds.ts';
+import { VirtualStore } from './virtual-store.ts';
 
 const keyOf = (slot: number, name: string) => Buffer.from(`\0${String.fromCharCode(slot)}${name}`, 'latin1');
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');

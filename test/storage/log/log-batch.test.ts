@@ -1,11 +1,11 @@
 /** What a batch keeps of the memory that it has needed, and the hashes that it stores. */
 
 import t from 'tap';
-import { equalBytes, viewOf } from '../../../src/base/bytes.js';
-import { KeyHash } from '../../../src/storage/log/key-hash.js';
-import { type BatchOwner, LogBatch } from '../../../src/storage/log/log-batch.js';
-import { copyValue, sumOf } from '../../../src/storage/log/log-entry.js';
-import { fc } from '../../support/fast-check.js';
+import { equalBytes, viewOf } from '../../../src/base/bytes.ts';
+import { KeyHash } from '../../../src/storage/log/key-hash.ts';
+import { type BatchOwner, LogBatch } from '../../../src/storage/log/log-batch.ts';
+import { copyValue, sumOf } from '../../../src/storage/log/log-entry.ts';
+import { fc } from '../../support/fast-check.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { FileDirectory } from '../../../src/os/file-directory.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { systemRandom } from '../../../src/os/system-random.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { storageEngineContract } from '../../contract/storage-engine.js';
-import { until } from '../../process/program.js';
-import { openTargets } from '../../support/open-files.js';
-import { skip } from '../../support/skip.js';
+import { FileDirectory } from '../../../src/os/file-directory.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { systemRandom } from '../../../src/os/system-random.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { storageEngineContract } from '../../contract/storage-engine.ts';
+import { until } from '../../process/program.ts';
+import { openTargets } from '../../support/open-files.ts';
+import { skip } from '../../support/skip.ts';
 
 function engineAt(path: string, fileBytes?: number, groupEntriesMax?: number): LogEngine {
   const sizes =

@@ -1,15 +1,15 @@
 /** The log engine tells a lost unsynced tail from damage, and trusts nothing that a failed fsync has left in memory only. */
 
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import type { Directory } from '../../../src/ports/directory.js';
-import { IDENTITY_KEY } from '../../../src/storage/keyspace.js';
-import { LogEngine, type LogEngineOptions } from '../../../src/storage/log/log-engine.js';
-import { MergeContent } from '../../../src/storage/log/merge-content.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
-import { testStorage } from '../fixtures/test-storage.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import type { Directory } from '../../../src/ports/directory.ts';
+import { IDENTITY_KEY } from '../../../src/storage/keyspace.ts';
+import { LogEngine, type LogEngineOptions } from '../../../src/storage/log/log-engine.ts';
+import { MergeContent } from '../../../src/storage/log/merge-content.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
+import { testStorage } from '../fixtures/test-storage.ts';
 
 const PAGE = 4096;
 const LOG = '00000001.data';

@@ -1,11 +1,11 @@
 /** Stores with the files of a terabyte and more, and with the file numbers of many years. The files are small, but as many. */
 import t from 'tap';
-import { addColdFiles } from '../../../bench/suites/large/cold-files.js';
-import { DataFiles } from '../../../src/storage/log/data-file.js';
-import { decodeManifest, encodeManifest } from '../../../src/storage/log/manifest.js';
-import { FILES_PER_STEP } from '../../../src/storage/log/merge-policy.js';
-import { storeIn } from '../../support/virtual-directory.js';
-import { VirtualStore } from './virtual-store.js';
+import { addColdFiles } from '../../../bench/suites/large/cold-files.ts';
+import { DataFiles } from '../../../src/storage/log/data-file.ts';
+import { decodeManifest, encodeManifest } from '../../../src/storage/log/manifest.ts';
+import { FILES_PER_STEP } from '../../../src/storage/log/merge-policy.ts';
+import { storeIn } from '../../support/virtual-directory.ts';
+import { VirtualStore } from './virtual-store.ts';
 
 const FILE_BYTES = 4096;
 const SIZES = { fileBytesMax: FILE_BYTES, fileBytesMin: FILE_BYTES, garbageBytes: 0 };

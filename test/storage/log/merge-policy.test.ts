@@ -1,7 +1,7 @@
 import t from 'tap';
-import type { StoredFile } from '../../../src/ports/directory.js';
-import { DataFile } from '../../../src/storage/log/data-file.js';
-import { searchSources } from '../../../src/storage/log/merge-policy.js';
+import type { StoredFile } from '../../../src/ports/directory.ts';
+import { DataFile } from '../../../src/storage/log/data-file.ts';
+import { searchSources } from '../../../src/storage/log/merge-policy.ts';
 
 interface Given {
   readonly live: number;

@@ -1,12 +1,12 @@
 /** An entry whose key is unreadable can be recognized by its key's hash, and removed. */
 
 import t from 'tap';
-import { wholeOf } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
-import { testStorage } from '../fixtures/test-storage.js';
+import { wholeOf } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
+import { testStorage } from '../fixtures/test-storage.ts';
 
 const SLOT = 7;
 const keyOf = (name: string) => Uint8Array.of(0, SLOT, ...Buffer.from(name));

@@ -1,9 +1,9 @@
 /** Whichever unsynced sectors survive a power loss, the log keeps a prefix of its batches. Corruption costs no later ones. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
 
 const SECTOR = 512;
 const BATCHES = 12;

@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
 import t from 'tap';
-import { processBytes } from '../../../bench/servers/process-memory.js';
-import { KeyIndex } from '../../../src/storage/log/key-index.js';
-import { Scratch } from '../../../src/storage/log/scratch.js';
-import { collectGarbage } from '../../support/collect-garbage.js';
-import { skip } from '../../support/skip.js';
+import { processBytes } from '../../../bench/servers/process-memory.ts';
+import { KeyIndex } from '../../../src/storage/log/key-index.ts';
+import { Scratch } from '../../../src/storage/log/scratch.ts';
+import { collectGarbage } from '../../support/collect-garbage.ts';
+import { skip } from '../../support/skip.ts';
 
 const MIB = 1024 * 1024;
 const STATUS = '/proc/self/status';

@@ -1,9 +1,9 @@
 /** A log engine on a simulated disk, with the real event loop. */
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import type { EngineEntry, EngineScan } from '../../../src/ports/storage-engine.js';
-import { LogEngine, type LogEngineOptions } from '../../../src/storage/log/log-engine.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import type { EngineEntry, EngineScan } from '../../../src/ports/storage-engine.ts';
+import { LogEngine, type LogEngineOptions } from '../../../src/storage/log/log-engine.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
 
 export class VirtualStore {
   readonly disk: VirtualFiles;

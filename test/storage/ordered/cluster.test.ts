@@ -1,11 +1,11 @@
 /** The ordered index in the life of a node. */
 import t from 'tap';
-import { descriptorKey, firstBytes, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.js';
-import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
-import { listerOn } from '../../replication/listing/rig.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { assertIndexed, statesOfRecords, TINY } from './rig.js';
+import { descriptorKey, firstBytes, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.ts';
+import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.ts';
+import { listerOn } from '../../replication/listing/rig.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { assertIndexed, statesOfRecords, TINY } from './rig.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key-${i}`);
 const DELETED = 20;

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { journalLimit } from '../../../src/storage/ordered/journal-limit.js';
+import { journalLimit } from '../../../src/storage/ordered/journal-limit.ts';
 
 const MIB = 1024 * 1024;
 const CASES: [name: string, keys: number, bytesPerKey: number, memoryLimit: number, expected: number][] = [

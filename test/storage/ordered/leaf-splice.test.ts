@@ -1,14 +1,14 @@
 /** The operations that copy a leaf's entries undecoded must give the bytes that decoding and encoding would. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { Changes, encodeChange, type KeyState } from '../../../src/storage/ordered/changes.js';
-import { type LeafContent, LeafWriter, splitContent } from '../../../src/storage/ordered/leaf-content.js';
-import { LeafSplicer } from '../../../src/storage/ordered/leaf-splice.js';
-import { MergedEntries } from '../../../src/storage/ordered/merged-entries.js';
-import { Removals } from '../../../src/storage/ordered/removals.js';
-import { FUZZ_SEED } from '../../support/seeds.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { Changes, encodeChange, type KeyState } from '../../../src/storage/ordered/changes.ts';
+import { type LeafContent, LeafWriter, splitContent } from '../../../src/storage/ordered/leaf-content.ts';
+import { LeafSplicer } from '../../../src/storage/ordered/leaf-splice.ts';
+import { MergedEntries } from '../../../src/storage/ordered/merged-entries.ts';
+import { Removals } from '../../../src/storage/ordered/removals.ts';
+import { FUZZ_SEED } from '../../support/seeds.ts';
 
 const ROUNDS = 600;
 /** Many keys are prefixes of each other, and their lengths lie around those at which a header's numbers take two bytes. */

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { descriptorKey, journalKey, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.js';
-import { type KeyState, LIVE, REMOVED, TOMBSTONE } from '../../../src/storage/ordered/changes.js';
-import { inLong } from '../../support/long.js';
-import { longTest } from '../../support/long-test.js';
-import { FUZZ_SEED } from '../../support/seeds.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { descriptorKey, journalKey, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.ts';
+import { type KeyState, LIVE, REMOVED, TOMBSTONE } from '../../../src/storage/ordered/changes.ts';
+import { inLong } from '../../support/long.ts';
+import { longTest } from '../../support/long-test.ts';
+import { FUZZ_SEED } from '../../support/seeds.ts';
 import {
   assertIndexed,
   type Content,
@@ -17,7 +17,7 @@ import {
   type Rig,
   type States,
   TINY,
-} from './rig.js';
+} from './rig.ts';
 
 const { SEED, SEEDS = inLong(2, 1) } = process.env;
 const FIRST_SEED = Number(SEED ?? FUZZ_SEED);

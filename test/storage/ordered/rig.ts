@@ -1,26 +1,26 @@
 /** An ordered index with its background task on a virtual disk, and what it should list. */
 
 import assert from 'node:assert/strict';
-import { latin1Bytes, wholeOf } from '../../../src/base/bytes.js';
-import { type KeyRange, positionOf, rangesPast, storedKeyAt } from '../../../src/base/key-range.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { isSystemKey } from '../../../src/base/system-keys.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { KeyRef } from '../../../src/ring/key-ref.js';
-import { isSlot, slotOf } from '../../../src/ring/slot.js';
-import { Scheduler } from '../../../src/scheduling/scheduler.js';
-import { engineKey, firstBytes, keyOfEngineKey } from '../../../src/storage/keyspace.js';
-import { type KeyState, LIVE, REMOVED, TOMBSTONE } from '../../../src/storage/ordered/changes.js';
-import { IndexTask } from '../../../src/storage/ordered/index-task.js';
-import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.js';
-import type { ReadOptions } from '../../../src/storage/ordered/range-read.js';
-import type { OrderedLimits } from '../../../src/storage/ordered/stored-values.js';
-import { Space } from '../../../src/storage/space/space.js';
-import { encodeRecord, isTombstone } from '../../../src/version/record.js';
-import { steadyDisk } from '../../support/log-disk.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
-import { RecordedLog } from '../fixtures/recorded-log.js';
-import { testStorage } from '../fixtures/test-storage.js';
+import { latin1Bytes, wholeOf } from '../../../src/base/bytes.ts';
+import { type KeyRange, positionOf, rangesPast, storedKeyAt } from '../../../src/base/key-range.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { isSystemKey } from '../../../src/base/system-keys.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { KeyRef } from '../../../src/ring/key-ref.ts';
+import { isSlot, slotOf } from '../../../src/ring/slot.ts';
+import { Scheduler } from '../../../src/scheduling/scheduler.ts';
+import { engineKey, firstBytes, keyOfEngineKey } from '../../../src/storage/keyspace.ts';
+import { type KeyState, LIVE, REMOVED, TOMBSTONE } from '../../../src/storage/ordered/changes.ts';
+import { IndexTask } from '../../../src/storage/ordered/index-task.ts';
+import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.ts';
+import type { ReadOptions } from '../../../src/storage/ordered/range-read.ts';
+import type { OrderedLimits } from '../../../src/storage/ordered/stored-values.ts';
+import { Space } from '../../../src/storage/space/space.ts';
+import { encodeRecord, isTombstone } from '../../../src/version/record.ts';
+import { steadyDisk } from '../../support/log-disk.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
+import { RecordedLog } from '../fixtures/recorded-log.ts';
+import { testStorage } from '../fixtures/test-storage.ts';
 
 export const EVERYTHING = [{ from: '\x00', to: '\x10' }];
 export const TINY = { leafBytes: 64, journalBytes: 600 };

@@ -1,9 +1,9 @@
 /** However a node comes to lose a large collection, it frees the pages. */
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { PAGE_SLOTS_KEY, parsePageKey } from '../../../src/storage/keyspace.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { PAGE_SLOTS_KEY, parsePageKey } from '../../../src/storage/keyspace.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const FIELDS = Array.from({ length: 100 }, (_, i) => `f${i} value`).join(' ');
 const KEPT = Array.from({ length: 8 }, (_, i) => `kept-${i}`);

@@ -1,15 +1,15 @@
 /** Storing, reading and freeing pages. */
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { slotOf } from '../../../src/ring/slot.js';
-import { migrateEngine } from '../../../src/storage/level/engine-migration.js';
-import { LogEngine } from '../../../src/storage/log/log-engine.js';
-import { LogDisk, steadyDisk } from '../../support/log-disk.js';
-import { memoryStore } from '../../support/memory-store.js';
-import type { VirtualClock } from '../../support/virtual-clock.js';
-import { VirtualFiles } from '../../support/virtual-directory.js';
-import { EXACT, keyOf, Rig, Tree } from './rig.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { slotOf } from '../../../src/ring/slot.ts';
+import { migrateEngine } from '../../../src/storage/level/engine-migration.ts';
+import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { LogDisk, steadyDisk } from '../../support/log-disk.ts';
+import { memoryStore } from '../../support/memory-store.ts';
+import type { VirtualClock } from '../../support/virtual-clock.ts';
+import { VirtualFiles } from '../../support/virtual-directory.ts';
+import { EXACT, keyOf, Rig, Tree } from './rig.ts';
 
 const CACHE_BYTES = 64 * 1024;
 const texts = (pages: readonly (Uint8Array | undefined)[]) => pages.map((page) => page && latin1(page));

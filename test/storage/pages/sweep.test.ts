@@ -1,17 +1,17 @@
 /** What the sweep frees, what it keeps, and when it runs. */
 
 import t from 'tap';
-import { wholeOf } from '../../../src/base/bytes.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { slotOf } from '../../../src/ring/slot.js';
-import { engineKey } from '../../../src/storage/keyspace.js';
-import { KeySweep } from '../../../src/storage/pages/key-sweep.js';
-import { TRACKED_KEYS_MAX } from '../../../src/storage/pages/ledgers.js';
-import { GRACE_MS } from '../../../src/storage/pages/page-sweeper.js';
-import { PINNED_KEYS_MAX } from '../../../src/storage/pages/snapshot-pins.js';
-import { steadyDisk } from '../../support/log-disk.js';
-import { FUZZ_SEED } from '../../support/seeds.js';
-import { EXACT, keyOf, Rig, Tree } from './rig.js';
+import { wholeOf } from '../../../src/base/bytes.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { slotOf } from '../../../src/ring/slot.ts';
+import { engineKey } from '../../../src/storage/keyspace.ts';
+import { KeySweep } from '../../../src/storage/pages/key-sweep.ts';
+import { TRACKED_KEYS_MAX } from '../../../src/storage/pages/ledgers.ts';
+import { GRACE_MS } from '../../../src/storage/pages/page-sweeper.ts';
+import { PINNED_KEYS_MAX } from '../../../src/storage/pages/snapshot-pins.ts';
+import { steadyDisk } from '../../support/log-disk.ts';
+import { FUZZ_SEED } from '../../support/seeds.ts';
+import { EXACT, keyOf, Rig, Tree } from './rig.ts';
 
 /** A rig with one tree and no ledger. */
 async function settled(size?: number) {

@@ -1,11 +1,11 @@
 /** The audit's rule `deletion` tells the collection of a tombstone from the purge of a slot that has moved. */
 import t from 'tap';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { KeyRef } from '../../../src/ring/key-ref.js';
-import { slotOfEngineKey } from '../../../src/storage/keyspace.js';
-import { Cluster } from '../cluster.js';
-import { RespClient } from '../resp-client.js';
-import { Audit } from './audit.js';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { KeyRef } from '../../../src/ring/key-ref.ts';
+import { slotOfEngineKey } from '../../../src/storage/keyspace.ts';
+import { Cluster } from '../cluster.ts';
+import { RespClient } from '../resp-client.ts';
+import { Audit } from './audit.ts';
 
 const KEY = 'k';
 

@@ -3,15 +3,15 @@
  * faults expose it to a client. The audit sees the first wrong state.
  */
 
-import type { NodeParts } from '../../../src/node/node-parts.js';
-import type { Clock } from '../../../src/ports/clock.js';
-import type { StorageEngine } from '../../../src/ports/storage-engine.js';
-import type { Generation } from '../../../src/storage/generation.js';
-import type { Version } from '../../../src/version/version.js';
-import { AuditedKeys } from './audited-keys.js';
-import { AuditedNode, type Blame } from './audited-node.js';
-import { DurabilityChecks } from './durability-checks.js';
-import { checkMemory } from './memory-checks.js';
+import type { NodeParts } from '../../../src/node/node-parts.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
+import type { StorageEngine } from '../../../src/ports/storage-engine.ts';
+import type { Generation } from '../../../src/storage/generation.ts';
+import type { Version } from '../../../src/version/version.ts';
+import { AuditedKeys } from './audited-keys.ts';
+import { AuditedNode, type Blame } from './audited-node.ts';
+import { DurabilityChecks } from './durability-checks.ts';
+import { checkMemory } from './memory-checks.ts';
 
 export interface AuditOptions {
   /** Whether the run stays within the tolerated faults. Otherwise committed writes may be lost, and only each node's memory is checked. */

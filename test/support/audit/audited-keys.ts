@@ -1,9 +1,9 @@
 /** The keys that any node of an audited cluster has stored, and what is known about their deletion. */
-import { latin1 } from '../../../src/base/bytes.js';
-import { KeyRef } from '../../../src/ring/key-ref.js';
-import { type Slot, slotOf } from '../../../src/ring/slot.js';
-import { engineKey } from '../../../src/storage/keyspace.js';
-import { formatVersion, isAbove, NO_VERSION, type Version } from '../../../src/version/version.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { KeyRef } from '../../../src/ring/key-ref.ts';
+import { type Slot, slotOf } from '../../../src/ring/slot.ts';
+import { engineKey } from '../../../src/storage/keyspace.ts';
+import { formatVersion, isAbove, NO_VERSION, type Version } from '../../../src/version/version.ts';
 
 export interface AuditedKey {
   readonly id: string;

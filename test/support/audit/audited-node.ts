@@ -3,12 +3,12 @@
  * of writes and replies, so the product has no hook on its request path. Nothing here changes the node's state or draws a random number.
  */
 
-import type { NodeParts } from '../../../src/node/node-parts.js';
-import type { StorageEngine } from '../../../src/ports/storage-engine.js';
-import { hasSelf, keepsSlot } from '../../../src/replication/peer.js';
-import type { Generation } from '../../../src/storage/generation.js';
-import { checkRecord, isTombstone, recordVersion } from '../../../src/version/record.js';
-import { isAbove, type Version } from '../../../src/version/version.js';
+import type { NodeParts } from '../../../src/node/node-parts.ts';
+import type { StorageEngine } from '../../../src/ports/storage-engine.ts';
+import { hasSelf, keepsSlot } from '../../../src/replication/peer.ts';
+import type { Generation } from '../../../src/storage/generation.ts';
+import { checkRecord, isTombstone, recordVersion } from '../../../src/version/record.ts';
+import { isAbove, type Version } from '../../../src/version/version.ts';
 import {
   type AuditedKey,
   type AuditedKeys,
@@ -16,7 +16,7 @@ import {
   keyText,
   type Stored,
   storedText,
-} from './audited-keys.js';
+} from './audited-keys.ts';
 
 /** Takes a violation, with the name of its rule. */
 export type Blame = (rule: string, text: string) => void;

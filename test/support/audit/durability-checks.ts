@@ -5,9 +5,9 @@
  * owners. From then on no majority of voting owners may lack it. A voting replica must have it if it has had it before, has recovered
  * since, or has taken the slot over since.
  */
-import { majority } from '../../../src/membership/config/cluster-config.js';
-import { hasSelf } from '../../../src/replication/peer.js';
-import type { Vote } from '../../../src/replication/replica/votes.js';
+import { majority } from '../../../src/membership/config/cluster-config.ts';
+import { hasSelf } from '../../../src/replication/peer.ts';
+import type { Vote } from '../../../src/replication/replica/votes.ts';
 import {
   compareVersions,
   formatVersion,
@@ -15,9 +15,9 @@ import {
   isSameVersion,
   NO_VERSION,
   type Version,
-} from '../../../src/version/version.js';
-import { type AuditedKey, covers, higher, keyText, storedText } from './audited-keys.js';
-import type { AuditedNode, Blame } from './audited-node.js';
+} from '../../../src/version/version.ts';
+import { type AuditedKey, covers, higher, keyText, storedText } from './audited-keys.ts';
+import type { AuditedNode, Blame } from './audited-node.ts';
 
 interface Commitment {
   committed: Version;

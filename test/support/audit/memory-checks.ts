@@ -1,12 +1,12 @@
 /** Checks that each copy that a node keeps in memory agrees with its engine. A damaged record agrees with anything. */
-import { equalBytes, readU64, viewOf } from '../../../src/base/bytes.js';
-import type { Slot } from '../../../src/ring/slot.js';
-import { floorKey } from '../../../src/storage/keyspace.js';
-import { SlotTrees } from '../../../src/storage/trees/slot-trees.js';
-import { recordVersion } from '../../../src/version/record.js';
-import { formatVersion, isSameVersion } from '../../../src/version/version.js';
-import { type AuditedKey, covers, keyText, type Stored, storedText } from './audited-keys.js';
-import type { AuditedNode, Blame } from './audited-node.js';
+import { equalBytes, readU64, viewOf } from '../../../src/base/bytes.ts';
+import type { Slot } from '../../../src/ring/slot.ts';
+import { floorKey } from '../../../src/storage/keyspace.ts';
+import { SlotTrees } from '../../../src/storage/trees/slot-trees.ts';
+import { recordVersion } from '../../../src/version/record.ts';
+import { formatVersion, isSameVersion } from '../../../src/version/version.ts';
+import { type AuditedKey, covers, keyText, type Stored, storedText } from './audited-keys.ts';
+import type { AuditedNode, Blame } from './audited-node.ts';
 
 const scratch = new SlotTrees();
 

@@ -1,9 +1,9 @@
 /** What the workloads need from a client of any protocol. */
-import type { Random } from '../../../src/ports/random.js';
-import type { RecordedTransaction } from '../../support/recorded-transaction.js';
-import type { Program } from '../../support/transaction-program.js';
-import type { Outcome, PipelineMode } from '../history.js';
-import type { Command, Reply } from '../model.js';
+import type { Random } from '../../../src/ports/random.ts';
+import type { RecordedTransaction } from '../../support/recorded-transaction.ts';
+import type { Program } from '../../support/transaction-program.ts';
+import type { Outcome, PipelineMode } from '../history.ts';
+import type { Command, Reply } from '../model.ts';
 
 export interface Request {
   readonly key: string;

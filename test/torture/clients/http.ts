@@ -1,12 +1,12 @@
 /** An HTTP client that sends each request once, to the node that `pickAddress` names. */
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { messageOf } from '../../../src/base/errors.js';
-import type { RecordedTransaction } from '../../support/recorded-transaction.js';
-import { accessesOf, type Instruction, type Program } from '../../support/transaction-program.js';
-import type { Outcome } from '../history.js';
-import type { Command } from '../model.js';
-import { type Client, errorOutcome, ok } from './client.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import type { RecordedTransaction } from '../../support/recorded-transaction.ts';
+import { accessesOf, type Instruction, type Program } from '../../support/transaction-program.ts';
+import type { Outcome } from '../history.ts';
+import type { Command } from '../model.ts';
+import { type Client, errorOutcome, ok } from './client.ts';
 
 interface Route {
   readonly method: string;

@@ -1,9 +1,9 @@
 /** The client library, of this build or another one. It chooses nodes and retries by itself. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { unreachable } from '../../../src/base/errors.js';
-import type * as Quoral from '../../../src/client/index.js';
-import type { RecordedTransaction } from '../../support/recorded-transaction.js';
+import { unreachable } from '../../../src/base/errors.ts';
+import type * as Quoral from '../../../src/client/index.ts';
+import type { RecordedTransaction } from '../../support/recorded-transaction.ts';
 import {
   accessesOf,
   type Instruction,
@@ -11,10 +11,10 @@ import {
   type Program,
   type Result,
   runOptimistically,
-} from '../../support/transaction-program.js';
-import type { Outcome } from '../history.js';
-import type { Command } from '../model.js';
-import { type Client, errorOutcome, ok } from './client.js';
+} from '../../support/transaction-program.ts';
+import type { Outcome } from '../history.ts';
+import type { Command } from '../model.ts';
+import { type Client, errorOutcome, ok } from './client.ts';
 
 export type Library = typeof Quoral;
 

@@ -1,14 +1,14 @@
 /** A Redis client that sends each command once, to the node that `pickAddress` names. */
-import { messageOf } from '../../../src/base/errors.js';
-import type { Random } from '../../../src/ports/random.js';
-import { encodeCommand, RespClient } from '../../clients/resp-client.js';
-import { type Reply, show } from '../../clients/resp-reply.js';
-import type { RecordedTransaction } from '../../support/recorded-transaction.js';
-import { drawRedisForm, type Exchange, runOverRedis } from '../../support/redis-program.js';
-import type { Program } from '../../support/transaction-program.js';
-import type { Outcome, PipelineMode } from '../history.js';
-import type { Command } from '../model.js';
-import { type Client, errorOutcome, ok, type Request } from './client.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import type { Random } from '../../../src/ports/random.ts';
+import { encodeCommand, RespClient } from '../../clients/resp-client.ts';
+import { type Reply, show } from '../../clients/resp-reply.ts';
+import type { RecordedTransaction } from '../../support/recorded-transaction.ts';
+import { drawRedisForm, type Exchange, runOverRedis } from '../../support/redis-program.ts';
+import type { Program } from '../../support/transaction-program.ts';
+import type { Outcome, PipelineMode } from '../history.ts';
+import type { Command } from '../model.ts';
+import { type Client, errorOutcome, ok, type Request } from './client.ts';
 
 /** The command name, and the words that follow key and value. */
 const WORDS: Partial<Record<Command['kind'], readonly [string, ...string[]]>> = {

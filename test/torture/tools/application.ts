@@ -2,10 +2,10 @@
  * The application whose data a tool moves. It repeats each write on a Redis that no tool touches, the model, and compares the sides
  * with that. Its connections bypass the proxy.
  */
-import type { Random } from '../../../src/ports/random.js';
-import { differingKeys, dump, send } from '../../cli/migration/rig.js';
-import { encodeCommand, RespClient } from '../../clients/resp-client.js';
-import { until } from '../../process/program.js';
+import type { Random } from '../../../src/ports/random.ts';
+import { differingKeys, dump, send } from '../../cli/migration/rig.ts';
+import { encodeCommand, RespClient } from '../../clients/resp-client.ts';
+import { until } from '../../process/program.ts';
 
 export type Side = 'cluster' | 'redis';
 export type Store = Side | 'model';

@@ -3,9 +3,9 @@
  * so that its first attempts arrive after it has reported its result.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Route } from '../../support/fault-proxy.js';
-import type { ProxiedCluster } from '../../support/proxied-cluster.js';
-import { repliesOf, requestsTo, toPeersOf } from '../faults.js';
+import type { Route } from '../../support/fault-proxy.ts';
+import type { ProxiedCluster } from '../../support/proxied-cluster.ts';
+import { repliesOf, requestsTo, toPeersOf } from '../faults.ts';
 
 export interface ToolFault {
   readonly description: string;

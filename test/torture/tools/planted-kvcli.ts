@@ -1,12 +1,12 @@
 /** kvcli with a planted bug: an import uses plain writes, and repeats one that is indeterminate. It loads modules, not the bundle. */
-import { runKvcli } from '../../../cli/kvcli-main.js';
-import { StreamOutput } from '../../../cli/output/output.js';
-import { ringShares } from '../../../cli/ring-shares.js';
-import { ClusterWriter } from '../../../cli/transfer/cluster-writer.js';
-import { connect, type KvClient } from '../../../src/client/index.js';
-import { SystemClock } from '../../../src/os/system-clock.js';
-import { TcpNetwork } from '../../../src/os/tcp-network.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
+import { runKvcli } from '../../../cli/kvcli-main.ts';
+import { StreamOutput } from '../../../cli/output/output.ts';
+import { ringShares } from '../../../cli/ring-shares.ts';
+import { ClusterWriter } from '../../../cli/transfer/cluster-writer.ts';
+import { connect, type KvClient } from '../../../src/client/index.ts';
+import { SystemClock } from '../../../src/os/system-clock.ts';
+import { TcpNetwork } from '../../../src/os/tcp-network.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
 
 let client: KvClient;
 const { store } = ClusterWriter.prototype;

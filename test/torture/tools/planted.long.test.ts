@@ -1,10 +1,10 @@
 /** `--tools` catches an import whose first attempts take effect after its exit, and passes the real import under the same fault. */
 import { join } from 'node:path';
 import t from 'tap';
-import { testWith } from '../../clients/tools.js';
-import { parseOptions } from '../options.js';
-import { reportOfTools } from '../report.js';
-import { ToolRun } from './run.js';
+import { testWith } from '../../clients/tools.ts';
+import { parseOptions } from '../options.ts';
+import { reportOfTools } from '../report.ts';
+import { ToolRun } from './run.ts';
 
 const PLANTED = join(import.meta.dirname, 'planted-kvcli.js');
 /** Each seed holds the requests to a node, and then pauses one. Timing is real, so one run may miss the bug. */

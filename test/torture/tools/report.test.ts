@@ -1,10 +1,10 @@
 /** When a run with `--tools` passes, and which trials it makes. */
 import t from 'tap';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { parseOptions } from '../options.js';
-import { reportOfTools } from '../report.js';
-import { trialSchedule, trialsPerRound } from './schedule.js';
-import type { TrialResult } from './trial.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { parseOptions } from '../options.ts';
+import { reportOfTools } from '../report.ts';
+import { trialSchedule, trialsPerRound } from './schedule.ts';
+import type { TrialResult } from './trial.ts';
 
 const OPTIONS = parseOptions(['--tools', 'import,flush', '--seed', '1'])!;
 const GOOD: TrialResult = { tool: 'import', outcome: 'succeeded', problems: [] };

@@ -1,18 +1,18 @@
 /** One run with `--tools`: starts the cluster and two Redis servers, and runs trials until a limit is reached. */
 import { join } from 'node:path';
-import { messageOf } from '../../../src/base/errors.js';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { isInstalled, Tool } from '../../clients/tools.js';
-import { freePorts, HOST } from '../../process/ports.js';
-import type { ProgramName } from '../../process/program.js';
-import type { ProxiedCluster } from '../../support/proxied-cluster.js';
-import { NODES_AT_START } from '../faults.js';
-import { formatTime } from '../history.js';
-import type { Options } from '../options.js';
-import { createCluster } from '../run.js';
-import { REDIS } from './faults.js';
-import { trialSchedule } from './schedule.js';
-import { type Setup, Trial, type TrialResult } from './trial.js';
+import { messageOf } from '../../../src/base/errors.ts';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { isInstalled, Tool } from '../../clients/tools.ts';
+import { freePorts, HOST } from '../../process/ports.ts';
+import type { ProgramName } from '../../process/program.ts';
+import type { ProxiedCluster } from '../../support/proxied-cluster.ts';
+import { NODES_AT_START } from '../faults.ts';
+import { formatTime } from '../history.ts';
+import type { Options } from '../options.ts';
+import { createCluster } from '../run.ts';
+import { REDIS } from './faults.ts';
+import { trialSchedule } from './schedule.ts';
+import { type Setup, Trial, type TrialResult } from './trial.ts';
 
 export class ToolRun {
   readonly trials: TrialResult[] = [];

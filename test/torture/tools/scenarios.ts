@@ -1,12 +1,12 @@
 /** How each tool is run: the data that it starts with, the point at which the fault begins, and what the application does meanwhile. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isClient } from '../../../cli/dev/proxy/dialler.js';
-import type { Program } from '../../process/program.js';
-import type { Trigger } from '../../support/fault-proxy.js';
-import { requestsTo, toPeersOf } from '../faults.js';
-import { type Application, KEY, type Side, VALUE, type Write } from './application.js';
-import { REDIS } from './faults.js';
+import { isClient } from '../../../cli/dev/proxy/dialler.ts';
+import type { Program } from '../../process/program.ts';
+import type { Trigger } from '../../support/fault-proxy.ts';
+import { requestsTo, toPeersOf } from '../faults.ts';
+import { type Application, KEY, type Side, VALUE, type Write } from './application.ts';
+import { REDIS } from './faults.ts';
 
 export interface Stage {
   readonly application: Application;

@@ -1,8 +1,8 @@
 /** The order in which tools meet faults. In each round, every tool meets every fault that concerns it. */
-import type { Random } from '../../../src/ports/random.js';
-import { NODES_AT_START, shuffled } from '../faults.js';
-import { NODE_FAULTS, REDIS, REDIS_FAULTS, type ToolFault } from './faults.js';
-import { SCENARIOS, type ToolName } from './scenarios.js';
+import type { Random } from '../../../src/ports/random.ts';
+import { NODES_AT_START, shuffled } from '../faults.ts';
+import { NODE_FAULTS, REDIS, REDIS_FAULTS, type ToolFault } from './faults.ts';
+import { SCENARIOS, type ToolName } from './scenarios.ts';
 
 export interface TrialPlan {
   readonly tool: ToolName;

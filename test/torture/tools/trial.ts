@@ -1,13 +1,13 @@
 /** One tool under one fault. The sides are compared after the tool's exit, and again once the fault has healed. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { Program, type ProgramName } from '../../process/program.js';
-import type { Trigger } from '../../support/fault-proxy.js';
-import type { ProxiedCluster } from '../../support/proxied-cluster.js';
-import { Application, type Side } from './application.js';
-import { SCENARIOS, type Stage, type ToolName } from './scenarios.js';
-import type { TrialPlan } from './schedule.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { Program, type ProgramName } from '../../process/program.ts';
+import type { Trigger } from '../../support/fault-proxy.ts';
+import type { ProxiedCluster } from '../../support/proxied-cluster.ts';
+import { Application, type Side } from './application.ts';
+import { SCENARIOS, type Stage, type ToolName } from './scenarios.ts';
+import type { TrialPlan } from './schedule.ts';
 
 export interface Setup {
   readonly cluster: ProxiedCluster;

@@ -1,19 +1,19 @@
 /** A large attempt beside other requests, and across expiries. `planted/large-attempt-bugs.ts` has the races. */
 import t, { type Test } from 'tap';
-import { definite } from '../../../src/base/errors.js';
-import { CLAIMED_KEYS_MAX } from '../../../src/base/limits.js';
-import { pause } from '../../../src/ports/pause.js';
-import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.js';
-import { LargeClaims } from '../../../src/transactions/contention/large-claims.js';
-import { Claimant } from '../../../src/transactions/large/claimant.js';
-import { LargeLocks } from '../../../src/transactions/large/large-locks.js';
-import { LargeSeries } from '../../../src/transactions/large/large-series.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import type { TransactionView } from '../../../src/transactions/view.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { longTest } from '../../support/long-test.js';
-import { bytes, get, sessionOn, snapshot, text, transfer } from '../rig.js';
-import { appendAll, beforeLock, counting, largeCluster, numbered, put } from './rig.js';
+import { definite } from '../../../src/base/errors.ts';
+import { CLAIMED_KEYS_MAX } from '../../../src/base/limits.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.ts';
+import { LargeClaims } from '../../../src/transactions/contention/large-claims.ts';
+import { Claimant } from '../../../src/transactions/large/claimant.ts';
+import { LargeLocks } from '../../../src/transactions/large/large-locks.ts';
+import { LargeSeries } from '../../../src/transactions/large/large-series.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import type { TransactionView } from '../../../src/transactions/view.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { longTest } from '../../support/long-test.ts';
+import { bytes, get, sessionOn, snapshot, text, transfer } from '../rig.ts';
+import { appendAll, beforeLock, counting, largeCluster, numbered, put } from './rig.ts';
 
 const cluster = await largeCluster();
 const [a, b, c] = [sessionOn(cluster, 'a'), sessionOn(cluster, 'b'), sessionOn(cluster, 'c')];

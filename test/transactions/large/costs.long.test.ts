@@ -1,14 +1,14 @@
 /** The steps and runs of a large attempt that removes jobs as BullMQ does: one of each job's six keys exists, and none is declared. */
 import t from 'tap';
-import { slicesOf } from '../../../src/base/slices.js';
-import { WorkBudget } from '../../../src/scheduling/work-budget.js';
-import { BlockingStates } from '../../../src/transactions/long/blocking-states.js';
-import type { TransactionView } from '../../../src/transactions/view.js';
-import { budgetRig, times } from '../../budgets/rig.js';
-import { checkAtMost } from '../../support/cost-bounds.js';
-import { VirtualWorker } from '../../support/virtual-worker.js';
-import { bytes, countersOn, get, sessionOn } from '../rig.js';
-import { counting, largeCluster, numbered, put } from './rig.js';
+import { slicesOf } from '../../../src/base/slices.ts';
+import { WorkBudget } from '../../../src/scheduling/work-budget.ts';
+import { BlockingStates } from '../../../src/transactions/long/blocking-states.ts';
+import type { TransactionView } from '../../../src/transactions/view.ts';
+import { budgetRig, times } from '../../budgets/rig.ts';
+import { checkAtMost } from '../../support/cost-bounds.ts';
+import { VirtualWorker } from '../../support/virtual-worker.ts';
+import { bytes, countersOn, get, sessionOn } from '../rig.ts';
+import { counting, largeCluster, numbered, put } from './rig.ts';
 
 const SUFFIXES = ['', ':logs', ':dependencies', ':processed', ':failed', ':unsuccessful'];
 

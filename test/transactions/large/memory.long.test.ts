@@ -1,14 +1,14 @@
 /** What bounds the memory of a large transaction. */
 import t from 'tap';
-import { Space } from '../../../src/storage/space/space.js';
-import { Registers, type StepOptions } from '../../../src/transactions/protocol/registers.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { Cluster } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { longRig } from '../long/rig.js';
-import { sessionOn } from '../rig.js';
-import { appendAll, largeCluster, numbered } from './rig.js';
+import { Space } from '../../../src/storage/space/space.ts';
+import { Registers, type StepOptions } from '../../../src/transactions/protocol/registers.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { longRig } from '../long/rig.ts';
+import { sessionOn } from '../rig.ts';
+import { appendAll, largeCluster, numbered } from './rig.ts';
 
 const MIB = 1024 * 1024;
 

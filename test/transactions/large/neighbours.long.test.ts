@@ -1,12 +1,12 @@
 /** What other clients notice of a large transaction, and what their requests add to its work. */
 import t from 'tap';
-import { definite } from '../../../src/base/errors.js';
-import { pause } from '../../../src/ports/pause.js';
-import { SLOW_BYTES, Steps } from '../../../src/transactions/protocol/steps.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { RespClient } from '../../support/resp-client.js';
-import { sessionOn } from '../rig.js';
-import { appendAll, counting, largeCluster, numbered } from './rig.js';
+import { definite } from '../../../src/base/errors.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { SLOW_BYTES, Steps } from '../../../src/transactions/protocol/steps.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { sessionOn } from '../rig.ts';
+import { appendAll, counting, largeCluster, numbered } from './rig.ts';
 
 const BULKY_KEYS = numbered('k', 3);
 const BULKY_VALUE = 'x'.repeat(SLOW_BYTES + 1);

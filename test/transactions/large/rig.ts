@@ -1,12 +1,12 @@
 /** Large transactions on a virtual cluster, where more than two keys make one. */
 import type { Test } from 'tap';
-import { LargeAttempt } from '../../../src/transactions/large/large-attempt.js';
-import { LargeSeries } from '../../../src/transactions/large/large-series.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import type { TransactionView } from '../../../src/transactions/view.js';
-import { patch, undoAll } from '../../simulation/planted/planted-bug.js';
-import { Cluster } from '../../support/cluster.js';
-import { bytes, type Session, text } from '../rig.js';
+import { LargeAttempt } from '../../../src/transactions/large/large-attempt.ts';
+import { LargeSeries } from '../../../src/transactions/large/large-series.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import type { TransactionView } from '../../../src/transactions/view.ts';
+import { patch, undoAll } from '../../simulation/planted/planted-bug.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { bytes, type Session, text } from '../rig.ts';
 
 export function largeCluster(nodes = ['a', 'b', 'c'], tombstoneGraceMs = 60_000): Promise<Cluster> {
   return Cluster.formed({

@@ -1,7 +1,7 @@
 /** A large transaction does not wait for a member that lags, as a small one does not. */
 import t from 'tap';
-import { findWaits } from '../../simulation/slow/waits.js';
-import { Cluster } from '../../support/cluster.js';
+import { findWaits } from '../../simulation/slow/waits.ts';
+import { Cluster } from '../../support/cluster.ts';
 
 for (const kind of ['link', 'cpu'] as const)
   t.test(

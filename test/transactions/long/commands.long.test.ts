@@ -1,9 +1,9 @@
 /** Every command on keys, and whatever else a script can call, has the same reply and effect on the worker as on the event loop. */
 import t from 'tap';
-import { BY_NAME, HARMLESS, nameOf, WRITES } from '../../gateway/redis/every-command.js';
-import { creatingLines } from '../../support/collection-examples.js';
-import { VirtualWorker } from '../../support/virtual-worker.js';
-import { longRig, type Words } from './rig.js';
+import { BY_NAME, HARMLESS, nameOf, WRITES } from '../../gateway/redis/every-command.ts';
+import { creatingLines } from '../../support/collection-examples.ts';
+import { VirtualWorker } from '../../support/virtual-worker.ts';
+import { longRig, type Words } from './rig.ts';
 
 type Rig = Awaited<ReturnType<typeof longRig>>;
 

@@ -1,11 +1,11 @@
 /** How often a long run waits for pages. On a node that is no replica, each wait is a round trip. */
 import t from 'tap';
-import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
-import { PAGE_CACHE_BYTES } from '../../../src/transactions/long/blocking-pages.js';
-import { Store } from '../../collections/long-commands.js';
-import { requestRig, times } from '../../pages/request-rig.js';
-import { longTest } from '../../support/long-test.js';
-import { RespClient } from '../../support/resp-client.js';
+import { PageFetcher } from '../../../src/replication/pages/fetcher.ts';
+import { PAGE_CACHE_BYTES } from '../../../src/transactions/long/blocking-pages.ts';
+import { Store } from '../../collections/long-commands.ts';
+import { requestRig, times } from '../../pages/request-rig.ts';
+import { longTest } from '../../support/long-test.ts';
+import { RespClient } from '../../support/resp-client.ts';
 
 const [SIZE, FEW] = [4000, 100];
 /** The most levels of pages that a tree of that size has here. */

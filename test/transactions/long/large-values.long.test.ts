@@ -1,8 +1,8 @@
 /** Copying a large value does not send a script to the worker, which would lock the key and copy the value several times more. */
 import t from 'tap';
-import { WORK_LIMITS } from '../../../src/scheduling/work-budget.js';
-import { countersOn } from '../rig.js';
-import { longRig } from './rig.js';
+import { WORK_LIMITS } from '../../../src/scheduling/work-budget.ts';
+import { countersOn } from '../rig.ts';
+import { longRig } from './rig.ts';
 
 const MIB = 1024 * 1024;
 const GET = "local v = redis.call('get', KEYS[1])";

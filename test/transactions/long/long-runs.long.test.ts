@@ -1,15 +1,15 @@
 /** Runs on the virtual worker: how many they take, what they ask for, and how they end. */
 import t, { type Test } from 'tap';
-import { definite } from '../../../src/base/errors.js';
-import { PageLoader } from '../../../src/replication/pages/page-loader.js';
-import { RunPages } from '../../../src/transactions/pages/run-pages.js';
-import { EVAL } from '../../../src/wire/message-type.js';
-import { show } from '../../clients/resp-reply.js';
-import { answerOf, HttpRig } from '../../gateway/http/rig.js';
-import { SecuredRig } from '../../gateway/redis/secured-rig.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { VirtualWorker } from '../../support/virtual-worker.js';
-import { longRig } from './rig.js';
+import { definite } from '../../../src/base/errors.ts';
+import { PageLoader } from '../../../src/replication/pages/page-loader.ts';
+import { RunPages } from '../../../src/transactions/pages/run-pages.ts';
+import { EVAL } from '../../../src/wire/message-type.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { answerOf, HttpRig } from '../../gateway/http/rig.ts';
+import { SecuredRig } from '../../gateway/redis/secured-rig.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { VirtualWorker } from '../../support/virtual-worker.ts';
+import { longRig } from './rig.ts';
 
 const MARK = "redis.call('set', KEYS[1], 'lost')";
 const OUT_OF_STEPS = /^-ERR Script exceeded the limit of 2000000 steps; .* --max-script-steps$/;

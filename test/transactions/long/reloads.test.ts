@@ -1,11 +1,11 @@
 /** What a long run pays for states that do not fit in the worker's cache. */
 import t from 'tap';
-import { LONG_STEPS_DEFAULT } from '../../../src/base/limits.js';
-import { WorkMeter } from '../../../src/base/work-meter.js';
-import { GrowingAllowance } from '../../../src/transactions/long/allowance.js';
-import { BlockingStates, STATE_CACHE_BYTES } from '../../../src/transactions/long/blocking-states.js';
-import { plainState, type Questions, type RunTask } from '../../../src/transactions/long/messages.js';
-import { NO_VERSION } from '../../../src/version/version.js';
+import { LONG_STEPS_DEFAULT } from '../../../src/base/limits.ts';
+import { WorkMeter } from '../../../src/base/work-meter.ts';
+import { GrowingAllowance } from '../../../src/transactions/long/allowance.ts';
+import { BlockingStates, STATE_CACHE_BYTES } from '../../../src/transactions/long/blocking-states.ts';
+import { plainState, type Questions, type RunTask } from '../../../src/transactions/long/messages.ts';
+import { NO_VERSION } from '../../../src/version/version.ts';
 
 const [VALUE_BYTES, BLOCK_KEYS] = [16_384, 8];
 const state = plainState({ value: new Uint8Array(VALUE_BYTES), expiryMs: 0, version: NO_VERSION });

@@ -1,7 +1,7 @@
 /** A virtual cluster on which nearly every run is long. */
-import type { NodeOptions } from '../../../src/node/options.js';
-import { Cluster } from '../../support/cluster.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
 
 export type Words = readonly string[];
 

@@ -1,9 +1,9 @@
 /** A collection that fits in neither a frame nor a transaction record. */
 import t from 'tap';
-import { SCAN } from '../../../src/wire/message-type.js';
-import { HttpRig } from '../../gateway/http/rig.js';
-import { TestHttpClient } from '../../support/http-client.js';
-import { first, numbers, pagedCluster } from './rig.js';
+import { SCAN } from '../../../src/wire/message-type.ts';
+import { HttpRig } from '../../gateway/http/rig.ts';
+import { TestHttpClient } from '../../support/http-client.ts';
+import { first, numbers, pagedCluster } from './rig.ts';
 
 const { cluster, a, b, newKey, library, trafficOf } = await pagedCluster(2048);
 const [http, client, key] = [new HttpRig(cluster), library(), await newKey()];

@@ -1,15 +1,15 @@
 /** Transactions and scripts on paged collections, mostly through a node that must fetch every page. */
 
 import t from 'tap';
-import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.js';
-import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
-import { PageLoader } from '../../../src/replication/pages/page-loader.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { Attempt } from '../../../src/transactions/sharing/attempt.js';
-import { isProvisional } from '../../../src/version/record.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { bytes, countersOn, sessionOn } from '../rig.js';
-import { beforeLoads, numbers, pagedCluster } from './rig.js';
+import { COLLECTION_COMMANDS } from '../../../src/ops/collections/all.ts';
+import { PageFetcher } from '../../../src/replication/pages/fetcher.ts';
+import { PageLoader } from '../../../src/replication/pages/page-loader.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { Attempt } from '../../../src/transactions/sharing/attempt.ts';
+import { isProvisional } from '../../../src/version/record.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { bytes, countersOn, sessionOn } from '../rig.ts';
+import { beforeLoads, numbers, pagedCluster } from './rig.ts';
 
 const { cluster, a, b, connect, newKey, list, hash, library, trafficOf } = await pagedCluster(256);
 const script = (source: string, ...keys: string[]) => ['EVAL', source, String(keys.length), ...keys];

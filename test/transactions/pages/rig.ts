@@ -1,15 +1,15 @@
 /** A cluster of four nodes, in which node `a` is no replica of the keys under test and has none of their pages. */
 
-import { SeededRandom } from '../../../src/base/seeded-random.js';
-import { KvClient } from '../../../src/client/kv-client.js';
-import { resolveSettings } from '../../../src/client/transport/settings.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { RunPages } from '../../../src/transactions/pages/run-pages.js';
-import { show } from '../../clients/resp-reply.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { addressOf, Cluster, type ClusterOptions } from '../../support/cluster.js';
-import { RespClient } from '../../support/resp-client.js';
-import { bytes, sessionOn } from '../rig.js';
+import { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { KvClient } from '../../../src/client/kv-client.ts';
+import { resolveSettings } from '../../../src/client/transport/settings.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { RunPages } from '../../../src/transactions/pages/run-pages.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { addressOf, Cluster, type ClusterOptions } from '../../support/cluster.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { bytes, sessionOn } from '../rig.ts';
 
 const hasher = await loadKeyHasher();
 

@@ -1,12 +1,12 @@
 /** Every route that returns whole values sends the elements of a paged collection, and the others load none of its pages. */
 import t from 'tap';
-import { PageFetcher } from '../../../src/replication/pages/fetcher.js';
-import { holdsRoot } from '../../../src/version/record.js';
-import { HttpRig } from '../../gateway/http/rig.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { valueText, WatchRecorder } from '../../support/watch-recorder.js';
-import { sessionOn } from '../rig.js';
-import { first, numbers, pagedCluster } from './rig.js';
+import { PageFetcher } from '../../../src/replication/pages/fetcher.ts';
+import { holdsRoot } from '../../../src/version/record.ts';
+import { HttpRig } from '../../gateway/http/rig.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { valueText, WatchRecorder } from '../../support/watch-recorder.ts';
+import { sessionOn } from '../rig.ts';
+import { first, numbers, pagedCluster } from './rig.ts';
 
 const { cluster, a, b, list, hash, library } = await pagedCluster(64);
 const http = new HttpRig(cluster);

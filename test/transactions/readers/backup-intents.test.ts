@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { latin1, toBytes } from '../../../src/base/bytes.js';
-import { encodeValue } from '../../../src/collections/collection.js';
-import type { KeyState } from '../../../src/ops/key-view.js';
-import type { ScanRangeResult } from '../../../src/replication/replica/scan-range.js';
-import { RoundTrips } from '../../../src/replication/round-trips.js';
-import { Stragglers } from '../../../src/replication/stragglers.js';
-import { loadKeyHasher } from '../../../src/ring/hash.js';
-import { BackupIntents } from '../../../src/service/backup/backup-intents.js';
-import { encodeIntent, ID_BYTES } from '../../../src/transactions/protocol/intent.js';
-import { encodeTransactionRecord } from '../../../src/transactions/protocol/transaction-record.js';
-import { encodeRecord, headerOf } from '../../../src/version/record.js';
-import { VirtualClock } from '../../support/virtual-clock.js';
+import { latin1, toBytes } from '../../../src/base/bytes.ts';
+import { encodeValue } from '../../../src/collections/collection.ts';
+import type { KeyState } from '../../../src/ops/key-view.ts';
+import type { ScanRangeResult } from '../../../src/replication/replica/scan-range.ts';
+import { RoundTrips } from '../../../src/replication/round-trips.ts';
+import { Stragglers } from '../../../src/replication/stragglers.ts';
+import { loadKeyHasher } from '../../../src/ring/hash.ts';
+import { BackupIntents } from '../../../src/service/backup/backup-intents.ts';
+import { encodeIntent, ID_BYTES } from '../../../src/transactions/protocol/intent.ts';
+import { encodeTransactionRecord } from '../../../src/transactions/protocol/transaction-record.ts';
+import { encodeRecord, headerOf } from '../../../src/version/record.ts';
+import { VirtualClock } from '../../support/virtual-clock.ts';
 
 const hasher = await loadKeyHasher();
 const id = new Uint8Array(ID_BYTES);

@@ -1,11 +1,11 @@
 /** Leaves transactions unfinished on a virtual cluster, and inspects what the replicas have stored. */
-import { latin1, toBytes } from '../../../src/base/bytes.js';
-import { ABSENT } from '../../../src/ops/key-view.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { isProvisional } from '../../../src/version/record.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import type { Cluster } from '../../support/cluster.js';
-import { sessionOn } from '../rig.js';
+import { latin1, toBytes } from '../../../src/base/bytes.ts';
+import { ABSENT } from '../../../src/ops/key-view.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { isProvisional } from '../../../src/version/record.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { sessionOn } from '../rig.ts';
 
 /** Null deletes the key. */
 export type Writes = Readonly<Record<string, string | null>>;

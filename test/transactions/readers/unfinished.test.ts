@@ -1,24 +1,24 @@
 /** The sweeper, scans, key counts, backups and metrics, on clusters with unfinished transactions. */
 
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
-import { encodeValue, type Value } from '../../../src/collections/collection.js';
-import { METRICS } from '../../../src/gateway/http/metrics/all.js';
-import type { MetricSource } from '../../../src/gateway/http/metrics/metric.js';
-import { WAVE_KEYS_MAX } from '../../../src/node/background/transaction-sweeper.js';
-import { View } from '../../../src/replication/backup/view.js';
-import type { ScanPageRequest } from '../../../src/replication/ranges/by-slot/scan-page.js';
-import { PAGE_INTENTS_MAX } from '../../../src/replication/ranges/by-slot/scan-reads.js';
-import { Transactions } from '../../../src/transactions/transactions.js';
-import { unpackRecords } from '../../../src/wire/backup-records.js';
-import { RESTORE } from '../../../src/wire/message-type.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { BackupClient } from '../../support/backup-client.js';
-import { Cluster } from '../../support/cluster.js';
-import { IS_LONG, sampleOf } from '../../support/long.js';
-import { RespClient } from '../../support/resp-client.js';
-import { sessionOn } from '../rig.js';
-import { leaveCommitted, leavePending, numbered, provisionalOn, transact } from './rig.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { encodeValue, type Value } from '../../../src/collections/collection.ts';
+import { METRICS } from '../../../src/gateway/http/metrics/all.ts';
+import type { MetricSource } from '../../../src/gateway/http/metrics/metric.ts';
+import { WAVE_KEYS_MAX } from '../../../src/node/background/transaction-sweeper.ts';
+import { View } from '../../../src/replication/backup/view.ts';
+import type { ScanPageRequest } from '../../../src/replication/ranges/by-slot/scan-page.ts';
+import { PAGE_INTENTS_MAX } from '../../../src/replication/ranges/by-slot/scan-reads.ts';
+import { Transactions } from '../../../src/transactions/transactions.ts';
+import { unpackRecords } from '../../../src/wire/backup-records.ts';
+import { RESTORE } from '../../../src/wire/message-type.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { BackupClient } from '../../support/backup-client.ts';
+import { Cluster } from '../../support/cluster.ts';
+import { IS_LONG, sampleOf } from '../../support/long.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { sessionOn } from '../rig.ts';
+import { leaveCommitted, leavePending, numbered, provisionalOn, transact } from './rig.ts';
 
 const HOUR_MS = 3_600_000;
 

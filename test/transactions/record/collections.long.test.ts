@@ -1,13 +1,13 @@
 /** How long a committed transaction keeps a collection with many new pages locked, and how often those are uploaded. */
 import t, { type Test } from 'tap';
-import { pause } from '../../../src/ports/pause.js';
-import { LeasedTree } from '../../../src/replication/transfers/leased-tree.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { numbers } from '../pages/rig.js';
-import { bytes, sessionOn } from '../rig.js';
-import { AFTER, problemsAtRest, recordRig, SWEPT_MS, stall } from './rig.js';
+import { pause } from '../../../src/ports/pause.ts';
+import { LeasedTree } from '../../../src/replication/transfers/leased-tree.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { numbers } from '../pages/rig.ts';
+import { bytes, sessionOn } from '../rig.ts';
+import { AFTER, problemsAtRest, recordRig, SWEPT_MS, stall } from './rig.ts';
 
 type Rig = Awaited<ReturnType<typeof recordRig>>;
 const { put } = LeasedTree.prototype;

@@ -1,8 +1,8 @@
 /** A transaction with a paged record is atomic, whenever its coordinator dies or a backup is cut, and leaves no pages behind. */
 import t from 'tap';
-import { LeasedTree } from '../../../src/replication/transfers/leased-tree.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { BackupClient } from '../../support/backup-client.js';
+import { LeasedTree } from '../../../src/replication/transfers/leased-tree.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { BackupClient } from '../../support/backup-client.ts';
 import {
   AFTER,
   BEFORE,
@@ -12,7 +12,7 @@ import {
   SWEPT_MS,
   stall,
   withoutEarlyUploads,
-} from './rig.js';
+} from './rig.ts';
 
 const PHASES = {
   'during the upload': [() => stall(LeasedTree.prototype, 'put', 1), BEFORE],

@@ -1,12 +1,12 @@
 /** What it costs another node to finish a transaction whose values are large, or one of whose releases keeps failing. */
 import t from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
-import { definite } from '../../../src/base/errors.js';
-import { Registers } from '../../../src/transactions/protocol/registers.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { leaveCommitted, leavePending, numbered, provisionalOn } from '../readers/rig.js';
-import { formed, SMALL_KEYS_MAX } from '../waiters/rig.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { definite } from '../../../src/base/errors.ts';
+import { Registers } from '../../../src/transactions/protocol/registers.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { leaveCommitted, leavePending, numbered, provisionalOn } from '../readers/rig.ts';
+import { formed, SMALL_KEYS_MAX } from '../waiters/rig.ts';
 
 const { release } = Steps.prototype;
 

@@ -1,16 +1,16 @@
 /** Paged records with expired leases, slow resolvers and full disks. */
 import t from 'tap';
-import { TRANSACTION_BYTES_MAX } from '../../../src/base/limits.js';
-import { pause } from '../../../src/ports/pause.js';
-import { LeasedTree } from '../../../src/replication/transfers/leased-tree.js';
-import { PagedWrites } from '../../../src/transactions/protocol/committed-writes.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.js';
-import { show } from '../../clients/resp-reply.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { RespClient } from '../../support/resp-client.js';
-import { bytes, sessionOn } from '../rig.js';
-import { AFTER, BEFORE, problemsAtRest, recordRig, SWEPT_MS, stall, withoutEarlyUploads } from './rig.js';
+import { TRANSACTION_BYTES_MAX } from '../../../src/base/limits.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { LeasedTree } from '../../../src/replication/transfers/leased-tree.ts';
+import { PagedWrites } from '../../../src/transactions/protocol/committed-writes.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { TRANSFER_LEASE_MS } from '../../../src/wire/requests/parts.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { bytes, sessionOn } from '../rig.ts';
+import { AFTER, BEFORE, problemsAtRest, recordRig, SWEPT_MS, stall, withoutEarlyUploads } from './rig.ts';
 
 t.test('a commit whose lease has expired does not happen', async (t) => {
   const rig = await recordRig({ cacheBytes: 0 });

@@ -1,7 +1,7 @@
 /** The tree of a committed record follows its key through slot moves, lost disks and missed writes, and survives a flush. */
 import t from 'tap';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { AFTER, problemsAtRest, recordRig, stall } from './rig.js';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { AFTER, problemsAtRest, recordRig, stall } from './rig.ts';
 
 type Rig = Awaited<ReturnType<typeof recordRig>>;
 

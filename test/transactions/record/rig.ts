@@ -1,20 +1,20 @@
 /** A transaction with every kind of write, on a cluster in which all records are paged. Node `a` coordinates it. */
 
-import { latin1Bytes } from '../../../src/base/bytes.js';
-import { definite } from '../../../src/base/errors.js';
-import { Collection } from '../../../src/collections/collection.js';
-import type { NodeOptions } from '../../../src/node/options.js';
-import { keyOfEngineKey } from '../../../src/storage/keyspace.js';
-import { RecordTrees } from '../../../src/transactions/protocol/record-trees.js';
-import { isRecordKey } from '../../../src/transactions/protocol/transaction-record.js';
-import { holdsRoot } from '../../../src/version/record.js';
-import { show } from '../../clients/resp-reply.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { addressOf, Cluster } from '../../support/cluster.js';
-import { PageAudit } from '../../support/page-audit.js';
-import { RespClient } from '../../support/resp-client.js';
-import { numbers } from '../pages/rig.js';
-import { provisionalOn } from '../readers/rig.js';
+import { latin1Bytes } from '../../../src/base/bytes.ts';
+import { definite } from '../../../src/base/errors.ts';
+import { Collection } from '../../../src/collections/collection.ts';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { keyOfEngineKey } from '../../../src/storage/keyspace.ts';
+import { RecordTrees } from '../../../src/transactions/protocol/record-trees.ts';
+import { isRecordKey } from '../../../src/transactions/protocol/transaction-record.ts';
+import { holdsRoot } from '../../../src/version/record.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { addressOf, Cluster } from '../../support/cluster.ts';
+import { PageAudit } from '../../support/page-audit.ts';
+import { RespClient } from '../../support/resp-client.ts';
+import { numbers } from '../pages/rig.ts';
+import { provisionalOn } from '../readers/rig.ts';
 
 const STRINGS = numbers(20).map((i) => `k${i}`);
 const LONG = 'long'.repeat(5000);

@@ -1,17 +1,17 @@
 /** The writes of a paged record survive their tree, whatever their sizes, and a reader never takes a missing page for an answer. */
 import assert from 'node:assert/strict';
 import t from 'tap';
-import { latin1, latin1Bytes } from '../../../src/base/bytes.js';
-import { Collection, isCollection, isPaged, recordBytesOf } from '../../../src/collections/collection.js';
-import { sectionOfRun } from '../../../src/collections/flat.js';
-import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.js';
-import { type NamedPage, type PageSource, PagesMissing } from '../../../src/collections/tree/page-source.js';
-import { pageName } from '../../../src/collections/tree/refs.js';
-import { sortInSlices } from '../../../src/transactions/protocol/sliced-sort.js';
-import type { Writes, WrittenState } from '../../../src/transactions/protocol/transaction-record.js';
-import { TreeReader } from '../../../src/transactions/protocol/tree-reader.js';
-import { writeTree } from '../../../src/transactions/protocol/tree-writer.js';
-import { fc } from '../../support/fast-check.js';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { Collection, isCollection, isPaged, recordBytesOf } from '../../../src/collections/collection.ts';
+import { sectionOfRun } from '../../../src/collections/flat.ts';
+import { encodePart, PART_HEADER_BYTES } from '../../../src/collections/parts.ts';
+import { type NamedPage, type PageSource, PagesMissing } from '../../../src/collections/tree/page-source.ts';
+import { pageName } from '../../../src/collections/tree/refs.ts';
+import { sortInSlices } from '../../../src/transactions/protocol/sliced-sort.ts';
+import type { Writes, WrittenState } from '../../../src/transactions/protocol/transaction-record.ts';
+import { TreeReader } from '../../../src/transactions/protocol/tree-reader.ts';
+import { writeTree } from '../../../src/transactions/protocol/tree-writer.ts';
+import { fc } from '../../support/fast-check.ts';
 
 const PAGE_BYTES = 32;
 const PACKED_BYTES_MAX = 100 * PAGE_BYTES;

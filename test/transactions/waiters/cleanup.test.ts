@@ -1,16 +1,16 @@
 /** What the other nodes do about the intents of a large transaction, and what that costs. */
 import t, { type Test } from 'tap';
-import { latin1 } from '../../../src/base/bytes.js';
-import { pause } from '../../../src/ports/pause.js';
-import { Registers } from '../../../src/transactions/protocol/registers.js';
-import { Steps } from '../../../src/transactions/protocol/steps.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import type { Cluster } from '../../support/cluster.js';
-import { inLong, sampleOf } from '../../support/long.js';
-import { longTest } from '../../support/long-test.js';
-import { leaveCommitted, leavePending, numbered, provisionalOn, transact } from '../readers/rig.js';
-import { countersOn, get, sessionOn } from '../rig.js';
-import { formed } from './rig.js';
+import { latin1 } from '../../../src/base/bytes.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { Registers } from '../../../src/transactions/protocol/registers.ts';
+import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { inLong, sampleOf } from '../../support/long.ts';
+import { longTest } from '../../support/long-test.ts';
+import { leaveCommitted, leavePending, numbered, provisionalOn, transact } from '../readers/rig.ts';
+import { countersOn, get, sessionOn } from '../rig.ts';
+import { formed } from './rig.ts';
 
 const N = inLong(100, 20);
 

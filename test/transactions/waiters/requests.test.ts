@@ -1,26 +1,26 @@
 /** Requests for keys that a transaction holds for longer than any timeout. */
 import t, { type Test } from 'tap';
-import { ContendedKeys } from '../../../src/replication/coordinator/contended-keys.js';
-import { Coordinator } from '../../../src/replication/coordinator.js';
-import { clientMemoryLimit } from '../../../src/scheduling/memory/ledger.js';
-import { Claims } from '../../../src/transactions/contention/claims.js';
+import { ContendedKeys } from '../../../src/replication/coordinator/contended-keys.ts';
+import { Coordinator } from '../../../src/replication/coordinator.ts';
+import { clientMemoryLimit } from '../../../src/scheduling/memory/ledger.ts';
+import { Claims } from '../../../src/transactions/contention/claims.ts';
 import {
   HolderWaits,
   WAIT_BYTES,
   WAITING_REQUEST_BYTES,
-} from '../../../src/transactions/contention/holder-waits.js';
-import { connected, outcome } from '../../client/on-cluster.js';
-import { show } from '../../clients/resp-reply.js';
-import { type Asked, answerOf, HttpRig } from '../../gateway/http/rig.js';
-import { patch } from '../../simulation/planted/planted-bug.js';
-import { BackupClient } from '../../support/backup-client.js';
-import type { Cluster } from '../../support/cluster.js';
-import { IS_LONG } from '../../support/long.js';
-import { longTest } from '../../support/long-test.js';
-import { encodeCommand, RespClient } from '../../support/resp-client.js';
-import { leavePending, numbered, provisionalOn } from '../readers/rig.js';
-import { sessionOn, text } from '../rig.js';
-import { blockedBytesOn, formed, HOLD_MS, SMALL_KEYS_MAX } from './rig.js';
+} from '../../../src/transactions/contention/holder-waits.ts';
+import { connected, outcome } from '../../client/on-cluster.ts';
+import { show } from '../../clients/resp-reply.ts';
+import { type Asked, answerOf, HttpRig } from '../../gateway/http/rig.ts';
+import { patch } from '../../simulation/planted/planted-bug.ts';
+import { BackupClient } from '../../support/backup-client.ts';
+import type { Cluster } from '../../support/cluster.ts';
+import { IS_LONG } from '../../support/long.ts';
+import { longTest } from '../../support/long-test.ts';
+import { encodeCommand, RespClient } from '../../support/resp-client.ts';
+import { leavePending, numbered, provisionalOn } from '../readers/rig.ts';
+import { sessionOn, text } from '../rig.ts';
+import { blockedBytesOn, formed, HOLD_MS, SMALL_KEYS_MAX } from './rig.ts';
 
 const HELD = numbered('k', 3 * SMALL_KEYS_MAX, '10');
 const TOUCH = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])";

@@ -1,6 +1,6 @@
 /** A cluster on which a transaction of a few keys is large, and what its waiters leave behind. */
-import type { NodeOptions } from '../../../src/node/options.js';
-import { Cluster } from '../../support/cluster.js';
+import type { NodeOptions } from '../../../src/node/options.ts';
+import { Cluster } from '../../support/cluster.ts';
 
 export const SMALL_KEYS_MAX = 8;
 /** Several times the longest timeout. */

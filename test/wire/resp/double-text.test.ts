@@ -1,8 +1,8 @@
 /** Doubles as ZSCORE of Redis 7.4 prints them. */
 
 import t from 'tap';
-import { doubleText } from '../../../src/wire/resp/double-text.js';
-import { fc } from '../../support/fast-check.js';
+import { doubleText } from '../../../src/wire/resp/double-text.ts';
+import { fc } from '../../support/fast-check.ts';
 
 const TABLE: readonly [x: number, text: string][] = [
   [0, '0'],

@@ -1,9 +1,9 @@
 /** HTTP is recognized at its first line, and no request of a Redis client is taken for it. */
 import t from 'tap';
-import { looksLikeHttp } from '../../../src/wire/resp/http.js';
-import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.js';
-import { RequestParser } from '../../../src/wire/resp/request-parser.js';
-import { bytesOf, multibulk } from './support.js';
+import { looksLikeHttp } from '../../../src/wire/resp/http.ts';
+import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.ts';
+import { RequestParser } from '../../../src/wire/resp/request-parser.ts';
+import { bytesOf, multibulk } from './support.ts';
 
 function judged(stream: Uint8Array): boolean[] {
   const found: boolean[] = [];

@@ -1,10 +1,10 @@
 /** Inline requests are split as Redis 7.0.15 splits them, which was compared with this table. */
 
 import t from 'tap';
-import { splitInlineArguments } from '../../../src/wire/resp/inline-arguments.js';
-import { RequestArguments } from '../../../src/wire/resp/request-arguments.js';
-import { fc } from '../../support/fast-check.js';
-import { argumentsOf, bytesOf } from './support.js';
+import { splitInlineArguments } from '../../../src/wire/resp/inline-arguments.ts';
+import { RequestArguments } from '../../../src/wire/resp/request-arguments.ts';
+import { fc } from '../../support/fast-check.ts';
+import { argumentsOf, bytesOf } from './support.ts';
 
 /** The arguments of a line, or undefined when its quotes are unbalanced. */
 function split(line: string): string[] | undefined {

@@ -1,12 +1,12 @@
 /** Whatever is written is read back: by a small reader of ours, and by the parser of node-redis. */
 import { Decoder } from '@redis/client/dist/lib/RESP/decoder.js';
 import t from 'tap';
-import { HeldBytes } from '../../../src/wire/resp/held-bytes.js';
-import { typedReply } from '../../../src/wire/resp/reply-value.js';
-import { type ReplyValue, ReplyWriter } from '../../../src/wire/resp/reply-writer.js';
-import { fc } from '../../support/fast-check.js';
-import { type ReadReply, readReplies } from './reply-reader.js';
-import { latin1 } from './support.js';
+import { HeldBytes } from '../../../src/wire/resp/held-bytes.ts';
+import { typedReply } from '../../../src/wire/resp/reply-value.ts';
+import { type ReplyValue, ReplyWriter } from '../../../src/wire/resp/reply-writer.ts';
+import { fc } from '../../support/fast-check.ts';
+import { type ReadReply, readReplies } from './reply-reader.ts';
+import { latin1 } from './support.ts';
 
 /** A value, what our reader gives for it, and what node-redis gives, in one version of the protocol. */
 interface Sample {

@@ -1,15 +1,15 @@
 /** Replies as a client reads them: every type, in pieces of any size; limits; and what is no reply. */
 
 import t from 'tap';
-import { KvError } from '../../../src/base/errors.js';
+import { KvError } from '../../../src/base/errors.ts';
 import {
   REPLY_LIMITS,
   type Reply,
   type ReplyLimits,
   ReplyReader,
-} from '../../../src/wire/resp/reply-reader.js';
-import { fc } from '../../support/fast-check.js';
-import { bytesOf, latin1 } from './support.js';
+} from '../../../src/wire/resp/reply-reader.ts';
+import { fc } from '../../support/fast-check.ts';
+import { bytesOf, latin1 } from './support.ts';
 
 /** What is read from `bytes` in pieces that end at `cuts`: replies as {@link plain}, and the error if there is one. */
 function readIn(bytes: Uint8Array, cuts: readonly number[], limits: ReplyLimits = REPLY_LIMITS): unknown[] {

@@ -1,11 +1,11 @@
 /** What replies look like on the wire, in both versions of the protocol. */
 import t from 'tap';
-import { decimalLength } from '../../../src/wire/resp/decimal.js';
-import { HeldBytes } from '../../../src/wire/resp/held-bytes.js';
-import { typedReply } from '../../../src/wire/resp/reply-value.js';
-import { type ReplyValue, ReplyWriter } from '../../../src/wire/resp/reply-writer.js';
-import { concat } from '../../support/wire.js';
-import { bytesOf, latin1 } from './support.js';
+import { decimalLength } from '../../../src/wire/resp/decimal.ts';
+import { HeldBytes } from '../../../src/wire/resp/held-bytes.ts';
+import { typedReply } from '../../../src/wire/resp/reply-value.ts';
+import { type ReplyValue, ReplyWriter } from '../../../src/wire/resp/reply-writer.ts';
+import { concat } from '../../support/wire.ts';
+import { bytesOf, latin1 } from './support.ts';
 
 function written(protocol: 2 | 3, write: (reply: ReplyWriter) => void): string {
   const sink = new HeldBytes();

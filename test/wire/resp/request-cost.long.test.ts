@@ -3,11 +3,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import t from 'tap';
-import { CountLineReader, LINE_INCOMPLETE } from '../../../src/wire/resp/count-line.js';
-import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.js';
-import { type RequestArguments, RequestParser } from '../../../src/wire/resp/request-parser.js';
-import { concat } from '../../support/wire.js';
-import { bytesOf, multibulk } from './support.js';
+import { CountLineReader, LINE_INCOMPLETE } from '../../../src/wire/resp/count-line.ts';
+import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.ts';
+import { type RequestArguments, RequestParser } from '../../../src/wire/resp/request-parser.ts';
+import { concat } from '../../support/wire.ts';
+import { bytesOf, multibulk } from './support.ts';
 
 setFlagsFromString('--expose-gc');
 const collectOnce = runInNewContext('gc') as () => void;

@@ -1,9 +1,9 @@
 /** What cannot be followed is refused once, in the words of Redis 7.0.15, which was compared with this table. */
 import t from 'tap';
-import { REQUEST_LIMITS, type RequestLimits } from '../../../src/wire/resp/limits.js';
-import { RequestParser } from '../../../src/wire/resp/request-parser.js';
-import { concat } from '../../support/wire.js';
-import { bytesOf, everyByte, multibulk, parse, RequestLog } from './support.js';
+import { REQUEST_LIMITS, type RequestLimits } from '../../../src/wire/resp/limits.ts';
+import { RequestParser } from '../../../src/wire/resp/request-parser.ts';
+import { concat } from '../../support/wire.ts';
+import { bytesOf, everyByte, multibulk, parse, RequestLog } from './support.ts';
 
 const COUNT = 'invalid multibulk length';
 const LENGTH = 'invalid bulk length';

@@ -1,7 +1,7 @@
 /** The parser tells its handler where a request lies in the stream, and which requests follow it. */
 import t from 'tap';
-import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.js';
-import { type RequestArguments, RequestParser } from '../../../src/wire/resp/request-parser.js';
+import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.ts';
+import { type RequestArguments, RequestParser } from '../../../src/wire/resp/request-parser.ts';
 
 function parse(pieces: readonly string[], look: (parser: RequestParser, args: RequestArguments) => unknown) {
   const seen: unknown[] = [];

@@ -1,10 +1,10 @@
 /** However the network cuts a stream of requests, the same requests come out. */
 
 import t from 'tap';
-import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.js';
-import { type RequestArguments, RequestParser } from '../../../src/wire/resp/request-parser.js';
-import { fc } from '../../support/fast-check.js';
-import { concat } from '../../support/wire.js';
+import { REQUEST_LIMITS } from '../../../src/wire/resp/limits.ts';
+import { type RequestArguments, RequestParser } from '../../../src/wire/resp/request-parser.ts';
+import { fc } from '../../support/fast-check.ts';
+import { concat } from '../../support/wire.ts';
 import {
   argumentsOf,
   bytesOf,
@@ -18,7 +18,7 @@ import {
   parse,
   RequestLog,
   someArguments,
-} from './support.js';
+} from './support.ts';
 
 const GET = bytesOf('*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n');
 const text = JSON.stringify;

@@ -1,11 +1,11 @@
 /** Where replies are written: bytes that wait for their turn, and the outbox. */
 
 import t from 'tap';
-import { HeldBytes } from '../../../src/wire/resp/held-bytes.js';
-import { type ByteSink, ReplyWriter } from '../../../src/wire/resp/reply-writer.js';
-import { fc } from '../../support/fast-check.js';
-import { concat, rawFrame, recordingOutbox } from '../../support/wire.js';
-import { bytesOf, latin1 } from './support.js';
+import { HeldBytes } from '../../../src/wire/resp/held-bytes.ts';
+import { type ByteSink, ReplyWriter } from '../../../src/wire/resp/reply-writer.ts';
+import { fc } from '../../support/fast-check.ts';
+import { concat, rawFrame, recordingOutbox } from '../../support/wire.ts';
+import { bytesOf, latin1 } from './support.ts';
 
 function put(sink: ByteSink, size: number, byte: number): void {
   const at = sink.reserve(size);

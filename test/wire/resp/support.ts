@@ -1,13 +1,13 @@
 /** Requests as clients send them, and what a parser makes of them, for the tests of the Redis protocol. */
 
-import { REQUEST_LIMITS, type RequestLimits } from '../../../src/wire/resp/limits.js';
+import { REQUEST_LIMITS, type RequestLimits } from '../../../src/wire/resp/limits.ts';
 import {
   type RequestArguments,
   type RequestHandler,
   RequestParser,
-} from '../../../src/wire/resp/request-parser.js';
-import { fc } from '../../support/fast-check.js';
-import { concat } from '../../support/wire.js';
+} from '../../../src/wire/resp/request-parser.ts';
+import { fc } from '../../support/fast-check.ts';
+import { concat } from '../../support/wire.ts';
 
 /** Each character as the byte of its number, and back. */
 export const bytesOf = (text: string): Uint8Array => Uint8Array.from(text, (c) => c.charCodeAt(0));

@@ -1,10 +1,10 @@
 /** A list of the cluster's events, newest first. It reads no event's kind, so it also shows those of later releases. */
 import './events.css';
-import type { ClusterEvent, Severity } from '../../../../src/base/cluster-event.js';
-import { escapeText } from '../../format.js';
-import { Badge } from '../../ui/badge.js';
-import type { Tone } from '../../ui/icon.js';
-import { Moment } from '../../ui/moment.js';
+import type { ClusterEvent, Severity } from '../../../../src/base/cluster-event.ts';
+import { escapeText } from '../../format.ts';
+import { Badge } from '../../ui/badge.tsx';
+import type { Tone } from '../../ui/icon.tsx';
+import { Moment } from '../../ui/moment.tsx';
 
 export const SEVERITY_STYLES: Readonly<Record<Severity, { readonly tone: Tone; readonly label: string }>> = {
   info: { tone: 'info', label: 'Info' },

@@ -5,12 +5,12 @@ import {
   EVENTS_DEFAULT,
   EVENTS_MAX,
   type EventsReport,
-} from '../../../../src/base/cluster-event.js';
-import { formatCount } from '../../format.js';
-import { LiveReport, MissingMembers } from '../../live/live-report.js';
-import { Button } from '../../ui/button.js';
-import { Empty } from '../../ui/states.js';
-import { EventList } from './event-list.js';
+} from '../../../../src/base/cluster-event.ts';
+import { formatCount } from '../../format.ts';
+import { LiveReport, MissingMembers } from '../../live/live-report.tsx';
+import { Button } from '../../ui/button.tsx';
+import { Empty } from '../../ui/states.tsx';
+import { EventList } from './event-list.tsx';
 
 /** Each request reaches every member. */
 const EVERY_MS = 5000;

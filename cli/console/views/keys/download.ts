@@ -1,7 +1,7 @@
 /** Saves a key's value as a file. */
-import { hasCode } from '../../api/api-error.js';
-import { escapeKey } from './escapes.js';
-import { type Entry, readKey } from './key-requests.js';
+import { hasCode } from '../../api/api-error.ts';
+import { escapeKey } from './escapes.ts';
+import { type Entry, readKey } from './key-requests.ts';
 
 /** An entry has only one page of a collection, so that is read again. Resolves with the reason if nothing was saved. */
 export async function download(key: Uint8Array, shown: Entry): Promise<string | undefined> {

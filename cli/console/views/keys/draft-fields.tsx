@@ -1,8 +1,8 @@
 /** The text area for a value, and the choice of its notation. */
 import type { ComponentChildren } from 'preact';
-import { Field } from '../../ui/field.js';
-import { convertDraft, type Draft, type Notation } from './draft.js';
-import { ESCAPES_HINT } from './key-name.js';
+import { Field } from '../../ui/field.tsx';
+import { convertDraft, type Draft, type Notation } from './draft.ts';
+import { ESCAPES_HINT } from './key-name.tsx';
 
 interface DraftFieldsProps {
   readonly label: string;

@@ -2,8 +2,8 @@
  * A value in the editor. A text area turns every line ending into a line feed and cannot hold invalid UTF-8, so each
  * value is edited in a notation from which its bytes can be restored exactly.
  */
-import { textOf } from '../../../../src/base/text-bytes.js';
-import { escapeValue, hexByte, needsEscapes, type Parsed, parseEscaped, parseText } from './escapes.js';
+import { textOf } from '../../../../src/base/text-bytes.ts';
+import { escapeValue, hexByte, needsEscapes, type Parsed, parseEscaped, parseText } from './escapes.ts';
 
 export type Notation = 'text' | 'escaped' | 'hex';
 

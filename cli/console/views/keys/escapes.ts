@@ -2,8 +2,8 @@
  * A lossless text form of bytes, which users can read and type: `\n`, `\r`, `\t`, `\\`, `\xff` for one byte, and
  * `\u{202e}` for one character. Different bytes never look the same, and nothing in it can reorder the text around it.
  */
-import { KEY_BYTES_MAX } from '../../../../src/base/limits.js';
-import { textOf, utf8Of } from '../../../../src/base/text-bytes.js';
+import { KEY_BYTES_MAX } from '../../../../src/base/limits.ts';
+import { textOf, utf8Of } from '../../../../src/base/text-bytes.ts';
 
 /** The result of reading user input. `problem` is a sentence for the user. */
 export type Parsed<T> =

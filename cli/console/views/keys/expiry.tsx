@@ -1,9 +1,9 @@
 /** Shows and chooses when a key or a field expires. */
 import { useEffect, useState } from 'preact/hooks';
-import { poll } from '../../api/poll.js';
-import { formatDuration } from '../../format.js';
-import { Field, TextField } from '../../ui/field.js';
-import type { TtlChoice } from './ttl-choice.js';
+import { poll } from '../../api/poll.ts';
+import { formatDuration } from '../../format.ts';
+import { Field, TextField } from '../../ui/field.tsx';
+import type { TtlChoice } from './ttl-choice.ts';
 
 /** Counts down by the browser's clock. */
 export function TimeLeft({ expiresAtMs }: { expiresAtMs: number }) {

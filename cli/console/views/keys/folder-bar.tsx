@@ -1,14 +1,14 @@
 /** Navigation between folders: links into them, breadcrumbs out of them, and the order and count of the current one. */
 import { useEffect, useState } from 'preact/hooks';
-import { plural } from '../../format.js';
-import { Button } from '../../ui/button.js';
-import { Icon } from '../../ui/icon.js';
-import { ErrorNotice } from '../../ui/states.js';
-import { escapeKey } from './escapes.js';
-import { crumbsOf } from './folders.js';
-import { KeyName } from './key-name.js';
-import { countKeys } from './key-requests.js';
-import { goTo, hrefTo, usePlace, withPrefix } from './place.js';
+import { plural } from '../../format.ts';
+import { Button } from '../../ui/button.tsx';
+import { Icon } from '../../ui/icon.tsx';
+import { ErrorNotice } from '../../ui/states.tsx';
+import { escapeKey } from './escapes.ts';
+import { crumbsOf } from './folders.ts';
+import { KeyName } from './key-name.tsx';
+import { countKeys } from './key-requests.ts';
+import { goTo, hrefTo, usePlace, withPrefix } from './place.ts';
 
 const CRUMBS_ID = 'keys-crumbs';
 

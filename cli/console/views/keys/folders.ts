@@ -1,7 +1,7 @@
 /** Keys as paths. A folder is a prefix that ends with a delimiter, which stays in its name: `a/` and `a:` differ. */
-import { plural } from '../../../../src/base/quantity.js';
-import { escapeKey } from './escapes.js';
-import type { ListedKey } from './key-search.js';
+import { plural } from '../../../../src/base/quantity.ts';
+import { escapeKey } from './escapes.ts';
+import type { ListedKey } from './key-search.ts';
 
 export const DELIMITERS = '/:';
 

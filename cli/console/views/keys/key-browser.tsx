@@ -1,24 +1,24 @@
 /** The keys and folders with a prefix, one page at a time. */
 
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { DATABASE_COUNT } from '../../../../src/base/databases.js';
-import { formatBytes, formatShare } from '../../format.js';
-import { useDenial, useIdentity } from '../../session/session.js';
-import { useStore } from '../../store.js';
-import { Button } from '../../ui/button.js';
-import { Card } from '../../ui/card.js';
-import { TextField } from '../../ui/field.js';
-import { Progress } from '../../ui/progress.js';
-import { Empty, ErrorNotice, ErrorState, Loading, Notice, NotPermitted } from '../../ui/states.js';
-import { type Column, Table } from '../../ui/table.js';
-import { escapeKey, parseEscaped } from './escapes.js';
-import { TimeLeft } from './expiry.js';
-import { FolderBar, FolderLink } from './folder-bar.js';
-import { describeRows, nameWithin } from './folders.js';
-import { KeyLink } from './key-name.js';
-import { isComplete, type ListedKey, searchedShare } from './key-search.js';
-import { goTo, usePlace, withKey } from './place.js';
-import type { Listing } from './use-listing.js';
+import { DATABASE_COUNT } from '../../../../src/base/databases.ts';
+import { formatBytes, formatShare } from '../../format.ts';
+import { useDenial, useIdentity } from '../../session/session.ts';
+import { useStore } from '../../store.ts';
+import { Button } from '../../ui/button.tsx';
+import { Card } from '../../ui/card.tsx';
+import { TextField } from '../../ui/field.tsx';
+import { Progress } from '../../ui/progress.tsx';
+import { Empty, ErrorNotice, ErrorState, Loading, Notice, NotPermitted } from '../../ui/states.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
+import { escapeKey, parseEscaped } from './escapes.ts';
+import { TimeLeft } from './expiry.tsx';
+import { FolderBar, FolderLink } from './folder-bar.tsx';
+import { describeRows, nameWithin } from './folders.ts';
+import { KeyLink } from './key-name.tsx';
+import { isComplete, type ListedKey, searchedShare } from './key-search.ts';
+import { goTo, usePlace, withKey } from './place.ts';
+import type { Listing } from './use-listing.ts';
 
 /** @param prefix rows are named within its folder. */
 function columnsOf(prefix: Uint8Array): readonly Column<ListedKey>[] {

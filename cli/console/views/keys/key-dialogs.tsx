@@ -1,13 +1,13 @@
 /** The dialogs that change a key's TTL or delete it. Both apply only to the version that the user has seen. */
 import { useState } from 'preact/hooks';
-import { formatBytes } from '../../format.js';
-import { ConfirmDialog } from '../../ui/dialog.js';
-import { escapeKey } from './escapes.js';
-import { TtlFields } from './expiry.js';
-import { KeyName } from './key-name.js';
-import { deleteKey, type Entry, writeExpiry } from './key-requests.js';
-import { expiryQueryOf, type TtlChoice } from './ttl-choice.js';
-import { startOf } from './value-formats.js';
+import { formatBytes } from '../../format.ts';
+import { ConfirmDialog } from '../../ui/dialog.tsx';
+import { escapeKey } from './escapes.ts';
+import { TtlFields } from './expiry.tsx';
+import { KeyName } from './key-name.tsx';
+import { deleteKey, type Entry, writeExpiry } from './key-requests.ts';
+import { expiryQueryOf, type TtlChoice } from './ttl-choice.ts';
+import { startOf } from './value-formats.ts';
 
 interface KeyDialogProps {
   readonly bytes: Uint8Array;

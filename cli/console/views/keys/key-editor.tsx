@@ -1,18 +1,18 @@
 /** The form that creates or edits a key. It saves with compare-and-set, and no failure discards the user's text. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { equalBytes } from '../../../../src/base/bytes.js';
-import { Button } from '../../ui/button.js';
-import { TextField } from '../../ui/field.js';
-import { ErrorNotice, Notice } from '../../ui/states.js';
-import { bytesOfDraft } from './draft.js';
-import { DraftFields } from './draft-fields.js';
-import { parseKey } from './escapes.js';
-import { TtlFields } from './expiry.js';
-import { ESCAPES_HINT } from './key-name.js';
-import { readKey, writeKey } from './key-requests.js';
-import type { Edit } from './open-edits.js';
-import { expiryQueryOf } from './ttl-choice.js';
-import { ValueView } from './value-view.js';
+import { equalBytes } from '../../../../src/base/bytes.ts';
+import { Button } from '../../ui/button.tsx';
+import { TextField } from '../../ui/field.tsx';
+import { ErrorNotice, Notice } from '../../ui/states.tsx';
+import { bytesOfDraft } from './draft.ts';
+import { DraftFields } from './draft-fields.tsx';
+import { parseKey } from './escapes.ts';
+import { TtlFields } from './expiry.tsx';
+import { ESCAPES_HINT } from './key-name.tsx';
+import { readKey, writeKey } from './key-requests.ts';
+import type { Edit } from './open-edits.ts';
+import { expiryQueryOf } from './ttl-choice.ts';
+import { ValueView } from './value-view.tsx';
 
 interface KeyEditorProps {
   readonly edit: Edit;

@@ -1,6 +1,6 @@
 /** A key as text and as a link, in the escaped form that the view's fields accept. */
-import { escapeKey } from './escapes.js';
-import { hrefTo, usePlace, withKey } from './place.js';
+import { escapeKey } from './escapes.ts';
+import { hrefTo, usePlace, withKey } from './place.ts';
 
 export const ESCAPES_HINT = 'Write \\xff for any byte, and \\\\ for a backslash.';
 

@@ -1,25 +1,25 @@
 /** One key: its value, and the actions on it. */
 
 import { useEffect, useState } from 'preact/hooks';
-import { useResource } from '../../api/use-resource.js';
-import { formatBytes, plural } from '../../format.js';
-import { useDenial } from '../../session/session.js';
-import { announce } from '../../ui/announce.js';
-import { Button } from '../../ui/button.js';
-import { Card } from '../../ui/card.js';
-import { Empty, ErrorState, Loading, Notice } from '../../ui/states.js';
-import { download } from './download.js';
-import { EDITABLE_BYTES_MAX } from './draft.js';
-import { CollectionView } from './elements/collection-view.js';
-import { escapeKey } from './escapes.js';
-import { TimeLeft } from './expiry.js';
-import { DeleteDialog, TtlDialog } from './key-dialogs.js';
-import { KeyEditor } from './key-editor.js';
-import { KeyName } from './key-name.js';
-import { type Entry, readKey } from './key-requests.js';
-import { newEdit, useEdit } from './open-edits.js';
-import type { Listing } from './use-listing.js';
-import { ValueView } from './value-view.js';
+import { useResource } from '../../api/use-resource.ts';
+import { formatBytes, plural } from '../../format.ts';
+import { useDenial } from '../../session/session.ts';
+import { announce } from '../../ui/announce.tsx';
+import { Button } from '../../ui/button.tsx';
+import { Card } from '../../ui/card.tsx';
+import { Empty, ErrorState, Loading, Notice } from '../../ui/states.tsx';
+import { download } from './download.ts';
+import { EDITABLE_BYTES_MAX } from './draft.ts';
+import { CollectionView } from './elements/collection-view.tsx';
+import { escapeKey } from './escapes.ts';
+import { TimeLeft } from './expiry.tsx';
+import { DeleteDialog, TtlDialog } from './key-dialogs.tsx';
+import { KeyEditor } from './key-editor.tsx';
+import { KeyName } from './key-name.tsx';
+import { type Entry, readKey } from './key-requests.ts';
+import { newEdit, useEdit } from './open-edits.ts';
+import type { Listing } from './use-listing.ts';
+import { ValueView } from './value-view.tsx';
 
 interface KeyPanelProps {
   readonly bytes: Uint8Array;

@@ -1,11 +1,11 @@
 /** The requests of the Keys view. Keys travel in base64, because a browser would normalize a path such as `..`. */
 
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../../src/base/limits.js';
-import { hasCode, unreachableError } from '../../api/api-error.js';
-import { request, requestJson } from '../../api/client.js';
-import { hexByte } from './escapes.js';
-import { currentDatabase } from './place.js';
-import type { ExpiryQuery } from './ttl-choice.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../../src/base/limits.ts';
+import { hasCode, unreachableError } from '../../api/api-error.ts';
+import { request, requestJson } from '../../api/client.ts';
+import { hexByte } from './escapes.ts';
+import { currentDatabase } from './place.ts';
+import type { ExpiryQuery } from './ttl-choice.ts';
 
 export interface Entry {
   /** `string`, `hash`, `set`, `zset`, `list` or `stream`. */

@@ -2,7 +2,7 @@
  * Fills a page of a listing. A scan reads keys in hash order, so for a rare prefix it may have to read the whole
  * store. Each search therefore stops after a bounded amount of work, and the user decides whether it continues.
  */
-import { SLOT_COUNT } from '../../../../src/ring/slot.js';
+import { SLOT_COUNT } from '../../../../src/ring/slot.ts';
 
 export interface ListedKey {
   readonly key: Uint8Array;

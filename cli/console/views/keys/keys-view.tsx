@@ -1,20 +1,20 @@
 /** The Keys view: a list of keys, and beside it the key that is open. */
 import './keys.css';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { useDenial } from '../../session/session.js';
-import { announce } from '../../ui/announce.js';
-import { Button } from '../../ui/button.js';
-import { Card } from '../../ui/card.js';
-import { TextField } from '../../ui/field.js';
-import { Notice, NotPermitted } from '../../ui/states.js';
-import { escapeKey, parseKey } from './escapes.js';
-import { KeyBrowser } from './key-browser.js';
-import { KeyEditor } from './key-editor.js';
-import { ESCAPES_HINT } from './key-name.js';
-import { KeyPanel } from './key-panel.js';
-import { newEdit, useEdit } from './open-edits.js';
-import { goTo, usePlace, withKey } from './place.js';
-import { type Listing, useListing } from './use-listing.js';
+import { useDenial } from '../../session/session.ts';
+import { announce } from '../../ui/announce.tsx';
+import { Button } from '../../ui/button.tsx';
+import { Card } from '../../ui/card.tsx';
+import { TextField } from '../../ui/field.tsx';
+import { Notice, NotPermitted } from '../../ui/states.tsx';
+import { escapeKey, parseKey } from './escapes.ts';
+import { KeyBrowser } from './key-browser.tsx';
+import { KeyEditor } from './key-editor.tsx';
+import { ESCAPES_HINT } from './key-name.tsx';
+import { KeyPanel } from './key-panel.tsx';
+import { newEdit, useEdit } from './open-edits.ts';
+import { goTo, usePlace, withKey } from './place.ts';
+import { type Listing, useListing } from './use-listing.ts';
 
 export function KeysView() {
   const place = usePlace();

@@ -1,9 +1,9 @@
 /** The request for one page of the key list. */
-import { requestJson } from '../../api/client.js';
-import { DELIMITERS } from './folders.js';
-import { type KeyFields, type KeyQuery, keyOf, percentEncode } from './key-requests.js';
-import type { KeyPage, ListedKey } from './key-search.js';
-import { currentDatabase } from './place.js';
+import { requestJson } from '../../api/client.ts';
+import { DELIMITERS } from './folders.ts';
+import { type KeyFields, type KeyQuery, keyOf, percentEncode } from './key-requests.ts';
+import type { KeyPage, ListedKey } from './key-search.ts';
+import { currentDatabase } from './place.ts';
 
 interface Row extends KeyFields {
   readonly folder?: string;

@@ -1,11 +1,11 @@
 /** Edits that are neither saved nor cancelled. They outlive their editor, so that opening another key loses no text. */
 
-import { session } from '../../session/session.js';
-import { Store, useStore } from '../../store.js';
-import { type Draft, draftOf } from './draft.js';
-import type { Entry } from './key-requests.js';
-import { usePlace } from './place.js';
-import type { TtlChoice } from './ttl-choice.js';
+import { session } from '../../session/session.ts';
+import { Store, useStore } from '../../store.ts';
+import { type Draft, draftOf } from './draft.ts';
+import type { Entry } from './key-requests.ts';
+import { usePlace } from './place.ts';
+import type { TtlChoice } from './ttl-choice.ts';
 
 export interface Edit {
   /** The escaped key. */

@@ -1,6 +1,6 @@
 /** What the Keys view shows, as kept in the URL. Keys and prefixes are in their escaped form. */
-import { parseDatabase } from '../../../../src/base/databases.js';
-import { currentRoute, hrefOf, navigate, useRoute } from '../../route.js';
+import { parseDatabase } from '../../../../src/base/databases.ts';
+import { currentRoute, hrefOf, navigate, useRoute } from '../../route.ts';
 
 export interface Place {
   readonly db: number;

@@ -1,6 +1,6 @@
 /** What a write does to a key's TTL. */
-import { durationMs } from '../../../../src/base/duration.js';
-import type { Parsed } from './escapes.js';
+import { durationMs } from '../../../../src/base/duration.ts';
+import type { Parsed } from './escapes.ts';
 
 export interface TtlChoice {
   readonly mode: 'keep' | 'none' | 'after';

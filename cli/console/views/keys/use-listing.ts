@@ -1,15 +1,15 @@
 /** The pages of a listing that the user has seen, and the search that fills the current one. */
 import { useEffect, useMemo } from 'preact/hooks';
-import { equalBytes, hasPrefix } from '../../../../src/base/bytes.js';
-import { hasCode } from '../../api/api-error.js';
-import { poll } from '../../api/poll.js';
-import { useIdentity } from '../../session/session.js';
-import { Store } from '../../store.js';
-import { parseEscaped } from './escapes.js';
-import type { Entry, KeyQuery } from './key-requests.js';
-import { emptyPage, type KeyPage, type ListedKey, search } from './key-search.js';
-import { listKeys } from './list-request.js';
-import type { Place } from './place.js';
+import { equalBytes, hasPrefix } from '../../../../src/base/bytes.ts';
+import { hasCode } from '../../api/api-error.ts';
+import { poll } from '../../api/poll.ts';
+import { useIdentity } from '../../session/session.ts';
+import { Store } from '../../store.ts';
+import { parseEscaped } from './escapes.ts';
+import type { Entry, KeyQuery } from './key-requests.ts';
+import { emptyPage, type KeyPage, type ListedKey, search } from './key-search.ts';
+import { listKeys } from './list-request.ts';
+import type { Place } from './place.ts';
 
 interface ListingState {
   readonly pages: readonly KeyPage[];

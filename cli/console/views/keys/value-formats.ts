@@ -1,6 +1,6 @@
 /** Formats a value for reading: as indented JSON, or as a hex dump. */
-import { textOf } from '../../../../src/base/text-bytes.js';
-import { hexByte } from './escapes.js';
+import { textOf } from '../../../../src/base/text-bytes.ts';
+import { hexByte } from './escapes.ts';
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g;
 const BYTES_PER_ROW = 16;

@@ -1,11 +1,11 @@
 /** Shows a value as text, JSON or hex, and cuts a large one short. */
 import { useMemo, useState } from 'preact/hooks';
-import { textOf } from '../../../../src/base/text-bytes.js';
-import { formatBytes } from '../../format.js';
-import { Empty } from '../../ui/states.js';
-import { Tabs } from '../../ui/tabs.js';
-import { valueSegments } from './escapes.js';
-import { hexDump, indentJson, jsonTextOf, startOf } from './value-formats.js';
+import { textOf } from '../../../../src/base/text-bytes.ts';
+import { formatBytes } from '../../format.ts';
+import { Empty } from '../../ui/states.tsx';
+import { Tabs } from '../../ui/tabs.tsx';
+import { valueSegments } from './escapes.ts';
+import { hexDump, indentJson, jsonTextOf, startOf } from './value-formats.ts';
 
 type Format = 'text' | 'json' | 'hex';
 

@@ -1,5 +1,5 @@
 /** Groups the hot keys that a script uses together. A call counts for each key that it declares, so one queue would fill the table. */
-import type { LoadRow } from '../../../../src/base/load-report.js';
+import type { LoadRow } from '../../../../src/base/load-report.ts';
 
 /** The row of a group's busiest key. A sum would count each call once per key. */
 export interface GroupedRow extends LoadRow {

@@ -1,6 +1,6 @@
 /** The columns of the Load view's tables. */
-import type { Attribution, Dimension, HolderRow, LoadRow } from '../../../../src/base/load-report.js';
-import { formatCount } from '../../../../src/base/quantity.js';
+import type { Attribution, Dimension, HolderRow, LoadRow } from '../../../../src/base/load-report.ts';
+import { formatCount } from '../../../../src/base/quantity.ts';
 import {
   clientText,
   connectionText,
@@ -9,12 +9,12 @@ import {
   rateText,
   requestText,
   scriptText,
-} from '../../../text/attribution.js';
-import { formatShare, plural } from '../../format.js';
-import type { Column } from '../../ui/table.js';
-import { KeyLink } from '../keys/key-name.js';
-import { keyOf } from '../keys/key-requests.js';
-import type { GroupedRow } from './key-groups.js';
+} from '../../../text/attribution.ts';
+import { formatShare, plural } from '../../format.ts';
+import type { Column } from '../../ui/table.tsx';
+import { KeyLink } from '../keys/key-name.tsx';
+import { keyOf } from '../keys/key-requests.ts';
+import type { GroupedRow } from './key-groups.ts';
 
 const FIGURES: readonly Column<LoadRow>[] = [
   figure('Requests/s', (row) => row.requestsPerSecond, rateText),

@@ -7,16 +7,16 @@ import {
   TOP_ROWS_MAX,
   type TopReport,
   type TopView,
-} from '../../../../src/base/load-report.js';
-import { emptyText, summaryText } from '../../../text/attribution.js';
-import { LiveReport, MissingMembers } from '../../live/live-report.js';
-import { navigate, useRoute } from '../../route.js';
-import { Empty } from '../../ui/states.js';
-import { Table } from '../../ui/table.js';
-import { Tabs } from '../../ui/tabs.js';
-import { type GroupedRow, groupKeys } from './key-groups.js';
-import { HOLDER_COLUMNS, LOAD_COLUMNS, rowKeyOf } from './load-columns.js';
-import { SlowLog } from './slow-log.js';
+} from '../../../../src/base/load-report.ts';
+import { emptyText, summaryText } from '../../../text/attribution.ts';
+import { LiveReport, MissingMembers } from '../../live/live-report.tsx';
+import { navigate, useRoute } from '../../route.ts';
+import { Empty } from '../../ui/states.tsx';
+import { Table } from '../../ui/table.tsx';
+import { Tabs } from '../../ui/tabs.tsx';
+import { type GroupedRow, groupKeys } from './key-groups.ts';
+import { HOLDER_COLUMNS, LOAD_COLUMNS, rowKeyOf } from './load-columns.tsx';
+import { SlowLog } from './slow-log.tsx';
 
 const REPORTS: readonly { id: TopView; label: string; title: string }[] = [
   { id: 'key', label: 'Hot keys', title: 'Keys with the most requests' },

@@ -1,16 +1,16 @@
 /** The serving node's slow log. */
-import { storedKey } from '../../../../src/base/databases.js';
-import { SLOW_KEY_BYTES_MAX } from '../../../../src/service/load/slow-log.js';
-import { LiveReport } from '../../live/live-report.js';
-import { useIdentity } from '../../session/session.js';
-import { BytesText } from '../../ui/bytes-text.js';
-import { Moment } from '../../ui/moment.js';
-import { Empty } from '../../ui/states.js';
-import { type Column, Table } from '../../ui/table.js';
-import { escapeKey } from '../keys/escapes.js';
-import { KeyLink } from '../keys/key-name.js';
-import { type KeyFields, keyOf } from '../keys/key-requests.js';
-import { hrefTo, usePlace } from '../keys/place.js';
+import { storedKey } from '../../../../src/base/databases.ts';
+import { SLOW_KEY_BYTES_MAX } from '../../../../src/service/load/slow-log.ts';
+import { LiveReport } from '../../live/live-report.tsx';
+import { useIdentity } from '../../session/session.ts';
+import { BytesText } from '../../ui/bytes-text.tsx';
+import { Moment } from '../../ui/moment.tsx';
+import { Empty } from '../../ui/states.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
+import { escapeKey } from '../keys/escapes.ts';
+import { KeyLink } from '../keys/key-name.tsx';
+import { type KeyFields, keyOf } from '../keys/key-requests.ts';
+import { hrefTo, usePlace } from '../keys/place.ts';
 
 interface SlowEntry extends KeyFields {
   readonly id: number;

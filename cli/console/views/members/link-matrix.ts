@@ -1,5 +1,5 @@
 /** Selects the part of the link matrix that is worth showing, and rates its values. */
-import type { OverviewLinks } from '../../../../src/base/overview.js';
+import type { OverviewLinks } from '../../../../src/base/overview.ts';
 
 export type Measure = 'rttMs' | 'clockOffsetMs';
 

@@ -1,15 +1,15 @@
 /** The round-trip times and clock offsets between members. A large cluster shows its worst links. */
 import { useState } from 'preact/hooks';
-import type { OverviewLinks } from '../../../../src/base/overview.js';
-import { requestJson } from '../../api/client.js';
-import { useResource } from '../../api/use-resource.js';
-import { formatLatency, NO_VALUE } from '../../live/figures.js';
-import { Badge } from '../../ui/badge.js';
-import { Card } from '../../ui/card.js';
-import { ErrorState, Loading } from '../../ui/states.js';
-import { type Column, Table } from '../../ui/table.js';
-import { Tabs } from '../../ui/tabs.js';
-import { HIGH_MS, type Matrix, type Measure, matrixOf } from './link-matrix.js';
+import type { OverviewLinks } from '../../../../src/base/overview.ts';
+import { requestJson } from '../../api/client.ts';
+import { useResource } from '../../api/use-resource.ts';
+import { formatLatency, NO_VALUE } from '../../live/figures.ts';
+import { Badge } from '../../ui/badge.tsx';
+import { Card } from '../../ui/card.tsx';
+import { ErrorState, Loading } from '../../ui/states.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
+import { Tabs } from '../../ui/tabs.tsx';
+import { HIGH_MS, type Matrix, type Measure, matrixOf } from './link-matrix.ts';
 
 const EVERY_MS = 3000;
 const SIZE_MAX = 12;

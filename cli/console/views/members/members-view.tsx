@@ -1,15 +1,15 @@
 /** The Members view: a table of all members, and the links between them. */
 import './members.css';
-import type { Overview } from '../../../../src/base/overview.js';
-import { describeMember } from '../../../../src/monitoring/member-words.js';
-import { plural } from '../../format.js';
-import { COLUMNS, optional, withoutEmptyColumns } from '../../live/member-columns.js';
-import { WithOverview } from '../../live/with-overview.js';
-import { navigate, useRoute } from '../../route.js';
-import { Card } from '../../ui/card.js';
-import { Empty } from '../../ui/states.js';
-import { Table } from '../../ui/table.js';
-import { LinksCard } from './links-card.js';
+import type { Overview } from '../../../../src/base/overview.ts';
+import { describeMember } from '../../../../src/monitoring/member-words.ts';
+import { plural } from '../../format.ts';
+import { COLUMNS, optional, withoutEmptyColumns } from '../../live/member-columns.tsx';
+import { WithOverview } from '../../live/with-overview.tsx';
+import { navigate, useRoute } from '../../route.ts';
+import { Card } from '../../ui/card.tsx';
+import { Empty } from '../../ui/states.tsx';
+import { Table } from '../../ui/table.tsx';
+import { LinksCard } from './links-card.tsx';
 
 const MEMBER_COLUMNS = [
   COLUMNS.name,

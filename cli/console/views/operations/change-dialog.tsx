@@ -1,16 +1,16 @@
 /** Shows the plan of a cluster change, or the node's refusal, and asks before it commits the change. */
 import { useEffect, useState } from 'preact/hooks';
-import type { Overview } from '../../../../src/base/overview.js';
-import type { ChangePlan } from '../../../../src/membership/changes/change-plan.js';
-import { requestJson } from '../../api/client.js';
-import { useResource } from '../../api/use-resource.js';
-import { ConfirmDialog } from '../../ui/dialog.js';
-import { TextField } from '../../ui/field.js';
-import { ErrorNotice, Loading, Notice } from '../../ui/states.js';
-import { type Change, wordingOf } from './operation.js';
-import { OtherConsoles } from './other-consoles.js';
-import { PlanTable } from './plan-table.js';
-import { type ChangeApi, commitReviewed, isLossRefusal, needsForce, review } from './review.js';
+import type { Overview } from '../../../../src/base/overview.ts';
+import type { ChangePlan } from '../../../../src/membership/changes/change-plan.ts';
+import { requestJson } from '../../api/client.ts';
+import { useResource } from '../../api/use-resource.ts';
+import { ConfirmDialog } from '../../ui/dialog.tsx';
+import { TextField } from '../../ui/field.tsx';
+import { ErrorNotice, Loading, Notice } from '../../ui/states.tsx';
+import { type Change, wordingOf } from './operation.ts';
+import { OtherConsoles } from './other-consoles.tsx';
+import { PlanTable } from './plan-table.tsx';
+import { type ChangeApi, commitReviewed, isLossRefusal, needsForce, review } from './review.ts';
 
 const API: ChangeApi = {
   cluster: () => requestJson('v1/cluster'),

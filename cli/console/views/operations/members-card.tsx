@@ -1,10 +1,10 @@
 /** The operations that take a member out of the cluster. */
 import { useState } from 'preact/hooks';
-import { Button } from '../../ui/button.js';
-import { Card } from '../../ui/card.js';
-import { Field } from '../../ui/field.js';
-import { OperationRow } from './operation-row.js';
-import type { ChangeCardProps } from './rebalancing-card.js';
+import { Button } from '../../ui/button.tsx';
+import { Card } from '../../ui/card.tsx';
+import { Field } from '../../ui/field.tsx';
+import { OperationRow } from './operation-row.tsx';
+import type { ChangeCardProps } from './rebalancing-card.tsx';
 
 export function MembersCard({ overview: { members, cluster }, denial, onChange }: ChangeCardProps) {
   const leaving = new Map(cluster.members.map(({ name, leaving }) => [name, leaving]));

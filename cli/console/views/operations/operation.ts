@@ -1,7 +1,7 @@
 /** The cluster changes that the console offers, and the words in which it asks about each. */
 
-import { COPY_RATE_MAX, COPY_RATE_MIN } from '../../../../src/base/limits.js';
-import { formatBytes, parseBytes } from '../../../../src/base/quantity.js';
+import { COPY_RATE_MAX, COPY_RATE_MIN } from '../../../../src/base/limits.ts';
+import { formatBytes, parseBytes } from '../../../../src/base/quantity.ts';
 
 /** A body of `POST /v1/cluster/changes`. */
 export type Change =

@@ -1,17 +1,17 @@
 /** The Operations view: repair, the controls of rebalancing, and the removal of members. */
 import './operations.css';
 import { useState } from 'preact/hooks';
-import type { Overview } from '../../../../src/base/overview.js';
-import { ActivityCard } from '../../activity/activity-card.js';
-import { WithOverview } from '../../live/with-overview.js';
-import { useDenial } from '../../session/session.js';
-import { announce } from '../../ui/announce.js';
-import { Notice } from '../../ui/states.js';
-import { ChangeDialog } from './change-dialog.js';
-import { MembersCard } from './members-card.js';
-import { type Change, wordingOf } from './operation.js';
-import { RebalancingCard } from './rebalancing-card.js';
-import { RepairCard } from './repair-card.js';
+import type { Overview } from '../../../../src/base/overview.ts';
+import { ActivityCard } from '../../activity/activity-card.tsx';
+import { WithOverview } from '../../live/with-overview.tsx';
+import { useDenial } from '../../session/session.ts';
+import { announce } from '../../ui/announce.tsx';
+import { Notice } from '../../ui/states.tsx';
+import { ChangeDialog } from './change-dialog.tsx';
+import { MembersCard } from './members-card.tsx';
+import { type Change, wordingOf } from './operation.ts';
+import { RebalancingCard } from './rebalancing-card.tsx';
+import { RepairCard } from './repair-card.tsx';
 
 export function OperationsView() {
   return <WithOverview>{(overview) => <Operations overview={overview} />}</WithOverview>;

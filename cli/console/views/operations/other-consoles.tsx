@@ -1,7 +1,7 @@
 /** Links to the Operations view of the other members that are up. */
-import type { Overview } from '../../../../src/base/overview.js';
-import { consoleUrl } from '../../console-url.js';
-import { hrefOf } from '../../route.js';
+import type { Overview } from '../../../../src/base/overview.ts';
+import { consoleUrl } from '../../console-url.ts';
+import { hrefOf } from '../../route.ts';
 
 /** @param lead the start of the sentence. Nothing is shown if no other member has a console. */
 export function OtherConsoles({ overview: { node, members }, lead }: { overview: Overview; lead: string }) {

@@ -1,8 +1,8 @@
 /** The plan of a cluster change, in the words of `kvcli cluster plan`. */
-import type { ChangePlan } from '../../../../src/membership/changes/change-plan.js';
-import { planRows, planSummary } from '../../../output/plan-text.js';
-import { Notice } from '../../ui/states.js';
-import { type Column, Table } from '../../ui/table.js';
+import type { ChangePlan } from '../../../../src/membership/changes/change-plan.ts';
+import { planRows, planSummary } from '../../../output/plan-text.ts';
+import { Notice } from '../../ui/states.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
 
 const COLUMNS = ['Name', 'Change', 'Share', 'After', 'Copies', 'Bytes'].map(
   (header, i): Column<readonly string[]> => ({

@@ -1,12 +1,12 @@
 /** The controls of rebalancing: pause, resume, throttle and abort. */
 import { useState } from 'preact/hooks';
-import type { Overview } from '../../../../src/base/overview.js';
-import { formatBytes } from '../../format.js';
-import { Button } from '../../ui/button.js';
-import { Card } from '../../ui/card.js';
-import { TextField } from '../../ui/field.js';
-import { type Change, throttleOf } from './operation.js';
-import { OperationRow } from './operation-row.js';
+import type { Overview } from '../../../../src/base/overview.ts';
+import { formatBytes } from '../../format.ts';
+import { Button } from '../../ui/button.tsx';
+import { Card } from '../../ui/card.tsx';
+import { TextField } from '../../ui/field.tsx';
+import { type Change, throttleOf } from './operation.ts';
+import { OperationRow } from './operation-row.tsx';
 
 export interface ChangeCardProps {
   readonly overview: Overview;

@@ -1,17 +1,17 @@
 /** Repairs the serving node, which is the only one that the HTTP API can repair, and shows the result. */
 import { useState } from 'preact/hooks';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../../src/base/limits.js';
-import type { Overview } from '../../../../src/base/overview.js';
-import type { RepairView } from '../../../../src/client/requests/views.js';
-import { repairReport } from '../../../output/repair-text.js';
-import { requestJson } from '../../api/client.js';
-import { plural } from '../../format.js';
-import { Button } from '../../ui/button.js';
-import { Card } from '../../ui/card.js';
-import { ConfirmDialog } from '../../ui/dialog.js';
-import { ErrorNotice, Notice } from '../../ui/states.js';
-import { OperationRow } from './operation-row.js';
-import { OtherConsoles } from './other-consoles.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../../src/base/limits.ts';
+import type { Overview } from '../../../../src/base/overview.ts';
+import type { RepairView } from '../../../../src/client/requests/views.ts';
+import { repairReport } from '../../../output/repair-text.ts';
+import { requestJson } from '../../api/client.ts';
+import { plural } from '../../format.ts';
+import { Button } from '../../ui/button.tsx';
+import { Card } from '../../ui/card.tsx';
+import { ConfirmDialog } from '../../ui/dialog.tsx';
+import { ErrorNotice, Notice } from '../../ui/states.tsx';
+import { OperationRow } from './operation-row.tsx';
+import { OtherConsoles } from './other-consoles.tsx';
 
 type Run =
   | { readonly state: 'waiting' | 'outlasted' }

@@ -1,10 +1,10 @@
 /** Plans a cluster change for the user to review, and commits it only if the cluster is still as it was reviewed. */
 
-import { reasonOf } from '../../../../src/base/error-reasons.js';
-import type { OverviewCluster } from '../../../../src/base/overview.js';
-import type { ChangePlan } from '../../../../src/membership/changes/change-plan.js';
-import { ApiError } from '../../api/api-error.js';
-import type { Change } from './operation.js';
+import { reasonOf } from '../../../../src/base/error-reasons.ts';
+import type { OverviewCluster } from '../../../../src/base/overview.ts';
+import type { ChangePlan } from '../../../../src/membership/changes/change-plan.ts';
+import { ApiError } from '../../api/api-error.ts';
+import type { Change } from './operation.ts';
 
 export interface ChangeApi {
   cluster(): Promise<OverviewCluster>;

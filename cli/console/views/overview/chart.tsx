@@ -2,9 +2,9 @@
 import 'uplot/dist/uPlot.min.css';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import type { ClusterEvent } from '../../../../src/base/cluster-event.js';
-import { resolveColor, useTheme } from '../../shell/theme.js';
-import { EventMarks } from './event-marks.js';
+import type { ClusterEvent } from '../../../../src/base/cluster-event.ts';
+import { resolveColor, useTheme } from '../../shell/theme.ts';
+import { EventMarks } from './event-marks.tsx';
 
 export interface Line {
   readonly label: string;

@@ -1,11 +1,11 @@
 /** The marks of events above a chart's plot. Selecting a mark lists its events below the plot. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ClusterEvent } from '../../../../src/base/cluster-event.js';
-import { escapeText, plural } from '../../format.js';
-import { Icon } from '../../ui/icon.js';
-import { EventList, SEVERITY_STYLES } from '../events/event-list.js';
-import { MARK_SIZE, type Mark, marksOf, type TimeAxis } from './marks.js';
+import type { ClusterEvent } from '../../../../src/base/cluster-event.ts';
+import { escapeText, plural } from '../../format.ts';
+import { Icon } from '../../ui/icon.tsx';
+import { EventList, SEVERITY_STYLES } from '../events/event-list.tsx';
+import { MARK_SIZE, type Mark, marksOf, type TimeAxis } from './marks.ts';
 
 interface EventMarksProps {
   readonly events: readonly ClusterEvent[];

@@ -1,15 +1,15 @@
 /** The verdict, with the conditions and the pending changes that explain it. */
 import { Fragment } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { conditionDetail } from '../../../../src/base/condition.js';
-import type { Overview, OverviewMoves } from '../../../../src/base/overview.js';
-import { escapeText } from '../../format.js';
-import { useOverview } from '../../live/use-overview.js';
-import { hrefOf } from '../../route.js';
-import { announce } from '../../ui/announce.js';
-import { Button } from '../../ui/button.js';
-import { Icon } from '../../ui/icon.js';
-import { adviceLinks, toleranceSentence, VERDICT_TITLES } from './summary.js';
+import { conditionDetail } from '../../../../src/base/condition.ts';
+import type { Overview, OverviewMoves } from '../../../../src/base/overview.ts';
+import { escapeText } from '../../format.ts';
+import { useOverview } from '../../live/use-overview.ts';
+import { hrefOf } from '../../route.ts';
+import { announce } from '../../ui/announce.tsx';
+import { Button } from '../../ui/button.tsx';
+import { Icon } from '../../ui/icon.tsx';
+import { adviceLinks, toleranceSentence, VERDICT_TITLES } from './summary.ts';
 
 const TONES = { healthy: 'ok', warning: 'warn', degraded: 'warn', unavailable: 'bad' } as const;
 const SEVERITY_TONES = { critical: 'bad', warning: 'warn', notice: 'info' } as const;

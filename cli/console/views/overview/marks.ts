@@ -1,5 +1,5 @@
 /** Places events on a chart's time axis. Events that are too close for marks of their own share one. */
-import { type ClusterEvent, SEVERITIES } from '../../../../src/base/cluster-event.js';
+import { type ClusterEvent, SEVERITIES } from '../../../../src/base/cluster-event.ts';
 
 /** In pixels: the size of a mark, which a finger must be able to hit. */
 export const MARK_SIZE = 24;

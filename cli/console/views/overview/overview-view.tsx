@@ -1,14 +1,14 @@
 /** The Overview view: the cluster's health, its traffic and its members on one screen. */
 import './overview.css';
-import type { Overview } from '../../../../src/base/overview.js';
-import { COLUMNS, optional, withoutEmptyColumns } from '../../live/member-columns.js';
-import { WithOverview } from '../../live/with-overview.js';
-import { hrefOf } from '../../route.js';
-import { Card } from '../../ui/card.js';
-import { Table } from '../../ui/table.js';
-import { Health } from './health.js';
-import { keyFigures, notableMembers } from './summary.js';
-import { TrafficCard } from './traffic-card.js';
+import type { Overview } from '../../../../src/base/overview.ts';
+import { COLUMNS, optional, withoutEmptyColumns } from '../../live/member-columns.tsx';
+import { WithOverview } from '../../live/with-overview.tsx';
+import { hrefOf } from '../../route.ts';
+import { Card } from '../../ui/card.tsx';
+import { Table } from '../../ui/table.tsx';
+import { Health } from './health.tsx';
+import { keyFigures, notableMembers } from './summary.ts';
+import { TrafficCard } from './traffic-card.tsx';
 
 const MEMBERS_SHOWN = 10;
 

@@ -1,8 +1,8 @@
 /** The words and figures that summarize an overview. */
-import type { Condition } from '../../../../src/base/condition.js';
-import type { Overview, OverviewMember, Verdict } from '../../../../src/base/overview.js';
-import { formatBytes, formatCount, plural } from '../../../../src/base/quantity.js';
-import { formatLatency, formatRate, NO_VALUE } from '../../live/figures.js';
+import type { Condition } from '../../../../src/base/condition.ts';
+import type { Overview, OverviewMember, Verdict } from '../../../../src/base/overview.ts';
+import { formatBytes, formatCount, plural } from '../../../../src/base/quantity.ts';
+import { formatLatency, formatRate, NO_VALUE } from '../../live/figures.ts';
 
 const SLOT_COUNT = 4096;
 

@@ -1,13 +1,13 @@
 /** The charts of requests and latency, for all operations or one, of CPU and memory, and the same values as a table. */
 import { useState } from 'preact/hooks';
-import type { Overview, Traffic } from '../../../../src/base/overview.js';
-import { formatLatency, formatRate } from '../../live/figures.js';
-import { Button } from '../../ui/button.js';
-import { Card } from '../../ui/card.js';
-import { type Column, Table } from '../../ui/table.js';
-import { Chart, type Line } from './chart.js';
-import { UsageCharts, usageColumns } from './usage-charts.js';
-import { useChartEvents } from './use-chart-events.js';
+import type { Overview, Traffic } from '../../../../src/base/overview.ts';
+import { formatLatency, formatRate } from '../../live/figures.ts';
+import { Button } from '../../ui/button.tsx';
+import { Card } from '../../ui/card.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
+import { Chart, type Line } from './chart.tsx';
+import { UsageCharts, usageColumns } from './usage-charts.tsx';
+import { useChartEvents } from './use-chart-events.ts';
 
 type Operation = keyof Traffic['series'];
 

@@ -1,9 +1,9 @@
 /** The members' CPU and memory, as charts and as columns. Each step shows its worst member, so any number of members fit. */
-import type { UsagePoint } from '../../../../src/base/overview.js';
-import { formatBytes } from '../../format.js';
-import { formatRate, NO_VALUE } from '../../live/figures.js';
-import type { Column } from '../../ui/table.js';
-import { Chart, type Line, type SharedChartProps } from './chart.js';
+import type { UsagePoint } from '../../../../src/base/overview.ts';
+import { formatBytes } from '../../format.ts';
+import { formatRate, NO_VALUE } from '../../live/figures.ts';
+import type { Column } from '../../ui/table.tsx';
+import { Chart, type Line, type SharedChartProps } from './chart.tsx';
 
 type Points = readonly (UsagePoint | null)[];
 

@@ -1,11 +1,11 @@
 /** Loads the events of the period that the charts cover. */
 import { useRef } from 'preact/hooks';
-import { type ClusterEvent, EVENTS_MAX, type EventsReport } from '../../../../src/base/cluster-event.js';
-import { sentenceOf } from '../../api/api-error.js';
-import { requestJson } from '../../api/client.js';
-import { useResource } from '../../api/use-resource.js';
-import { escapeText, formatCount, plural } from '../../format.js';
-import { useDenial } from '../../session/session.js';
+import { type ClusterEvent, EVENTS_MAX, type EventsReport } from '../../../../src/base/cluster-event.ts';
+import { sentenceOf } from '../../api/api-error.ts';
+import { requestJson } from '../../api/client.ts';
+import { useResource } from '../../api/use-resource.ts';
+import { escapeText, formatCount, plural } from '../../format.ts';
+import { useDenial } from '../../session/session.ts';
 
 const EVERY_MS = 10_000;
 

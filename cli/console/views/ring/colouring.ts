@@ -1,6 +1,6 @@
 /** Sorts the slots into the classes of one colouring of the slot map. The legend lists these classes. */
-import { ALL_SLOTS } from '../../../../src/ring/slot.js';
-import { NOT_MOVING, type SlotIndex, STATE_LABELS, STEP_LABELS } from './slot-index.js';
+import { ALL_SLOTS } from '../../../../src/ring/slot.ts';
+import { NOT_MOVING, type SlotIndex, STATE_LABELS, STEP_LABELS } from './slot-index.ts';
 
 export const COLOURINGS = ['owner', 'divergence', 'movement', 'recovery'] as const;
 export type Colouring = (typeof COLOURINGS)[number];

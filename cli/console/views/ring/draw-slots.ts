@@ -1,7 +1,7 @@
 /** Paints the slots on a square canvas. */
-import { resolveColor } from '../../shell/theme.js';
-import type { SlotClass, Swatch } from './colouring.js';
-import { cellOf, SIDE } from './slot-grid.js';
+import { resolveColor } from '../../shell/theme.ts';
+import type { SlotClass, Swatch } from './colouring.ts';
+import { cellOf, SIDE } from './slot-grid.ts';
 
 const DIMMED_ALPHA = 0.12;
 /** In device pixels. Smaller cells have no gap between them. */

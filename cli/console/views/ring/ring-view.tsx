@@ -1,18 +1,18 @@
 /** The Ring view: where the data is, and what is moving it. The URL holds the member and the colouring. */
 import './ring.css';
 import { useState } from 'preact/hooks';
-import type { Overview } from '../../../../src/base/overview.js';
-import { ActivityCard } from '../../activity/activity-card.js';
-import { WithOverview } from '../../live/with-overview.js';
-import { navigate, useRoute } from '../../route.js';
-import { Button } from '../../ui/button.js';
-import { Card } from '../../ui/card.js';
-import { ErrorNotice, ErrorState, Loading } from '../../ui/states.js';
-import { Tabs } from '../../ui/tabs.js';
-import { COLOURINGS } from './colouring.js';
-import { Shares } from './shares.js';
-import { SlotExplorer } from './slot-explorer.js';
-import { useSlotIndex } from './use-slot-index.js';
+import type { Overview } from '../../../../src/base/overview.ts';
+import { ActivityCard } from '../../activity/activity-card.tsx';
+import { WithOverview } from '../../live/with-overview.tsx';
+import { navigate, useRoute } from '../../route.ts';
+import { Button } from '../../ui/button.tsx';
+import { Card } from '../../ui/card.tsx';
+import { ErrorNotice, ErrorState, Loading } from '../../ui/states.tsx';
+import { Tabs } from '../../ui/tabs.tsx';
+import { COLOURINGS } from './colouring.ts';
+import { Shares } from './shares.tsx';
+import { SlotExplorer } from './slot-explorer.tsx';
+import { useSlotIndex } from './use-slot-index.ts';
 
 const TABS = COLOURINGS.map((id) => ({ id, label: id.charAt(0).toUpperCase() + id.slice(1) }));
 

@@ -1,11 +1,11 @@
 /** Each member's share of the data, as a donut and a list. Selecting a member highlights its slots. */
 import { useState } from 'preact/hooks';
-import type { Overview, OverviewMember } from '../../../../src/base/overview.js';
-import { formatCount, formatShare, plural } from '../../format.js';
-import { MemberStateBadge } from '../../live/member-columns.js';
-import { Card } from '../../ui/card.js';
-import { MEMBER_COLOURS, memberPaint } from './colouring.js';
-import { SwatchSample } from './swatch.js';
+import type { Overview, OverviewMember } from '../../../../src/base/overview.ts';
+import { formatCount, formatShare, plural } from '../../format.ts';
+import { MemberStateBadge } from '../../live/member-columns.tsx';
+import { Card } from '../../ui/card.tsx';
+import { MEMBER_COLOURS, memberPaint } from './colouring.ts';
+import { SwatchSample } from './swatch.tsx';
 
 /** The gap between two arcs, as a fraction of the circle. */
 const GAP = 0.004;

@@ -1,9 +1,9 @@
 /** The 64 × 64 map of slots, which the pointer and the keyboard inspect. */
 import { useEffect, useRef } from 'preact/hooks';
-import { useTheme } from '../../shell/theme.js';
-import type { SlotClass } from './colouring.js';
-import { drawSlots } from './draw-slots.js';
-import { cellOf, SIDE, slotAfterKey, slotAt } from './slot-grid.js';
+import { useTheme } from '../../shell/theme.ts';
+import type { SlotClass } from './colouring.ts';
+import { drawSlots } from './draw-slots.ts';
+import { cellOf, SIDE, slotAfterKey, slotAt } from './slot-grid.ts';
 
 interface SlotCanvasProps {
   readonly classes: readonly SlotClass[];

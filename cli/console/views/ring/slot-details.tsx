@@ -1,9 +1,9 @@
 /** One slot: its replicas with their state, its state on the serving node, and its movement. */
-import type { OverviewMember } from '../../../../src/base/overview.js';
-import { MemberStateBadge } from '../../live/member-columns.js';
-import { memberPaint } from './colouring.js';
-import type { SlotIndex } from './slot-index.js';
-import { SwatchSample } from './swatch.js';
+import type { OverviewMember } from '../../../../src/base/overview.ts';
+import { MemberStateBadge } from '../../live/member-columns.tsx';
+import { memberPaint } from './colouring.ts';
+import type { SlotIndex } from './slot-index.ts';
+import { SwatchSample } from './swatch.tsx';
 
 interface SlotDetailsProps {
   readonly index: SlotIndex;

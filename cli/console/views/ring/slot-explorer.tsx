@@ -1,10 +1,10 @@
 /** The slots as a map or a table, with the legend, the key lookup and the details of one slot. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { OverviewMember } from '../../../../src/base/overview.js';
-import { sentenceOf } from '../../api/api-error.js';
-import { formatCount } from '../../format.js';
-import { announce } from '../../ui/announce.js';
-import { TextField } from '../../ui/field.js';
+import type { OverviewMember } from '../../../../src/base/overview.ts';
+import { sentenceOf } from '../../api/api-error.ts';
+import { formatCount } from '../../format.ts';
+import { announce } from '../../ui/announce.tsx';
+import { TextField } from '../../ui/field.tsx';
 import {
   type Colouring,
   captionOf,
@@ -12,13 +12,13 @@ import {
   legendTitleOf,
   MEMBER_COLOURS,
   type SlotClass,
-} from './colouring.js';
-import { SlotCanvas } from './slot-canvas.js';
-import { SlotDetails } from './slot-details.js';
-import type { SlotIndex } from './slot-index.js';
-import { SlotTable } from './slot-table.js';
-import { SwatchSample } from './swatch.js';
-import { useKeySlot } from './use-key-slot.js';
+} from './colouring.ts';
+import { SlotCanvas } from './slot-canvas.tsx';
+import { SlotDetails } from './slot-details.tsx';
+import type { SlotIndex } from './slot-index.ts';
+import { SlotTable } from './slot-table.tsx';
+import { SwatchSample } from './swatch.tsx';
+import { useKeySlot } from './use-key-slot.ts';
 
 interface SlotExplorerProps {
   readonly index: SlotIndex;

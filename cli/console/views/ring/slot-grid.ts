@@ -1,5 +1,5 @@
 /** The geometry of the slot map: slots run in rows from the top left, and keys move a cursor over them. */
-import { SLOT_COUNT } from '../../../../src/ring/slot.js';
+import { SLOT_COUNT } from '../../../../src/ring/slot.ts';
 
 export const SIDE = Math.sqrt(SLOT_COUNT);
 const PAGE_ROWS = 8;

@@ -5,7 +5,7 @@ import {
   type SlotMap,
   type SlotMove,
   type SlotState,
-} from '../../../../src/base/slot-map.js';
+} from '../../../../src/base/slot-map.ts';
 
 export const STATE_LABELS: Readonly<Record<SlotState, string>> = {
   in_sync: 'In sync',

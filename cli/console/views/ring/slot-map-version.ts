@@ -1,5 +1,5 @@
 /** Tells from the overview when the slot map may have changed. */
-import type { Overview } from '../../../../src/base/overview.js';
+import type { Overview } from '../../../../src/base/overview.ts';
 
 /** The time between anti-entropy rounds. A round may change which slots diverge, but not how many. */
 const ROUND_MS = 5000;

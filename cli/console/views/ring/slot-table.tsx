@@ -1,10 +1,10 @@
 /** The slot map as a table, one page at a time. */
 import { useState } from 'preact/hooks';
-import { formatCount } from '../../format.js';
-import { Button } from '../../ui/button.js';
-import { Empty } from '../../ui/states.js';
-import { type Column, Table } from '../../ui/table.js';
-import type { SlotIndex } from './slot-index.js';
+import { formatCount } from '../../format.ts';
+import { Button } from '../../ui/button.tsx';
+import { Empty } from '../../ui/states.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
+import type { SlotIndex } from './slot-index.ts';
 
 const PAGE_SLOTS = 16;
 

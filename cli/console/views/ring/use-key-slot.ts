@@ -1,9 +1,9 @@
 /** Asks the node for the slot of a key while the user types it. */
-import { definite } from '../../../../src/base/errors.js';
-import { keyLengthProblem } from '../../../../src/base/limits.js';
-import { requestJson } from '../../api/client.js';
-import { type Resource, useResource } from '../../api/use-resource.js';
-import { parseEscaped } from '../keys/escapes.js';
+import { definite } from '../../../../src/base/errors.ts';
+import { keyLengthProblem } from '../../../../src/base/limits.ts';
+import { requestJson } from '../../api/client.ts';
+import { type Resource, useResource } from '../../api/use-resource.ts';
+import { parseEscaped } from '../keys/escapes.ts';
 
 const TYPING_PAUSE_MS = 150;
 

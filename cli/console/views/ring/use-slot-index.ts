@@ -1,11 +1,11 @@
 /** Loads the slot map, and loads it again only when the overview shows that it has changed. */
 import { useRef } from 'preact/hooks';
-import type { Overview } from '../../../../src/base/overview.js';
-import type { SlotMap } from '../../../../src/base/slot-map.js';
-import { requestJson } from '../../api/client.js';
-import { type Resource, useResource } from '../../api/use-resource.js';
-import { SlotIndex } from './slot-index.js';
-import { slotMapVersion } from './slot-map-version.js';
+import type { Overview } from '../../../../src/base/overview.ts';
+import type { SlotMap } from '../../../../src/base/slot-map.ts';
+import { requestJson } from '../../api/client.ts';
+import { type Resource, useResource } from '../../api/use-resource.ts';
+import { SlotIndex } from './slot-index.ts';
+import { slotMapVersion } from './slot-map-version.ts';
 
 /** The shortest time between two requests. */
 const CHECK_EVERY_MS = 2000;

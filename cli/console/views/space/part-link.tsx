@@ -1,6 +1,6 @@
 /** Links from a part of the report: into its folder, or to its keys in the Keys view. */
-import { hrefOf } from '../../route.js';
-import { labelOf, type Part } from './parts.js';
+import { hrefOf } from '../../route.ts';
+import { labelOf, type Part } from './parts.ts';
 
 export const CRUMBS_ID = 'space-crumbs';
 

@@ -1,8 +1,8 @@
 /** A space report as named parts: the rows of the view's tables, and the tiles of its picture. */
-import type { LargeKey, SpaceUsage } from '../../../../src/wire/requests/space.js';
-import { type Growing, type GrowthReport, rowId } from '../../../text/space-text.js';
-import { escapeKey } from '../keys/escapes.js';
-import { crumbsOf } from '../keys/folders.js';
+import type { LargeKey, SpaceUsage } from '../../../../src/wire/requests/space.ts';
+import { type Growing, type GrowthReport, rowId } from '../../../text/space-text.ts';
+import { escapeKey } from '../keys/escapes.ts';
+import { crumbsOf } from '../keys/folders.ts';
 
 /** A key that is in no folder gets a tile of its own from this share of the total. */
 const OWN_TILE_SHARE = 0.02;

@@ -1,12 +1,12 @@
 /** The figures of a space report: its prefixes, and its largest keys. */
-import type { LargeKey } from '../../../../src/wire/requests/space.js';
-import { type GrowthReport, growthText, keysText, shareText, sizeText } from '../../../text/space-text.js';
-import { formatBytes, formatDuration } from '../../format.js';
-import { Card } from '../../ui/card.js';
-import { type Column, Table } from '../../ui/table.js';
-import { TimeLeft } from '../keys/expiry.js';
-import { PartLink } from './part-link.js';
-import { labelOf, type Part, partOfKey, partsOf } from './parts.js';
+import type { LargeKey } from '../../../../src/wire/requests/space.ts';
+import { type GrowthReport, growthText, keysText, shareText, sizeText } from '../../../text/space-text.ts';
+import { formatBytes, formatDuration } from '../../format.ts';
+import { Card } from '../../ui/card.tsx';
+import { type Column, Table } from '../../ui/table.tsx';
+import { TimeLeft } from '../keys/expiry.tsx';
+import { PartLink } from './part-link.tsx';
+import { labelOf, type Part, partOfKey, partsOf } from './parts.ts';
 
 const PREFIX_COLUMNS: readonly Column<Part>[] = [
   { header: 'Prefix', cell: (part) => <PartLink part={part} />, sortBy: labelOf },

@@ -1,20 +1,20 @@
 /** The Space view: what the keys with a prefix take, as a picture and as tables. The URL keeps the prefix and the database. */
 import './space.css';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { parseDatabase } from '../../../../src/base/databases.js';
-import { accuracyText, type GrowthReport, keysText, shareText, sizeText } from '../../../text/space-text.js';
-import { hrefOf, navigate, useRoute } from '../../route.js';
-import { Button } from '../../ui/button.js';
-import { Card } from '../../ui/card.js';
-import { TextField } from '../../ui/field.js';
-import { Empty, ErrorNotice, ErrorState, Loading, Notice } from '../../ui/states.js';
-import { escapeKey, parseEscaped } from '../keys/escapes.js';
-import { crumbsOf } from '../keys/folders.js';
-import { CRUMBS_ID } from './part-link.js';
-import { tilesOf } from './parts.js';
-import { SpaceTables } from './space-tables.js';
-import { Treemap } from './treemap.js';
-import { useSpace } from './use-space.js';
+import { parseDatabase } from '../../../../src/base/databases.ts';
+import { accuracyText, type GrowthReport, keysText, shareText, sizeText } from '../../../text/space-text.ts';
+import { hrefOf, navigate, useRoute } from '../../route.ts';
+import { Button } from '../../ui/button.tsx';
+import { Card } from '../../ui/card.tsx';
+import { TextField } from '../../ui/field.tsx';
+import { Empty, ErrorNotice, ErrorState, Loading, Notice } from '../../ui/states.tsx';
+import { escapeKey, parseEscaped } from '../keys/escapes.ts';
+import { crumbsOf } from '../keys/folders.ts';
+import { CRUMBS_ID } from './part-link.tsx';
+import { tilesOf } from './parts.ts';
+import { SpaceTables } from './space-tables.tsx';
+import { Treemap } from './treemap.tsx';
+import { useSpace } from './use-space.ts';
 
 interface Scope {
   readonly prefix: Uint8Array;

@@ -1,9 +1,9 @@
 /** Space as a picture. The tiles are links, in the order of their size. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { shareText, sizeText } from '../../../text/space-text.js';
-import { linkTo, PartName } from './part-link.js';
-import { labelOf, type Part } from './parts.js';
-import { type Box, layOut } from './treemap-layout.js';
+import { shareText, sizeText } from '../../../text/space-text.ts';
+import { linkTo, PartName } from './part-link.tsx';
+import { labelOf, type Part } from './parts.ts';
+import { type Box, layOut } from './treemap-layout.ts';
 
 /** A smaller tile is too small a target. Its row in the table has the link. */
 const LINK_PX_MIN = 26;

@@ -1,10 +1,10 @@
 /** Loads the space report of a prefix. Each later one has the growth since the first. A report costs every member work, so nothing polls. */
 import { useMemo, useState } from 'preact/hooks';
-import type { SpaceReport } from '../../../../src/wire/requests/space.js';
-import { type GrowthReport, withGrowth } from '../../../text/space-text.js';
-import { requestJson } from '../../api/client.js';
-import { useResource } from '../../api/use-resource.js';
-import { percentEncode } from '../keys/key-requests.js';
+import type { SpaceReport } from '../../../../src/wire/requests/space.ts';
+import { type GrowthReport, withGrowth } from '../../../text/space-text.ts';
+import { requestJson } from '../../api/client.ts';
+import { useResource } from '../../api/use-resource.ts';
+import { percentEncode } from '../keys/key-requests.ts';
 
 const ROWS = 50;
 

@@ -2,8 +2,8 @@
  * The keys that have to be copied again. A key is copied whole, so a large one waits until it has stopped changing, or until the
  * cut-over. Otherwise one busy list would keep the source and the copier occupied, and still be stale.
  */
-import type { Clock } from '../../../../src/ports/clock.js';
-import { idOf, type StoreKey } from '../store.js';
+import type { Clock } from '../../../../src/ports/clock.ts';
+import { idOf, type StoreKey } from '../store.ts';
 
 const LARGE_BYTES_MIN = 64 * 1024;
 /** A large key must stay unchanged for a second per megabyte. */

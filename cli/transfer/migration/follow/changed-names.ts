@@ -1,6 +1,6 @@
 /** Collects the invalidations of a tracking connection, in bounded memory. */
-import { latin1 } from '../../../../src/base/bytes.js';
-import type { Reply } from '../../../../src/wire/resp/reply-reader.js';
+import { latin1 } from '../../../../src/base/bytes.ts';
+import type { Reply } from '../../../../src/wire/resp/reply-reader.ts';
 
 const BYTES_MAX = 128 * 1024 * 1024;
 /** What a name takes in a set, beside its bytes. */

@@ -1,13 +1,13 @@
 /** The changes of the cluster, from `CLIENT TRACKING … BCAST` on one of its nodes. */
-import { definite, type ErrorCode, KvError } from '../../../../src/base/errors.js';
-import type { Reply } from '../../../../src/wire/resp/reply-reader.js';
-import type { CliClient } from '../../../client.js';
-import type { RedisConnection } from '../../../redis/connection.js';
-import { errorOfReply } from '../../../redis/error-reply.js';
-import { openSessionRedis } from '../../../redis/open.js';
-import type { Session } from '../../../session.js';
-import { type ChangeFeed, type Changes, FeedRefused, type StoreKey } from '../store.js';
-import { ChangedNames } from './changed-names.js';
+import { definite, type ErrorCode, KvError } from '../../../../src/base/errors.ts';
+import type { Reply } from '../../../../src/wire/resp/reply-reader.ts';
+import type { CliClient } from '../../../client.ts';
+import type { RedisConnection } from '../../../redis/connection.ts';
+import { errorOfReply } from '../../../redis/error-reply.ts';
+import { openSessionRedis } from '../../../redis/open.ts';
+import type { Session } from '../../../session.ts';
+import { type ChangeFeed, type Changes, FeedRefused, type StoreKey } from '../store.ts';
+import { ChangedNames } from './changed-names.ts';
 
 /** Undefined for a key that the migration does not cover. */
 type KeyOf = (database: number, name: string) => StoreKey | undefined;

@@ -2,7 +2,7 @@
  * Decides when a run may end after the operator's request. One complete round that began after the request is enough if the
  * writers have stopped. The waits only serve to notice a writer that has not.
  */
-import type { Round } from './rounds.js';
+import type { Round } from './rounds.ts';
 
 export type Verdict = 'done' | 'wait' | 'still changing' | 'give up';
 

@@ -1,9 +1,9 @@
 /** The operator's word that the writers have stopped: the line `finish` on standard input, or a file that appears. */
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import type { Session } from '../../../session.js';
-import { UsageError } from '../../../usage-error.js';
-import { readLines } from '../../line-reader.js';
+import type { Session } from '../../../session.ts';
+import { UsageError } from '../../../usage-error.ts';
+import { readLines } from '../../line-reader.ts';
 
 const LINE_BYTES_MAX = 256;
 const FILE_ADVICE = 'pass --finish-file FILE, and create that file when the writers have stopped';

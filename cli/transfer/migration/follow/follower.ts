@@ -1,21 +1,21 @@
 /** `--follow`: runs rounds until the cut-over is done, and connects again whenever a side fails. */
-import { formatDuration } from '../../../../src/base/duration.js';
-import { KvError } from '../../../../src/base/errors.js';
-import { plural } from '../../../../src/base/quantity.js';
-import { LargeValues } from '../../../output/large-values.js';
-import { pause, type Session } from '../../../session.js';
-import { UsageError } from '../../../usage-error.js';
-import { backoffMs } from '../../retry.js';
-import { type Findings, keyText } from '../findings.js';
-import type { MigrationOptions } from '../migration.js';
-import { stopReason, type Tally } from '../report.js';
-import { FeedRefused, idOf, type Sides, type Store, type StoreKey } from '../store.js';
-import { CutOver } from './cut-over.js';
-import type { FinishRequest } from './finish-request.js';
-import { KeyStates } from './key-states.js';
-import { type Round, Rounds } from './rounds.js';
-import { RunStopped } from './run-stopped.js';
-import { type Status, StatusLines } from './status.js';
+import { formatDuration } from '../../../../src/base/duration.ts';
+import { KvError } from '../../../../src/base/errors.ts';
+import { plural } from '../../../../src/base/quantity.ts';
+import { LargeValues } from '../../../output/large-values.ts';
+import { pause, type Session } from '../../../session.ts';
+import { UsageError } from '../../../usage-error.ts';
+import { backoffMs } from '../../retry.ts';
+import { type Findings, keyText } from '../findings.ts';
+import type { MigrationOptions } from '../migration.ts';
+import { stopReason, type Tally } from '../report.ts';
+import { FeedRefused, idOf, type Sides, type Store, type StoreKey } from '../store.ts';
+import { CutOver } from './cut-over.ts';
+import type { FinishRequest } from './finish-request.ts';
+import { KeyStates } from './key-states.ts';
+import { type Round, Rounds } from './rounds.ts';
+import { RunStopped } from './run-stopped.ts';
+import { type Status, StatusLines } from './status.ts';
 
 export interface FollowOptions extends Omit<MigrationOptions, 'mode'> {
   /** `import` or `export`. */

@@ -1,8 +1,8 @@
 /** Finds the streams whose consumer groups have changed although the feed of one side has not reported them. */
-import type { Clock } from '../../../../src/ports/clock.js';
-import type { Copier } from '../copier.js';
-import type { KeyTasks } from '../key-tasks.js';
-import type { ChangeFeed, Changes, StoreKey } from '../store.js';
+import type { Clock } from '../../../../src/ports/clock.ts';
+import type { Copier } from '../copier.ts';
+import type { KeyTasks } from '../key-tasks.ts';
+import type { ChangeFeed, Changes, StoreKey } from '../store.ts';
 
 /** The streams that have been copied, by key. */
 export type Streams = Map<string, { readonly key: StoreKey; readonly groupsDigest: bigint }>;

@@ -1,14 +1,14 @@
 /** What a following run knows of the keys. It outlasts a connection. */
-import { formatCount } from '../../../../src/base/quantity.js';
-import type { Clock } from '../../../../src/ports/clock.js';
-import { isFailure, KeyBusy, type KeyProblem, type Problem, STRICT_STOP } from '../findings.js';
-import { mayPass } from '../key-refused.js';
-import { idOf, type StoreKey } from '../store.js';
-import { Backlog } from './backlog.js';
-import type { Streams } from './group-watch.js';
-import { Ledger } from './ledger.js';
-import type { Update } from './mirror.js';
-import { RunStopped } from './run-stopped.js';
+import { formatCount } from '../../../../src/base/quantity.ts';
+import type { Clock } from '../../../../src/ports/clock.ts';
+import { isFailure, KeyBusy, type KeyProblem, type Problem, STRICT_STOP } from '../findings.ts';
+import { mayPass } from '../key-refused.ts';
+import { idOf, type StoreKey } from '../store.ts';
+import { Backlog } from './backlog.ts';
+import type { Streams } from './group-watch.ts';
+import { Ledger } from './ledger.ts';
+import type { Update } from './mirror.ts';
+import { RunStopped } from './run-stopped.ts';
 
 interface OpenProblem {
   readonly key: StoreKey;

@@ -3,10 +3,10 @@
  * names and values, outside the JavaScript heap: 33 to 67 bytes per key, and 16 for each field with a TTL.
  */
 
-import { VALUE_TYPES, type ValueType } from '../../../../src/collections/collection.js';
-import { idOf, type StoreKey } from '../store.js';
-import { digestOf } from '../summary.js';
-import { type Contents, goneAtMs, isSameContents, type TimedFields } from '../timed-fields.js';
+import { VALUE_TYPES, type ValueType } from '../../../../src/collections/collection.ts';
+import { idOf, type StoreKey } from '../store.ts';
+import { digestOf } from '../summary.ts';
+import { type Contents, goneAtMs, isSameContents, type TimedFields } from '../timed-fields.ts';
 
 export interface LedgerEntry extends Contents {
   readonly type: ValueType;

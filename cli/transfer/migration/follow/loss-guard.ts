@@ -2,11 +2,11 @@
  * Keeps a source that has lost its keys from emptying the target, whose copies may be all that is left. Such a loss shows only as a
  * gap in the source's feed, so the guard hears the feed before each delete, and after each gap counts the copies that would be deleted.
  */
-import { formatCount } from '../../../../src/base/quantity.js';
-import type { Clock } from '../../../../src/ports/clock.js';
-import { type ChangeFeed, type Changes, idOf, type Store, type StoreKey } from '../store.js';
-import type { Ledger } from './ledger.js';
-import { RunStopped } from './run-stopped.js';
+import { formatCount } from '../../../../src/base/quantity.ts';
+import type { Clock } from '../../../../src/ports/clock.ts';
+import { type ChangeFeed, type Changes, idOf, type Store, type StoreKey } from '../store.ts';
+import type { Ledger } from './ledger.ts';
+import { RunStopped } from './run-stopped.ts';
 
 export interface GuardParts {
   readonly source: Store;

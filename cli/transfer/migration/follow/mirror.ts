@@ -3,14 +3,14 @@
  * what another client has written unless the source has changed since. Every method throws KeyProblem if the sides still differ.
  */
 
-import type { Clock } from '../../../../src/ports/clock.js';
-import type { Copier, Original } from '../copier.js';
-import { isSameExpiry } from '../difference.js';
-import { KeyProblem } from '../findings.js';
-import type { StoreKey } from '../store.js';
-import type { Summary } from '../summary.js';
-import { type Contents, goneAtMs, isSameContents, type Lifetime } from '../timed-fields.js';
-import type { Ledger, LedgerEntry } from './ledger.js';
+import type { Clock } from '../../../../src/ports/clock.ts';
+import type { Copier, Original } from '../copier.ts';
+import { isSameExpiry } from '../difference.ts';
+import { KeyProblem } from '../findings.ts';
+import type { StoreKey } from '../store.ts';
+import type { Summary } from '../summary.ts';
+import { type Contents, goneAtMs, isSameContents, type Lifetime } from '../timed-fields.ts';
+import type { Ledger, LedgerEntry } from './ledger.ts';
 
 export interface MirrorParts {
   readonly copier: Copier;

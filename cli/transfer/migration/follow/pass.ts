@@ -1,7 +1,7 @@
 /** A walk over the keys of one or both sides, which advances in slices, so that changes are copied in between. */
-import type { Clock } from '../../../../src/ports/clock.js';
-import type { KeyTasks } from '../key-tasks.js';
-import type { StoreKey } from '../store.js';
+import type { Clock } from '../../../../src/ports/clock.ts';
+import type { KeyTasks } from '../key-tasks.ts';
+import type { StoreKey } from '../store.ts';
 
 type Page = readonly StoreKey[];
 

@@ -2,18 +2,18 @@
  * The work of a following run on one set of connections (`src/docs/migration.md`). A round hears the source's changes and copies
  * them, advances any pass over all keys, and then reads back what has been written in the target.
  */
-import type { Session } from '../../../session.js';
-import { Copier, type CopierParts } from '../copier.js';
-import { KeyBusy, type KeyProblem } from '../findings.js';
-import { mayPass } from '../key-refused.js';
-import { KeyTasks } from '../key-tasks.js';
-import type { MigrationOptions } from '../migration.js';
-import { type ChangeFeed, FeedRefused, idOf, type Sides, type StoreKey } from '../store.js';
-import { GroupWatch } from './group-watch.js';
-import type { KeyStates } from './key-states.js';
-import { LossGuard } from './loss-guard.js';
-import { Mirror, type Update } from './mirror.js';
-import { Pass } from './pass.js';
+import type { Session } from '../../../session.ts';
+import { Copier, type CopierParts } from '../copier.ts';
+import { KeyBusy, type KeyProblem } from '../findings.ts';
+import { mayPass } from '../key-refused.ts';
+import { KeyTasks } from '../key-tasks.ts';
+import type { MigrationOptions } from '../migration.ts';
+import { type ChangeFeed, FeedRefused, idOf, type Sides, type StoreKey } from '../store.ts';
+import { GroupWatch } from './group-watch.ts';
+import type { KeyStates } from './key-states.ts';
+import { LossGuard } from './loss-guard.ts';
+import { Mirror, type Update } from './mirror.ts';
+import { Pass } from './pass.ts';
 
 export interface RoundsParts extends Pick<CopierParts, 'largeValues'> {
   readonly session: Pick<Session, 'clock' | 'signal'>;

@@ -1,10 +1,10 @@
 /** Tells the operator, on standard error, what a following run is doing. With `--json`, each line is an object. */
 
-import { formatDuration } from '../../../../src/base/duration.js';
-import { formatBytes, formatCount, plural } from '../../../../src/base/quantity.js';
-import type { Timer } from '../../../../src/ports/clock.js';
-import type { Session } from '../../../session.js';
-import { showJson } from '../../../text/byte-encoding.js';
+import { formatDuration } from '../../../../src/base/duration.ts';
+import { formatBytes, formatCount, plural } from '../../../../src/base/quantity.ts';
+import type { Timer } from '../../../../src/ports/clock.ts';
+import type { Session } from '../../../session.ts';
+import { showJson } from '../../../text/byte-encoding.ts';
 
 export interface Status {
   readonly phase: 'copying' | 'comparing' | 'following' | 'finishing' | 'reconnecting';

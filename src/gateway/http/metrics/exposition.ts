@@ -1,6 +1,6 @@
 /** The Prometheus text format, version 0.0.4: https://prometheus.io/docs/instrumenting/exposition_formats/ */
-import { Histogram } from '../../../base/histogram.js';
-import { type Metric, type MetricSource, MILLISECONDS, type Sample } from './metric.js';
+import { Histogram } from '../../../base/histogram.ts';
+import { type Metric, type MetricSource, MILLISECONDS, type Sample } from './metric.ts';
 
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 

@@ -2,12 +2,12 @@
  * The definition of a metric. Metrics keep no state of their own: each reads its value from the node at scrape time.
  */
 
-import type { CounterTable, MetricInfo } from '../../../base/counters.js';
-import type { Histogram } from '../../../base/histogram.js';
-import type { NodeStatus } from '../../../base/node-status.js';
-import type { Usage } from '../../../ports/usage.js';
-import type { Monitor } from '../../../service/cluster/monitor.js';
-import type { GatewayHost } from '../../host.js';
+import type { CounterTable, MetricInfo } from '../../../base/counters.ts';
+import type { Histogram } from '../../../base/histogram.ts';
+import type { NodeStatus } from '../../../base/node-status.ts';
+import type { Usage } from '../../../ports/usage.ts';
+import type { Monitor } from '../../../service/cluster/monitor.ts';
+import type { GatewayHost } from '../../host.ts';
 
 export interface Metric extends MetricInfo {
   /** Label names; absent for a metric with a single value. */

@@ -1,10 +1,10 @@
 /** Metrics of the node, its process, and its view of the other members. */
 
-import { DETECTION_COUNTERS } from '../../../base/counters.js';
-import type { MemberStatus, NodeStatus } from '../../../base/node-status.js';
-import { brokenLinkReason } from '../../../monitoring/broken-links.js';
-import { ownFindings } from '../../../monitoring/conditions/conditions.js';
-import { KINDS } from '../../../monitoring/conditions/kinds.js';
+import { DETECTION_COUNTERS } from '../../../base/counters.ts';
+import type { MemberStatus, NodeStatus } from '../../../base/node-status.ts';
+import { brokenLinkReason } from '../../../monitoring/broken-links.ts';
+import { ownFindings } from '../../../monitoring/conditions/conditions.ts';
+import { KINDS } from '../../../monitoring/conditions/kinds.ts';
 import {
   counterMetrics,
   type Metric,
@@ -13,7 +13,7 @@ import {
   samplesBy,
   samplesOf,
   seconds,
-} from './metric.js';
+} from './metric.ts';
 
 /** The values of the status field `state`. */
 const NODE_STATES = ['serving', 'syncing', 'joining', 'disowned', 'removed', 'storage-failed'] as const;

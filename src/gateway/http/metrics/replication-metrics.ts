@@ -1,8 +1,8 @@
 /** Metrics of replica convergence: hints, anti-entropy, recovery, slot moves and tombstones. */
 
-import { ANTI_ENTROPY_COUNTERS, COPY_COUNTERS } from '../../../base/counters.js';
-import type { NodeStatus } from '../../../base/node-status.js';
-import { TASK_NAMES } from '../../../scheduling/scheduler.js';
+import { ANTI_ENTROPY_COUNTERS, COPY_COUNTERS } from '../../../base/counters.ts';
+import type { NodeStatus } from '../../../base/node-status.ts';
+import { TASK_NAMES } from '../../../scheduling/scheduler.ts';
 import {
   counterMetrics,
   type Metric,
@@ -12,7 +12,7 @@ import {
   samplesBy,
   samplesOf,
   seconds,
-} from './metric.js';
+} from './metric.ts';
 
 const LAG_SECONDS = [0, 10, 60, 600, 3600] as const;
 

@@ -1,9 +1,9 @@
 /** Request metrics. The gateways count the `client_` series, and the coordinator the others. */
 
-import { REQUEST_COUNTERS } from '../../../base/counters.js';
-import type { ErrorCode } from '../../../base/errors.js';
-import { FROM_NODE, ORIGINS, REQUEST_KINDS } from '../../../base/origin.js';
-import { counterMetrics, type Metric, samplesOf } from './metric.js';
+import { REQUEST_COUNTERS } from '../../../base/counters.ts';
+import type { ErrorCode } from '../../../base/errors.ts';
+import { FROM_NODE, ORIGINS, REQUEST_KINDS } from '../../../base/origin.ts';
+import { counterMetrics, type Metric, samplesOf } from './metric.ts';
 
 /** `atomic` covers every read-modify-write operation, such as INCR. */
 const OPERATIONS = ['get', 'set', 'delete', 'atomic'] as const;

@@ -6,9 +6,9 @@ import {
   TRANSACTION_COUNTERS,
   WATCH_COUNTERS,
   WORK_COUNTERS,
-} from '../../../base/counters.js';
-import { TOPIC_KINDS } from '../../../service/pubsub/topics.js';
-import { counterMetrics, type Metric, samplesOf } from './metric.js';
+} from '../../../base/counters.ts';
+import { TOPIC_KINDS } from '../../../service/pubsub/topics.ts';
+import { counterMetrics, type Metric, samplesOf } from './metric.ts';
 
 export const SERVICE_METRICS: readonly Metric[] = [
   ...counterMetrics(TRANSACTION_COUNTERS, ({ monitor }) => monitor.meters.transactions()),

@@ -1,6 +1,6 @@
 /** Metrics of the storage engine and the record cache. Not every engine reports all of them. */
-import { EVICTION_COUNTERS } from '../../../base/counters.js';
-import { counterMetrics, type Metric, seconds } from './metric.js';
+import { EVICTION_COUNTERS } from '../../../base/counters.ts';
+import { counterMetrics, type Metric, seconds } from './metric.ts';
 
 export const STORAGE_METRICS: readonly Metric[] = [
   {

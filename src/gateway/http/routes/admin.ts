@@ -1,19 +1,19 @@
 /** Administrative routes. They return the same JSON as `kvcli --json`. */
-import { latin1 } from '../../../base/bytes.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../base/limits.js';
-import { MOVE_STEPS, SLOT_STATES } from '../../../base/slot-map.js';
-import { jsonBytes } from '../../../base/text-bytes.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import { LOG_LEVELS } from '../../../ports/log.js';
-import { within } from '../../../ports/pause.js';
-import { SLOT_COUNT } from '../../../ring/slot.js';
-import { asReached } from '../../own-address.js';
-import { clusterView, reachedAddress } from '../cluster-view.js';
-import type { HttpContext } from '../context.js';
-import { DB, flag, KEY_BASE64, type Parameter, TIMEOUT } from '../parameter.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { fields, listOf, OBJECT, TEXT } from '../schema.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../base/limits.ts';
+import { MOVE_STEPS, SLOT_STATES } from '../../../base/slot-map.ts';
+import { jsonBytes } from '../../../base/text-bytes.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { LOG_LEVELS } from '../../../ports/log.ts';
+import { within } from '../../../ports/pause.ts';
+import { SLOT_COUNT } from '../../../ring/slot.ts';
+import { asReached } from '../../own-address.ts';
+import { clusterView, reachedAddress } from '../cluster-view.ts';
+import type { HttpContext } from '../context.ts';
+import { DB, flag, KEY_BASE64, type Parameter, TIMEOUT } from '../parameter.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { fields, listOf, OBJECT, TEXT } from '../schema.ts';
 
 const SLOT: Parameter<number | undefined> = {
   name: 'slot',

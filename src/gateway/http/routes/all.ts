@@ -1,30 +1,30 @@
 /** The route table. A test checks that `cli/docs/http.md` matches it. */
 
-import { openApi } from '../openapi.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { ADMIN_ROUTES } from './admin.js';
-import { BATCH_ROUTE } from './batch.js';
-import { CHANGES_ROUTE } from './cluster-changes.js';
-import { COMPATIBILITY_ROUTES } from './compatibility.js';
-import { CONSOLE_ROUTES } from './console.js';
-import { EVENT_HISTORY_ROUTE } from './event-history.js';
-import { EVENTS_ROUTE } from './events.js';
-import { HEALTH_ROUTES } from './health.js';
-import { KV_ROUTES } from './kv.js';
-import { LISTING_ROUTE } from './listing.js';
-import { METRICS_ROUTE } from './metrics.js';
-import { MONITOR_ROUTE } from './monitor.js';
-import { ORDERED_KEYS_ROUTES } from './ordered-keys.js';
-import { OVERVIEW_ROUTES } from './overview.js';
-import { REDIS_ROUTES } from './redis.js';
-import { SHORT_ROUTES } from './short.js';
-import { SLOW_LOG_ROUTE } from './slow-log.js';
-import { SPACE_ROUTE } from './space.js';
-import { TOP_ROUTES } from './top.js';
-import { TRANSACTION_ROUTE } from './transaction.js';
-import { WATCH_ROUTE } from './watch.js';
-import { WHOAMI_ROUTE } from './whoami.js';
+import { openApi } from '../openapi.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { ADMIN_ROUTES } from './admin.ts';
+import { BATCH_ROUTE } from './batch.ts';
+import { CHANGES_ROUTE } from './cluster-changes.ts';
+import { COMPATIBILITY_ROUTES } from './compatibility.ts';
+import { CONSOLE_ROUTES } from './console.ts';
+import { EVENT_HISTORY_ROUTE } from './event-history.ts';
+import { EVENTS_ROUTE } from './events.ts';
+import { HEALTH_ROUTES } from './health.ts';
+import { KV_ROUTES } from './kv.ts';
+import { LISTING_ROUTE } from './listing.ts';
+import { METRICS_ROUTE } from './metrics.ts';
+import { MONITOR_ROUTE } from './monitor.ts';
+import { ORDERED_KEYS_ROUTES } from './ordered-keys.ts';
+import { OVERVIEW_ROUTES } from './overview.ts';
+import { REDIS_ROUTES } from './redis.ts';
+import { SHORT_ROUTES } from './short.ts';
+import { SLOW_LOG_ROUTE } from './slow-log.ts';
+import { SPACE_ROUTE } from './space.ts';
+import { TOP_ROUTES } from './top.ts';
+import { TRANSACTION_ROUTE } from './transaction.ts';
+import { WATCH_ROUTE } from './watch.ts';
+import { WHOAMI_ROUTE } from './whoami.ts';
 
 const OPENAPI_ROUTE: Route = {
   method: 'GET',

@@ -1,28 +1,28 @@
 /** `POST /v1/kv/batch`: many independent operations in one request. */
 
-import { latin1 } from '../../../base/bytes.js';
-import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import { isCollection } from '../../../collections/collection.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import type { CallContext } from '../../../service/call-context.js';
-import { RequestTrace } from '../../../service/load/request-trace.js';
-import type { ServiceSession } from '../../../service/session.js';
-import { versionText } from '../../../version/version-text.js';
-import type { GatewayHost } from '../../host.js';
-import { type BatchItem, parseBatch } from '../batch-item.js';
-import type { HttpContext } from '../context.js';
-import { entryJson, readEntry } from '../entry.js';
-import { expiryMsOf } from '../expiry.js';
-import { bodyText } from '../json-fields.js';
-import { type JsonObject, largeBytesOf, linePieces } from '../json-pieces.js';
-import { streamOf } from '../json-stream.js';
-import { feedStep } from '../monitored.js';
-import { LINES_TYPE } from '../negotiation.js';
-import { DB, R, TIMEOUT, W } from '../parameter.js';
-import { isFailure, problemOf } from '../problem.js';
-import type { Route } from '../route.js';
-import { TEXT } from '../schema.js';
-import { setOperation } from '../set-operation.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
+import { isCollection } from '../../../collections/collection.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import type { CallContext } from '../../../service/call-context.ts';
+import { RequestTrace } from '../../../service/load/request-trace.ts';
+import type { ServiceSession } from '../../../service/session.ts';
+import { versionText } from '../../../version/version-text.ts';
+import type { GatewayHost } from '../../host.ts';
+import { type BatchItem, parseBatch } from '../batch-item.ts';
+import type { HttpContext } from '../context.ts';
+import { entryJson, readEntry } from '../entry.ts';
+import { expiryMsOf } from '../expiry.ts';
+import { bodyText } from '../json-fields.ts';
+import { type JsonObject, largeBytesOf, linePieces } from '../json-pieces.ts';
+import { streamOf } from '../json-stream.ts';
+import { feedStep } from '../monitored.ts';
+import { LINES_TYPE } from '../negotiation.ts';
+import { DB, R, TIMEOUT, W } from '../parameter.ts';
+import { isFailure, problemOf } from '../problem.ts';
+import type { Route } from '../route.ts';
+import { TEXT } from '../schema.ts';
+import { setOperation } from '../set-operation.ts';
 
 /** Concurrent operations. */
 const PARALLEL = 16;

@@ -1,18 +1,18 @@
 /** `POST /v1/cluster/changes`: online cluster changes, equivalent to `kvcli cluster`. */
-import { definite } from '../../../base/errors.js';
-import { COPY_RATE_MAX, COPY_RATE_MIN } from '../../../base/limits.js';
-import { textOf } from '../../../base/text-bytes.js';
-import { CHANGE_FIELDS } from '../../../membership/changes/change-request.js';
-import { REPLICAS_MAX, WEIGHT_MAX } from '../../../membership/config/cluster-config.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import { type Body, mapField, stringField } from '../../../wire/body.js';
-import type { HttpContext } from '../context.js';
-import { parseObject } from '../json-object.js';
-import { JSON_TYPE } from '../negotiation.js';
-import { flag } from '../parameter.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { fields, listOf, TEXT } from '../schema.js';
+import { definite } from '../../../base/errors.ts';
+import { COPY_RATE_MAX, COPY_RATE_MIN } from '../../../base/limits.ts';
+import { textOf } from '../../../base/text-bytes.ts';
+import { CHANGE_FIELDS } from '../../../membership/changes/change-request.ts';
+import { REPLICAS_MAX, WEIGHT_MAX } from '../../../membership/config/cluster-config.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { type Body, mapField, stringField } from '../../../wire/body.ts';
+import type { HttpContext } from '../context.ts';
+import { parseObject } from '../json-object.ts';
+import { JSON_TYPE } from '../negotiation.ts';
+import { flag } from '../parameter.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { fields, listOf, TEXT } from '../schema.ts';
 
 /** Enough for the names of the maximum number of members. */
 const BODY_BYTES_MAX = 256 * 1024;

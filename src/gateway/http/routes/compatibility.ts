@@ -3,21 +3,21 @@
  * automatically, so these routes only set a weight and report a count.
  */
 
-import { definite } from '../../../base/errors.js';
-import { textOf } from '../../../base/text-bytes.js';
-import { addressProblem, WEIGHT_MAX } from '../../../membership/config/cluster-config.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import { withReachedHost } from '../../../ports/network.js';
-import type { Body } from '../../../wire/body.js';
-import { asReached } from '../../own-address.js';
-import { reachedAddress } from '../cluster-view.js';
-import type { HttpContext } from '../context.js';
-import { hostNameOf } from '../cross-site.js';
-import { parseObject } from '../json-object.js';
-import { JSON_TYPE } from '../negotiation.js';
-import { jsonResponse, textResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { fields, TEXT } from '../schema.js';
+import { definite } from '../../../base/errors.ts';
+import { textOf } from '../../../base/text-bytes.ts';
+import { addressProblem, WEIGHT_MAX } from '../../../membership/config/cluster-config.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { withReachedHost } from '../../../ports/network.ts';
+import type { Body } from '../../../wire/body.ts';
+import { asReached } from '../../own-address.ts';
+import { reachedAddress } from '../cluster-view.ts';
+import type { HttpContext } from '../context.ts';
+import { hostNameOf } from '../cross-site.ts';
+import { parseObject } from '../json-object.ts';
+import { JSON_TYPE } from '../negotiation.ts';
+import { jsonResponse, textResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { fields, TEXT } from '../schema.ts';
 
 const BODY_BYTES_MAX = 4096;
 const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];

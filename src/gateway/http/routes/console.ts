@@ -1,12 +1,12 @@
 /** The web console's static files. They need no login and no running node, because they hold no data. */
-import type { HttpResponse } from '../../../ports/http.js';
-import { ASSET_TYPES, PAGE } from '../console-assets.js';
-import type { HttpContext } from '../context.js';
-import { parseEtagList } from '../etag.js';
-import { acceptsGzip } from '../negotiation.js';
-import { HttpError } from '../problem.js';
-import { NO_BODY } from '../responses.js';
-import type { Route } from '../route.js';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { ASSET_TYPES, PAGE } from '../console-assets.ts';
+import type { HttpContext } from '../context.ts';
+import { parseEtagList } from '../etag.ts';
+import { acceptsGzip } from '../negotiation.ts';
+import { HttpError } from '../problem.ts';
+import { NO_BODY } from '../responses.ts';
+import type { Route } from '../route.ts';
 
 const POLICY = [
   "default-src 'none'",

@@ -1,10 +1,10 @@
 /** `/v1/events`: the cluster's history, merged from the members that answer. */
-import { latin1 } from '../../../base/bytes.js';
-import { EVENTS_DEFAULT, EVENTS_MAX, SEVERITIES } from '../../../base/cluster-event.js';
-import { LIMIT, type Parameter } from '../parameter.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { fields, listOf, TEXT } from '../schema.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { EVENTS_DEFAULT, EVENTS_MAX, SEVERITIES } from '../../../base/cluster-event.ts';
+import { LIMIT, type Parameter } from '../parameter.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { fields, listOf, TEXT } from '../schema.ts';
 
 const SINCE: Parameter<number> = {
   name: 'since',

@@ -1,11 +1,11 @@
 /** `/v1/cluster/events`: streams membership and liveness changes as server-sent events. */
 
-import type { HttpResponse } from '../../../ports/http.js';
-import { clusterView, reachedAddress } from '../cluster-view.js';
-import type { HttpContext } from '../context.js';
-import { eventOf, eventStream } from '../event-stream.js';
-import { EVENTS_TYPE } from '../negotiation.js';
-import type { Route } from '../route.js';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { clusterView, reachedAddress } from '../cluster-view.ts';
+import type { HttpContext } from '../context.ts';
+import { eventOf, eventStream } from '../event-stream.ts';
+import { EVENTS_TYPE } from '../negotiation.ts';
+import type { Route } from '../route.ts';
 
 /** After this many polls without a change, a comment line keeps the connection alive. */
 const KEEPALIVE_POLLS = 15;

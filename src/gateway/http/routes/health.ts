@@ -1,10 +1,10 @@
 /** Health probes: `/livez` for process supervisors, and `/readyz` for load balancers and orchestrators. */
-import type { HttpResponse } from '../../../ports/http.js';
-import type { ReadyCheck } from '../../../service/cluster/readiness.js';
-import type { HttpContext, HttpNode } from '../context.js';
-import { flag } from '../parameter.js';
-import { textResponse } from '../responses.js';
-import type { Route } from '../route.js';
+import type { HttpResponse } from '../../../ports/http.ts';
+import type { ReadyCheck } from '../../../service/cluster/readiness.ts';
+import type { HttpContext, HttpNode } from '../context.ts';
+import { flag } from '../parameter.ts';
+import { textResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
 
 const VERBOSE = flag('verbose', 'list every check, including those that pass');
 const QUORUM = flag('quorum', 'also fail while the node is cut off from its cluster, or is being removed');

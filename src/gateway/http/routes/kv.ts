@@ -1,24 +1,24 @@
 /** `/v1/kv/{key}`: operations on one key. The request or response body is the raw value, or the JSON of a collection. */
 
-import { latin1 } from '../../../base/bytes.js';
-import { definite } from '../../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import { spend } from '../../../base/work-meter.js';
-import { isCollection, type Value, type ValueType } from '../../../collections/collection.js';
-import type { SliceArgs } from '../../../ops/keys.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import { timeToWallMs } from '../../../version/version.js';
-import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.js';
-import type { HttpContext } from '../context.js';
-import { entryJson, readEntry } from '../entry.js';
-import { etagOf } from '../etag.js';
-import { expiryMsOf } from '../expiry.js';
-import { bodyText, collectionIn, invalid, requireKnown, TYPED_VALUE_FIELDS } from '../json-fields.js';
-import { parseObject } from '../json-object.js';
-import { valueFields } from '../json-pieces.js';
-import { objectResponse } from '../json-stream.js';
-import { KeyWriter } from '../key-writer.js';
-import { JSON_TYPE, prefers } from '../negotiation.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { definite } from '../../../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
+import { spend } from '../../../base/work-meter.ts';
+import { isCollection, type Value, type ValueType } from '../../../collections/collection.ts';
+import type { SliceArgs } from '../../../ops/keys.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { timeToWallMs } from '../../../version/version.ts';
+import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.ts';
+import type { HttpContext } from '../context.ts';
+import { entryJson, readEntry } from '../entry.ts';
+import { etagOf } from '../etag.ts';
+import { expiryMsOf } from '../expiry.ts';
+import { bodyText, collectionIn, invalid, requireKnown, TYPED_VALUE_FIELDS } from '../json-fields.ts';
+import { parseObject } from '../json-object.ts';
+import { valueFields } from '../json-pieces.ts';
+import { objectResponse } from '../json-stream.ts';
+import { KeyWriter } from '../key-writer.ts';
+import { JSON_TYPE, prefers } from '../negotiation.ts';
 import {
   additionOf,
   BY,
@@ -34,13 +34,13 @@ import {
   TYPE_HEADER,
   TYPE_QUERY,
   W,
-} from '../parameter.js';
-import { NEEDS_STRING } from '../problem.js';
-import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.js';
-import { NO_BODY, textResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { bytesFields, fields, TEXT, TYPED_VALUE } from '../schema.js';
-import { requireVerbatimBody } from '../unsupported-headers.js';
+} from '../parameter.ts';
+import { NEEDS_STRING } from '../problem.ts';
+import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.ts';
+import { NO_BODY, textResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { bytesFields, fields, TEXT, TYPED_VALUE } from '../schema.ts';
+import { requireVerbatimBody } from '../unsupported-headers.ts';
 
 const PATH = '/v1/kv/{key}';
 const BYTES_TYPE = 'application/octet-stream';

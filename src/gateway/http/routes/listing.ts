@@ -1,15 +1,15 @@
 /** `GET /v1/kv`: scans the cluster's keys in slot order. */
 
-import { KEY_BYTES_MAX } from '../../../base/limits.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import { isCursor } from '../../../service/scan/cursor.js';
-import type { ScanPageEntry } from '../../../service/scan/pages.js';
-import type { HttpContext } from '../context.js';
-import { listedJson, listingResponse, pageSchema, SIZES } from '../listing-response.js';
-import { JSON_TYPE, LINES_TYPE } from '../negotiation.js';
-import { bytesFromBase64, DB, flag, LIMIT, type Parameter, R } from '../parameter.js';
-import type { Route } from '../route.js';
-import { BASE64 } from '../schema.js';
+import { KEY_BYTES_MAX } from '../../../base/limits.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { isCursor } from '../../../service/scan/cursor.ts';
+import type { ScanPageEntry } from '../../../service/scan/pages.ts';
+import type { HttpContext } from '../context.ts';
+import { listedJson, listingResponse, pageSchema, SIZES } from '../listing-response.ts';
+import { JSON_TYPE, LINES_TYPE } from '../negotiation.ts';
+import { bytesFromBase64, DB, flag, LIMIT, type Parameter, R } from '../parameter.ts';
+import type { Route } from '../route.ts';
+import { BASE64 } from '../schema.ts';
 
 /** A JSON response returns a cursor after this many scan requests, as the Redis SCAN command does. */
 const JSON_PAGES_MAX = 8;

@@ -1,8 +1,8 @@
 /** `/metrics`: the Prometheus scrape endpoint. */
 
-import { METRICS } from '../metrics/all.js';
-import { CONTENT_TYPE, exposition } from '../metrics/exposition.js';
-import type { Route } from '../route.js';
+import { METRICS } from '../metrics/all.ts';
+import { CONTENT_TYPE, exposition } from '../metrics/exposition.ts';
+import type { Route } from '../route.ts';
 
 export const METRICS_ROUTE: Route = {
   method: 'GET',

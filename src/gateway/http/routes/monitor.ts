@@ -1,8 +1,8 @@
 /** `/v1/monitor/events`: MONITOR as server-sent events. */
-import { eventResponse } from '../event-stream.js';
-import { MonitorStream } from '../monitor-stream.js';
-import { EVENTS_TYPE } from '../negotiation.js';
-import type { Route } from '../route.js';
+import { eventResponse } from '../event-stream.ts';
+import { MonitorStream } from '../monitor-stream.ts';
+import { EVENTS_TYPE } from '../negotiation.ts';
+import type { Route } from '../route.ts';
 
 export const MONITOR_ROUTE: Route = {
   method: 'GET',

@@ -1,21 +1,21 @@
 /** `GET /v1/keys`: lists a range in key order, optionally as folders. `GET /v1/keys/count` counts one. */
-import { definite } from '../../../base/errors.js';
-import { boundsPast } from '../../../base/key-bounds.js';
-import { jsonBytes } from '../../../base/text-bytes.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import { type FolderRow, folderPages } from '../../../service/listing/folders.js';
-import type { ListRange } from '../../../service/listing/request.js';
-import { versionText } from '../../../version/version-text.js';
-import { LIST_LIMIT_MAX } from '../../../wire/requests/list.js';
-import { areDelimiters, DELIMITERS_ALLOWED, DELIMITERS_MAX } from '../../../wire/requests/space.js';
-import type { HttpContext } from '../context.js';
-import { listedJson, listingResponse, pageSchema, SIZES } from '../listing-response.js';
-import { JSON_TYPE, LINES_TYPE } from '../negotiation.js';
-import { bytesFromBase64, DB, flag, LIMIT, type Parameter } from '../parameter.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { BASE64, bytesFields, fields, TEXT } from '../schema.js';
-import { PREFIX, CURSOR as SCAN_CURSOR, VALUES } from './listing.js';
+import { definite } from '../../../base/errors.ts';
+import { boundsPast } from '../../../base/key-bounds.ts';
+import { jsonBytes } from '../../../base/text-bytes.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { type FolderRow, folderPages } from '../../../service/listing/folders.ts';
+import type { ListRange } from '../../../service/listing/request.ts';
+import { versionText } from '../../../version/version-text.ts';
+import { LIST_LIMIT_MAX } from '../../../wire/requests/list.ts';
+import { areDelimiters, DELIMITERS_ALLOWED, DELIMITERS_MAX } from '../../../wire/requests/space.ts';
+import type { HttpContext } from '../context.ts';
+import { listedJson, listingResponse, pageSchema, SIZES } from '../listing-response.ts';
+import { JSON_TYPE, LINES_TYPE } from '../negotiation.ts';
+import { bytesFromBase64, DB, flag, LIMIT, type Parameter } from '../parameter.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { BASE64, bytesFields, fields, TEXT } from '../schema.ts';
+import { PREFIX, CURSOR as SCAN_CURSOR, VALUES } from './listing.ts';
 
 /** Each large folder takes a page, and so a round trip to the replicas. */
 const JSON_PAGES_MAX = 16;

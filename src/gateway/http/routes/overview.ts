@@ -1,12 +1,12 @@
 /** `/v1/overview`: the cluster's health, members and traffic in one object. `base/overview.ts` describes the fields. */
 
-import type { Monitor } from '../../../service/cluster/monitor.js';
-import type { Body } from '../../../wire/body.js';
-import { clusterView } from '../cluster-view.js';
-import { eventOf, eventStream } from '../event-stream.js';
-import { EVENTS_TYPE } from '../negotiation.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
+import type { Monitor } from '../../../service/cluster/monitor.ts';
+import type { Body } from '../../../wire/body.ts';
+import { clusterView } from '../cluster-view.ts';
+import { eventOf, eventStream } from '../event-stream.ts';
+import { EVENTS_TYPE } from '../negotiation.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
 
 export const OVERVIEW_ROUTES: readonly Route[] = [
   {

@@ -3,26 +3,26 @@
  * client libraries suit environments that cannot keep a TCP connection open.
  */
 
-import { latin1 } from '../../../base/bytes.js';
-import { definite } from '../../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import { changesSubscriptions } from '../../redis/catalog/command.js';
-import { discardedBecause, NEVER_QUEUED } from '../../redis/clients/transaction.js';
-import { COMMANDS } from '../../redis/commands/all.js';
-import type { HttpContext } from '../context.js';
-import { unescapeBytes } from '../escapes.js';
-import { chunksOf, heldResponse, streamedResponse } from '../json-stream.js';
-import { JSON_TYPE } from '../negotiation.js';
-import { DB, flag, TOKEN } from '../parameter.js';
-import { HttpError, problemOf } from '../problem.js';
-import { parseCommand, parseCommands } from '../redis-json.js';
-import { INCOMPLETE } from '../redis-result.js';
-import { type CommandArgs, type RedisRun, runRedis } from '../redis-run.js';
-import { jsonResponse, NO_BODY } from '../responses.js';
-import type { Route } from '../route.js';
-import { listOf, type Schema } from '../schema.js';
-import { requireVerbatimBody } from '../unsupported-headers.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { definite } from '../../../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { changesSubscriptions } from '../../redis/catalog/command.ts';
+import { discardedBecause, NEVER_QUEUED } from '../../redis/clients/transaction.ts';
+import { COMMANDS } from '../../redis/commands/all.ts';
+import type { HttpContext } from '../context.ts';
+import { unescapeBytes } from '../escapes.ts';
+import { chunksOf, heldResponse, streamedResponse } from '../json-stream.ts';
+import { JSON_TYPE } from '../negotiation.ts';
+import { DB, flag, TOKEN } from '../parameter.ts';
+import { HttpError, problemOf } from '../problem.ts';
+import { parseCommand, parseCommands } from '../redis-json.ts';
+import { INCOMPLETE } from '../redis-result.ts';
+import { type CommandArgs, type RedisRun, runRedis } from '../redis-run.ts';
+import { jsonResponse, NO_BODY } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { listOf, type Schema } from '../schema.ts';
+import { requireVerbatimBody } from '../unsupported-headers.ts';
 
 const COMMAND: Schema = { type: 'array', minItems: 1 };
 const RESULT: Schema = {

@@ -3,27 +3,27 @@
  * simpler stores. They behave like `/v1/kv/{key}` with the cluster's defaults.
  */
 
-import { definite } from '../../../base/errors.js';
-import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import { textOf, utf8Of } from '../../../base/text-bytes.js';
-import { isCollection } from '../../../collections/collection.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import type { Version } from '../../../version/version.js';
-import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.js';
-import type { HttpContext } from '../context.js';
-import { readEntry } from '../entry.js';
-import { etagOf } from '../etag.js';
-import { parseObject } from '../json-object.js';
-import { stringPieces } from '../json-pieces.js';
-import { streamedResponse, streamOf } from '../json-stream.js';
-import { KeyWriter } from '../key-writer.js';
-import { JSON_TYPE } from '../negotiation.js';
-import { DB, type Parameter } from '../parameter.js';
-import { HttpError, NEEDS_STRING } from '../problem.js';
-import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.js';
-import { textResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { fields, KEY as KEY_SCHEMA, type Schema, TEXT as TEXT_SCHEMA } from '../schema.js';
+import { definite } from '../../../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
+import { textOf, utf8Of } from '../../../base/text-bytes.ts';
+import { isCollection } from '../../../collections/collection.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import type { Version } from '../../../version/version.ts';
+import { CONDITIONAL_READ, CONDITIONAL_WRITE, conditionalResponse } from '../condition.ts';
+import type { HttpContext } from '../context.ts';
+import { readEntry } from '../entry.ts';
+import { etagOf } from '../etag.ts';
+import { parseObject } from '../json-object.ts';
+import { stringPieces } from '../json-pieces.ts';
+import { streamedResponse, streamOf } from '../json-stream.ts';
+import { KeyWriter } from '../key-writer.ts';
+import { JSON_TYPE } from '../negotiation.ts';
+import { DB, type Parameter } from '../parameter.ts';
+import { HttpError, NEEDS_STRING } from '../problem.ts';
+import { REDIRECT, REDIRECTS, withRedirect } from '../redirect.ts';
+import { textResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { fields, KEY as KEY_SCHEMA, type Schema, TEXT as TEXT_SCHEMA } from '../schema.ts';
 
 const KEY = bytesParameter('key', 'the key', KEY_SCHEMA);
 const VALUE = bytesParameter('value', 'the value', TEXT_SCHEMA);

@@ -1,12 +1,12 @@
 /** `/v1/slowlog`: this node's slow requests, across all protocols. */
-import { databaseField, userKey } from '../../../base/databases.js';
-import { jsonBytes } from '../../../base/text-bytes.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import type { HttpContext } from '../context.js';
-import { LIMIT } from '../parameter.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { bytesFields, fields, listOf, TEXT } from '../schema.js';
+import { databaseField, userKey } from '../../../base/databases.ts';
+import { jsonBytes } from '../../../base/text-bytes.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import type { HttpContext } from '../context.ts';
+import { LIMIT } from '../parameter.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { bytesFields, fields, listOf, TEXT } from '../schema.ts';
 
 const ENTRIES_DEFAULT = 100;
 

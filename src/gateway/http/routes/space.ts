@@ -1,13 +1,13 @@
 /** `GET /v1/space`: keys and bytes by prefix, for the whole cluster. */
-import type { HttpResponse } from '../../../ports/http.js';
-import { SPACE_ROWS_DEFAULT, SPACE_ROWS_MAX } from '../../../wire/requests/space.js';
-import type { HttpContext } from '../context.js';
-import { DB, LIMIT, type Parameter } from '../parameter.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { bytesFields, fields, listOf, TEXT, VALUE_TYPE } from '../schema.js';
-import { PREFIX as LISTED_PREFIX } from './listing.js';
-import { DELIMITER } from './ordered-keys.js';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { SPACE_ROWS_DEFAULT, SPACE_ROWS_MAX } from '../../../wire/requests/space.ts';
+import type { HttpContext } from '../context.ts';
+import { DB, LIMIT, type Parameter } from '../parameter.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { bytesFields, fields, listOf, TEXT, VALUE_TYPE } from '../schema.ts';
+import { PREFIX as LISTED_PREFIX } from './listing.ts';
+import { DELIMITER } from './ordered-keys.ts';
 
 const ONE_DB: Parameter<number | undefined> = {
   ...DB,

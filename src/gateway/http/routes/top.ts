@@ -1,5 +1,5 @@
 /** `/v1/top` and `/v1/hotkeys`: where the clients' load goes, across all protocols. */
-import { latin1 } from '../../../base/bytes.js';
+import { latin1 } from '../../../base/bytes.ts';
 import {
   type LoadReport,
   TOP_ROWS_DEFAULT,
@@ -9,13 +9,13 @@ import {
   type TopView,
   WINDOW_MS_DEFAULT,
   WINDOW_MS_MAX,
-} from '../../../base/load-report.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import type { HttpContext } from '../context.js';
-import { flag, LIMIT, type Parameter } from '../parameter.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { bytesFields, fields, listOf, TEXT } from '../schema.js';
+} from '../../../base/load-report.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import type { HttpContext } from '../context.ts';
+import { flag, LIMIT, type Parameter } from '../parameter.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { bytesFields, fields, listOf, TEXT } from '../schema.ts';
 
 const WINDOW_SECONDS_MAX = WINDOW_MS_MAX / 1000;
 const ROWS = `${TOP_ROWS_DEFAULT} by default, at most ${TOP_ROWS_MAX}`;

@@ -1,20 +1,20 @@
 /** `POST /v1/txn`: conditions and operations on any keys, as one transaction. */
 
-import { REQUEST_TIMEOUT_MS_MAX, VALUE_BYTES_MAX } from '../../../base/limits.js';
-import { encodedBytesMax } from '../../../ops/sequence.js';
-import { accessOf, GROWING_OPERATIONS } from '../../../ops/table.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import { runConditional } from '../../../service/programs/conditional-transaction.js';
-import type { HttpContext } from '../context.js';
-import { listPieces } from '../json-pieces.js';
-import { streamedResponse, streamOf } from '../json-stream.js';
-import { feedStep } from '../monitored.js';
-import { JSON_TYPE } from '../negotiation.js';
-import { DB, EXPIRES_AT, TIMEOUT } from '../parameter.js';
-import { FailedCondition } from '../problem.js';
-import type { Route } from '../route.js';
-import { bytesFields, fields, listOf, TEXT, TYPED_VALUE } from '../schema.js';
-import { JSON_OPERATIONS, parseTransaction } from '../transaction-steps.js';
+import { REQUEST_TIMEOUT_MS_MAX, VALUE_BYTES_MAX } from '../../../base/limits.ts';
+import { encodedBytesMax } from '../../../ops/sequence.ts';
+import { accessOf, GROWING_OPERATIONS } from '../../../ops/table.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import { runConditional } from '../../../service/programs/conditional-transaction.ts';
+import type { HttpContext } from '../context.ts';
+import { listPieces } from '../json-pieces.ts';
+import { streamedResponse, streamOf } from '../json-stream.ts';
+import { feedStep } from '../monitored.ts';
+import { JSON_TYPE } from '../negotiation.ts';
+import { DB, EXPIRES_AT, TIMEOUT } from '../parameter.ts';
+import { FailedCondition } from '../problem.ts';
+import type { Route } from '../route.ts';
+import { bytesFields, fields, listOf, TEXT, TYPED_VALUE } from '../schema.ts';
+import { JSON_OPERATIONS, parseTransaction } from '../transaction-steps.ts';
 
 const FLAG = { type: 'boolean' };
 const INTEGER = { type: 'integer' };

@@ -1,22 +1,22 @@
 /** `GET /v1/watch`: streams the state of a key or a prefix, and then its changes, as server-sent events. */
 
-import { storedKey, userKey } from '../../../base/databases.js';
-import { definite } from '../../../base/errors.js';
-import { KEY_BYTES_MAX, requireKey } from '../../../base/limits.js';
-import { jsonBytes } from '../../../base/text-bytes.js';
-import { typeOf } from '../../../collections/collection.js';
-import type { HttpResponse } from '../../../ports/http.js';
-import type { StateEvent, WatchEvent, WatchTarget } from '../../../service/watch/events.js';
-import { compareVersions, NO_VERSION } from '../../../version/version.js';
-import { parseVersionText, versionText } from '../../../version/version-text.js';
-import type { HttpContext } from '../context.js';
-import { eventHead, eventOf, eventResponse } from '../event-stream.js';
-import { isLarge, valueFields } from '../json-pieces.js';
-import { EVENTS_TYPE } from '../negotiation.js';
-import { DB, flag, type Parameter } from '../parameter.js';
-import type { Route } from '../route.js';
-import { KEY } from '../schema.js';
-import { type EncodedEvent, WatchStream } from '../watch-stream.js';
+import { storedKey, userKey } from '../../../base/databases.ts';
+import { definite } from '../../../base/errors.ts';
+import { KEY_BYTES_MAX, requireKey } from '../../../base/limits.ts';
+import { jsonBytes } from '../../../base/text-bytes.ts';
+import { typeOf } from '../../../collections/collection.ts';
+import type { HttpResponse } from '../../../ports/http.ts';
+import type { StateEvent, WatchEvent, WatchTarget } from '../../../service/watch/events.ts';
+import { compareVersions, NO_VERSION } from '../../../version/version.ts';
+import { parseVersionText, versionText } from '../../../version/version-text.ts';
+import type { HttpContext } from '../context.ts';
+import { eventHead, eventOf, eventResponse } from '../event-stream.ts';
+import { isLarge, valueFields } from '../json-pieces.ts';
+import { EVENTS_TYPE } from '../negotiation.ts';
+import { DB, flag, type Parameter } from '../parameter.ts';
+import type { Route } from '../route.ts';
+import { KEY } from '../schema.ts';
+import { type EncodedEvent, WatchStream } from '../watch-stream.ts';
 
 /** Begins the event id of an absent key. */
 const ABSENT = 'absent:';

@@ -1,14 +1,14 @@
 /** `/v1/whoami`: the caller's user and permissions, so that a client can offer only what will succeed. */
-import { latin1Bytes } from '../../../base/bytes.js';
-import type { Identity } from '../../../base/identity.js';
-import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
-import { READ, WRITE } from '../../../service/access/key-access.js';
-import * as permission from '../../../service/access/permission.js';
-import { COMMANDS } from '../../redis/commands/all.js';
-import type { HttpContext } from '../context.js';
-import { jsonResponse } from '../responses.js';
-import type { Route } from '../route.js';
-import { fields, listOf, TEXT } from '../schema.js';
+import { latin1Bytes } from '../../../base/bytes.ts';
+import type { Identity } from '../../../base/identity.ts';
+import { COLLECTION_COMMANDS } from '../../../ops/collections/all.ts';
+import { READ, WRITE } from '../../../service/access/key-access.ts';
+import * as permission from '../../../service/access/permission.ts';
+import { COMMANDS } from '../../redis/commands/all.ts';
+import type { HttpContext } from '../context.ts';
+import { jsonResponse } from '../responses.ts';
+import type { Route } from '../route.ts';
+import { fields, listOf, TEXT } from '../schema.ts';
 
 const EVAL = latin1Bytes('eval');
 

@@ -1,6 +1,6 @@
 /** A command's ACL categories. They follow from its flags and group, except where Redis departs from that rule. */
-import { CATEGORIES, CATEGORY_OF_GROUP, type Category } from '../../../service/access/permission.js';
-import type { CommandFlag, CommandGroup, Definition } from './command.js';
+import { CATEGORIES, CATEGORY_OF_GROUP, type Category } from '../../../service/access/permission.ts';
+import type { CommandFlag, CommandGroup, Definition } from './command.ts';
 
 const OF_GROUP: Partial<Record<CommandGroup, readonly Category[]>> = {
   generic: ['keyspace'],

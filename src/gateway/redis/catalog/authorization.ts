@@ -3,18 +3,18 @@
  * is refused as a whole. A permitted request allocates nothing here.
  */
 
-import { latin1 } from '../../../base/bytes.js';
-import { storedKey } from '../../../base/databases.js';
-import { keyLengthProblem } from '../../../base/limits.js';
-import type { CallerAccess } from '../../../service/access/caller-access.js';
-import type { Grants } from '../../../service/access/grants.js';
-import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
-import { type KeyDenial, keyDenial } from '../../../service/access/key-denial.js';
-import { type Permission, SELECT } from '../../../service/access/permission.js';
-import { NAME_BYTES_MAX } from '../../../service/pubsub/topics.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorText } from '../errors.js';
-import { isSentinelTopic, SENTINEL_TOPIC_BYTES_MAX } from '../sentinel-topics.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { storedKey } from '../../../base/databases.ts';
+import { keyLengthProblem } from '../../../base/limits.ts';
+import type { CallerAccess } from '../../../service/access/caller-access.ts';
+import type { Grants } from '../../../service/access/grants.ts';
+import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
+import { type KeyDenial, keyDenial } from '../../../service/access/key-denial.ts';
+import { type Permission, SELECT } from '../../../service/access/permission.ts';
+import { NAME_BYTES_MAX } from '../../../service/pubsub/topics.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { errorText } from '../errors.ts';
+import { isSentinelTopic, SENTINEL_TOPIC_BYTES_MAX } from '../sentinel-topics.ts';
 import {
   changesSubscriptions,
   destinationIndex,
@@ -22,7 +22,7 @@ import {
   ignoresKey,
   type KnownCommand,
   lastKeyIndex,
-} from './command.js';
+} from './command.ts';
 
 /** What a user may not do. `index` is that of the first denied channel or key in the arguments. */
 export type Denied =

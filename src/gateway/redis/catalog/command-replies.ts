@@ -1,9 +1,9 @@
 /** Writes the replies of COMMAND and COMMAND DOCS in the format of Redis 7. */
 
-import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.js';
-import { type KeyAccess, READ, WRITE } from '../../../service/access/key-access.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { KnownCommand } from './command.js';
+import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.ts';
+import { type KeyAccess, READ, WRITE } from '../../../service/access/key-access.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { KnownCommand } from './command.ts';
 
 const INFO_FIELDS = 10;
 /** The key specification's `limit` when every key in the range counts. */

@@ -2,7 +2,7 @@
  * An open-addressing hash table that looks up commands by the bytes of their name, ignoring case, without allocating a
  * string.
  */
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 
 /** Upper and lower case letters differ in this bit. */
 const CASE_BIT = 0x20;

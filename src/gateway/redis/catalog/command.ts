@@ -3,17 +3,17 @@
  * completion in `kvcli` are all derived from these definitions.
  */
 
-import { fitsAllDatabases } from '../../../base/databases.js';
-import type { RequestKind } from '../../../base/origin.js';
-import { streamKeyRange } from '../../../collections/key-positions.js';
-import type { CollectionGroup } from '../../../ops/collections/command.js';
-import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.js';
-import type { KeyAccess } from '../../../service/access/key-access.js';
-import type { Category, Permission } from '../../../service/access/permission.js';
-import type { TopicKind } from '../../../service/pubsub/topics.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt } from '../arguments.js';
-import type { CommandTable } from './command-table.js';
+import { fitsAllDatabases } from '../../../base/databases.ts';
+import type { RequestKind } from '../../../base/origin.ts';
+import { streamKeyRange } from '../../../collections/key-positions.ts';
+import type { CollectionGroup } from '../../../ops/collections/command.ts';
+import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.ts';
+import type { KeyAccess } from '../../../service/access/key-access.ts';
+import type { Category, Permission } from '../../../service/access/permission.ts';
+import type { TopicKind } from '../../../service/pubsub/topics.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt, keywordAt } from '../arguments.ts';
+import type { CommandTable } from './command-table.ts';
 
 /** The subset of Redis's command flags that applies to Quoral. */
 export type CommandFlag =

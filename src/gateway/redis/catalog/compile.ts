@@ -1,11 +1,11 @@
 /** Builds the command table from definitions. All its commands have one object shape, which keeps the hot path monomorphic. */
 
-import type { RequestKind } from '../../../base/origin.js';
-import { type ArgumentDoc, parseSyntax } from '../../../ops/syntax.js';
-import { READ, READ_WRITE } from '../../../service/access/key-access.js';
-import { categoriesOf } from './acl-categories.js';
-import { changesSubscriptions, type Definition, type KnownCommand } from './command.js';
-import { CommandTable } from './command-table.js';
+import type { RequestKind } from '../../../base/origin.ts';
+import { type ArgumentDoc, parseSyntax } from '../../../ops/syntax.ts';
+import { READ, READ_WRITE } from '../../../service/access/key-access.ts';
+import { categoriesOf } from './acl-categories.ts';
+import { changesSubscriptions, type Definition, type KnownCommand } from './command.ts';
+import { CommandTable } from './command-table.ts';
 
 /** @param container the command whose subcommands they are. */
 export function compileCommands<Context>(

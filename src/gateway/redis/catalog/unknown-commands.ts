@@ -1,8 +1,8 @@
 /** The errors for a command or subcommand that does not exist. */
-import { latin1 } from '../../../base/bytes.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorArgumentAt } from '../arguments.js';
-import type { KnownCommand } from './command.js';
+import { latin1 } from '../../../base/bytes.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { errorArgumentAt } from '../arguments.ts';
+import type { KnownCommand } from './command.ts';
 
 const ARGUMENTS_SHOWN_BYTES = 128;
 

@@ -2,8 +2,8 @@
  * Formats connections for CLIENT LIST and filters them for CLIENT KILL. The fields and their order are those of Redis
  * 7.4. Fields that do not apply to Quoral have Redis's neutral value.
  */
-import { isWildcard } from '../../../ports/network.js';
-import type { Client } from './client.js';
+import { isWildcard } from '../../../ports/network.ts';
+import type { Client } from './client.ts';
 
 export interface ClientContext {
   readonly nowMs: number;

@@ -1,18 +1,18 @@
 /** The state of a Redis connection that commands read and change. `connection/session.ts` adds its requests and replies. */
 
-import type { Clock } from '../../../ports/clock.js';
-import type { Connection } from '../../../ports/network.js';
-import type { Caller } from '../../../service/access/principal.js';
-import type { FaultBoundary } from '../../../service/fault-boundary.js';
-import type { ServiceSession } from '../../../service/session.js';
-import { type Flusher, Outbox } from '../../../wire/outbox.js';
-import { ConnectionMemory, type ConnectionMemoryOptions } from '../../connection-memory.js';
-import type { GatewayHost } from '../../host.js';
-import type { Invalidations } from './invalidations.js';
-import type { MonitorOutput } from './monitor-output.js';
-import type { Subscriptions } from './subscriptions.js';
-import type { Tracker } from './tracker.js';
-import type { Transaction } from './transaction.js';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Connection } from '../../../ports/network.ts';
+import type { Caller } from '../../../service/access/principal.ts';
+import type { FaultBoundary } from '../../../service/fault-boundary.ts';
+import type { ServiceSession } from '../../../service/session.ts';
+import { type Flusher, Outbox } from '../../../wire/outbox.ts';
+import { ConnectionMemory, type ConnectionMemoryOptions } from '../../connection-memory.ts';
+import type { GatewayHost } from '../../host.ts';
+import type { Invalidations } from './invalidations.ts';
+import type { MonitorOutput } from './monitor-output.ts';
+import type { Subscriptions } from './subscriptions.ts';
+import type { Tracker } from './tracker.ts';
+import type { Transaction } from './transaction.ts';
 
 /**
  * The limit is high because some libraries write a whole pipeline before they read the first reply, so pausing after a

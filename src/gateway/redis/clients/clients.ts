@@ -1,6 +1,6 @@
 /** The registry of a node's Redis connections, for CLIENT LIST, CLIENT KILL and INFO. */
-import type { Principal } from '../../../service/access/principal.js';
-import type { Client } from './client.js';
+import type { Principal } from '../../../service/access/principal.ts';
+import type { Client } from './client.ts';
 
 /** Cluster-wide ids start above any that a node counts up to from 1, and stay exact in a double. */
 const CLUSTER_IDS_FROM = 2 ** 52;

@@ -4,11 +4,11 @@
  *
  * Only ids that are unique in the cluster leave a node, or are accepted from another, so an id never selects the wrong client.
  */
-import { definite, indefinite } from '../../../base/errors.js';
-import { Semaphore } from '../../../base/semaphore.js';
-import type { Clock } from '../../../ports/clock.js';
-import { within } from '../../../ports/pause.js';
-import type { ResultMemory } from '../../../scheduling/result-memory.js';
+import { definite, indefinite } from '../../../base/errors.ts';
+import { Semaphore } from '../../../base/semaphore.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { within } from '../../../ports/pause.ts';
+import type { ResultMemory } from '../../../scheduling/result-memory.ts';
 import {
   handle,
   type PeerRpc,
@@ -16,8 +16,8 @@ import {
   type ReplyOf,
   type RequestOf,
   type RpcPeer,
-} from '../../../wire/peer-rpc.js';
-import * as s from '../../../wire/schema.js';
+} from '../../../wire/peer-rpc.ts';
+import * as s from '../../../wire/schema.ts';
 import {
   type ClientContext,
   clientLine,
@@ -25,8 +25,8 @@ import {
   type ListFilter,
   matchesFilter,
   typeOfClient,
-} from './client-list.js';
-import type { Clients } from './clients.js';
+} from './client-list.ts';
+import type { Clients } from './clients.ts';
 
 const IDS_MAX = 10_000;
 const PAGE_BYTES = 128 * 1024;

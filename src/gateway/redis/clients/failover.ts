@@ -5,11 +5,11 @@
  * A client may be using a member that another sentinel has named, and a dead member sends nothing. So every node announces a switch from
  * each failed member to its target. Clients that use the target already stay there.
  */
-import { NO_REACH } from '../../../membership/reach.js';
-import { splitAddress } from '../../../ports/network.js';
-import type { ClientRouting, RoutedNode } from '../../../service/routing/client-routing.js';
-import { asReached } from '../../own-address.js';
-import type { Client } from './client.js';
+import { NO_REACH } from '../../../membership/reach.ts';
+import { splitAddress } from '../../../ports/network.ts';
+import type { ClientRouting, RoutedNode } from '../../../service/routing/client-routing.ts';
+import { asReached } from '../../own-address.ts';
+import type { Client } from './client.ts';
 
 /** node-redis reacts only to the first event, and most other clients only to the second. */
 const DOWN = '+sdown';

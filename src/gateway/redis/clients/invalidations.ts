@@ -2,8 +2,8 @@
  * Writes invalidations to one connection, between whole replies. They wait during a streamed reply, and while the client is far
  * behind. If too many wait, they become one message that invalidates everything, so a slow client needs no disconnection.
  */
-import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import { INVALIDATION_CHANNEL, type SubscribingClient, type Subscriptions } from './subscriptions.js';
+import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import { INVALIDATION_CHANNEL, type SubscribingClient, type Subscriptions } from './subscriptions.ts';
 
 /** The part of a connection's limit on unread replies from which invalidations wait. */
 const UNREAD_SHARE = 1 / 8;

@@ -1,8 +1,8 @@
 /** Encodes a published message once for all its subscribers. */
-import { latin1Bytes } from '../../../base/bytes.js';
-import type { Message } from '../../../service/pubsub/topics.js';
-import { HeldBytes } from '../../../wire/resp/held-bytes.js';
-import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
+import { latin1Bytes } from '../../../base/bytes.ts';
+import type { Message } from '../../../service/pubsub/topics.ts';
+import { HeldBytes } from '../../../wire/resp/held-bytes.ts';
+import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 
 const held = new HeldBytes();
 const writer = new ReplyWriter(held);

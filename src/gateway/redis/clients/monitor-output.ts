@@ -1,10 +1,10 @@
 /** Writes the command feed to a Redis connection. Like a published message, a line falls between two whole replies. */
-import { latin1Bytes } from '../../../base/bytes.js';
-import type { Clock } from '../../../ports/clock.js';
-import type { CallerAccess } from '../../../service/access/caller-access.js';
-import type { FeedReader } from '../../../service/command-feed/command-feed.js';
-import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { SubscribingClient } from './subscriptions.js';
+import { latin1Bytes } from '../../../base/bytes.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { CallerAccess } from '../../../service/access/caller-access.ts';
+import type { FeedReader } from '../../../service/command-feed/command-feed.ts';
+import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { SubscribingClient } from './subscriptions.ts';
 
 /** ioredis fails if it receives the OK and a line in one read, so the first lines wait this long. */
 const HOLD_MS = 100;

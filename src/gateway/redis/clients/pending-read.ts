@@ -1,9 +1,9 @@
 /** What a command whose reply the client may cache has read, from its start until that reply is written. */
-import { UNKNOWN_VERSION } from '../../../ops/key-view.js';
-import { isSameSeen, type Seen } from '../../../service/tracking/seen.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { type KnownCommand, keyIndexes } from '../catalog/command.js';
-import { storedName } from '../databases.js';
+import { UNKNOWN_VERSION } from '../../../ops/key-view.ts';
+import { isSameSeen, type Seen } from '../../../service/tracking/seen.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { type KnownCommand, keyIndexes } from '../catalog/command.ts';
+import { storedName } from '../databases.ts';
 
 /** Beyond this many reports during a script, all the keys that it reads count as reported. */
 const REPORTED_KEYS_MAX = 256;

@@ -6,11 +6,11 @@
  * messages are held back until SUBSCRIBE has been confirmed. They also wait for the reply to the connection's own PUBLISH, as in Redis 7.4.
  */
 
-import { latin1Bytes } from '../../../base/bytes.js';
-import type { Connection } from '../../../ports/network.js';
-import type { Grants } from '../../../service/access/grants.js';
-import type { FaultBoundary } from '../../../service/fault-boundary.js';
-import type { Subscriber } from '../../../service/pubsub/local-subscribers.js';
+import { latin1Bytes } from '../../../base/bytes.ts';
+import type { Connection } from '../../../ports/network.ts';
+import type { Grants } from '../../../service/access/grants.ts';
+import type { FaultBoundary } from '../../../service/fault-boundary.ts';
+import type { Subscriber } from '../../../service/pubsub/local-subscribers.ts';
 import {
   byKind,
   type Message,
@@ -18,14 +18,14 @@ import {
   sizeOf,
   TOPIC_KINDS,
   type TopicKind,
-} from '../../../service/pubsub/topics.js';
-import type { ServiceSession } from '../../../service/session.js';
-import type { Outbox } from '../../../wire/outbox.js';
-import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../../connection-memory.js';
-import type { GatewayHost } from '../../host.js';
-import { isSentinelTopic, matchesOnPort, patternsOfEvent, requirePortTopics } from '../sentinel-topics.js';
-import { messageHeader } from './message-encoding.js';
+} from '../../../service/pubsub/topics.ts';
+import type { ServiceSession } from '../../../service/session.ts';
+import type { Outbox } from '../../../wire/outbox.ts';
+import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../../connection-memory.ts';
+import type { GatewayHost } from '../../host.ts';
+import { isSentinelTopic, matchesOnPort, patternsOfEvent, requirePortTopics } from '../sentinel-topics.ts';
+import { messageHeader } from './message-encoding.ts';
 
 /** A connection to which invalidations are redirected subscribes to it. */
 export const INVALIDATION_CHANNEL = '__redis__:invalidate';

@@ -1,20 +1,20 @@
 /** A connection with CLIENT TRACKING on: decides which of its reads count, and where their invalidations go (`src/docs/tracking.md`). */
-import { latin1, latin1Bytes } from '../../../base/bytes.js';
-import { databaseOf, userKey } from '../../../base/databases.js';
-import { UNKNOWN_VERSION } from '../../../ops/key-view.js';
-import type { Grants } from '../../../service/access/grants.js';
-import type { ServiceSession } from '../../../service/session.js';
-import type { KeyObserver } from '../../../service/tracking/observed.js';
-import type { Cache, OwnWrite } from '../../../service/tracking/parts.js';
-import { isSameSeen, type Seen } from '../../../service/tracking/seen.js';
-import type { Tracking } from '../../../service/tracking/tracking.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { keywordAt } from '../arguments.js';
-import type { KnownCommand } from '../catalog/command.js';
-import { databaseAt } from '../databases.js';
-import { Invalidations, type Receiver } from './invalidations.js';
-import { PendingRead } from './pending-read.js';
-import type { Transaction } from './transaction.js';
+import { latin1, latin1Bytes } from '../../../base/bytes.ts';
+import { databaseOf, userKey } from '../../../base/databases.ts';
+import { UNKNOWN_VERSION } from '../../../ops/key-view.ts';
+import type { Grants } from '../../../service/access/grants.ts';
+import type { ServiceSession } from '../../../service/session.ts';
+import type { KeyObserver } from '../../../service/tracking/observed.ts';
+import type { Cache, OwnWrite } from '../../../service/tracking/parts.ts';
+import { isSameSeen, type Seen } from '../../../service/tracking/seen.ts';
+import type { Tracking } from '../../../service/tracking/tracking.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { keywordAt } from '../arguments.ts';
+import type { KnownCommand } from '../catalog/command.ts';
+import { databaseAt } from '../databases.ts';
+import { Invalidations, type Receiver } from './invalidations.ts';
+import { PendingRead } from './pending-read.ts';
+import type { Transaction } from './transaction.ts';
 
 export type TrackingMode = 'default' | 'optin' | 'optout' | 'bcast';
 

@@ -2,14 +2,14 @@
  * The transaction state of one connection: the commands queued since MULTI, and the watched keys. `commands/exec.ts`
  * executes it.
  */
-import { keyLengthProblem } from '../../../base/limits.js';
-import type { Watch } from '../../../ops/sequence.js';
-import type { InputSize } from '../../../transactions/request.js';
-import { ArgumentArena } from '../../../wire/resp/argument-arena.js';
-import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { ignoresKey, type KnownCommand, keyIndexes } from '../catalog/command.js';
-import { ReplyError } from '../errors.js';
+import { keyLengthProblem } from '../../../base/limits.ts';
+import type { Watch } from '../../../ops/sequence.ts';
+import type { InputSize } from '../../../transactions/request.ts';
+import { ArgumentArena } from '../../../wire/resp/argument-arena.ts';
+import { REQUEST_LIMITS } from '../../../wire/resp/limits.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { ignoresKey, type KnownCommand, keyIndexes } from '../catalog/command.ts';
+import { ReplyError } from '../errors.ts';
 
 export interface QueuedCommand<Context> {
   readonly command: KnownCommand<Context>;

@@ -1,25 +1,25 @@
 /** ACL: manages the cluster's users, and explains what they may do. */
 
-import { latin1Bytes } from '../../../base/bytes.js';
-import { Grants } from '../../../service/access/grants.js';
-import { CATEGORIES, OWN_PERMISSIONS, type Permission } from '../../../service/access/permission.js';
+import { latin1Bytes } from '../../../base/bytes.ts';
+import { Grants } from '../../../service/access/grants.ts';
+import { CATEGORIES, OWN_PERMISSIONS, type Permission } from '../../../service/access/permission.ts';
 import {
   describeChannels,
   describeCommands,
   describeKeys,
   describePasswords,
-} from '../../../service/access/rules.js';
-import type { User } from '../../../service/access/user.js';
-import { typedReply } from '../../../wire/resp/reply-value.js';
-import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
-import { findDenied } from '../catalog/authorization.js';
-import { type CommandFlag, takesArguments } from '../catalog/command.js';
-import { NOT_AN_INTEGER, ReplyError, wrongArguments } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { OK, type Reply } from '../replies.js';
-import { containerCommand, helpCommand, type Subcommand } from './container.js';
+} from '../../../service/access/rules.ts';
+import type { User } from '../../../service/access/user.ts';
+import { typedReply } from '../../../wire/resp/reply-value.ts';
+import type { ReplyValue } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.ts';
+import { findDenied } from '../catalog/authorization.ts';
+import { type CommandFlag, takesArguments } from '../catalog/command.ts';
+import { NOT_AN_INTEGER, ReplyError, wrongArguments } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { OK, type Reply } from '../replies.ts';
+import { containerCommand, helpCommand, type Subcommand } from './container.ts';
 
 const PLAIN: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
 /** The index of the first argument after the user's name. */

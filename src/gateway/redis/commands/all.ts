@@ -1,36 +1,36 @@
 /** The table of all Redis commands. */
 
-import { compileCommands } from '../catalog/compile.js';
-import { ACL_COMMANDS } from './acl.js';
-import { BIT_FIELD_COMMANDS } from './bit-fields.js';
-import { BITOP } from './bit-operations.js';
-import { BIT_COMMANDS } from './bits.js';
-import { CLIENT_COMMANDS } from './client.js';
-import { CLUSTER_COMMANDS } from './cluster.js';
-import { COLLECTION_TYPE_COMMANDS } from './collections.js';
-import { CONDITIONAL_DELETES } from './comparisons.js';
-import { CONFIG_COMMANDS } from './config.js';
-import { CONNECTION_COMMANDS } from './connection.js';
-import { COPY_COMMANDS } from './copy.js';
-import { EXPIRE_COMMANDS } from './expire.js';
-import { FUNCTION_COMMANDS } from './functions.js';
-import { GEO_RADIUS_COMMANDS } from './geo-radius.js';
-import { HYPERLOGLOG_COMMANDS } from './hyperloglog.js';
-import { INTROSPECTION_COMMAND } from './introspection.js';
-import { KEY_COMMANDS } from './keys.js';
-import { LCS } from './lcs.js';
-import { PUBSUB_COMMANDS } from './pubsub.js';
-import { QUORAL_COMMANDS } from './quoral.js';
-import { READ_MODIFY_WRITE_COMMANDS } from './read-modify-write.js';
-import { SCAN_COMMANDS } from './scan.js';
-import { SCRIPT_COMMANDS } from './scripts.js';
-import { SENTINEL_COMMANDS } from './sentinel.js';
-import { SERVER_COMMANDS } from './server.js';
-import { SET_COMMANDS } from './set.js';
-import { SORT_COMMANDS } from './sort.js';
-import { STRING_COMMANDS } from './strings.js';
-import { TRANSACTION_COMMANDS } from './transactions.js';
-import { WAIT } from './wait.js';
+import { compileCommands } from '../catalog/compile.ts';
+import { ACL_COMMANDS } from './acl.ts';
+import { BIT_FIELD_COMMANDS } from './bit-fields.ts';
+import { BITOP } from './bit-operations.ts';
+import { BIT_COMMANDS } from './bits.ts';
+import { CLIENT_COMMANDS } from './client.ts';
+import { CLUSTER_COMMANDS } from './cluster.ts';
+import { COLLECTION_TYPE_COMMANDS } from './collections.ts';
+import { CONDITIONAL_DELETES } from './comparisons.ts';
+import { CONFIG_COMMANDS } from './config.ts';
+import { CONNECTION_COMMANDS } from './connection.ts';
+import { COPY_COMMANDS } from './copy.ts';
+import { EXPIRE_COMMANDS } from './expire.ts';
+import { FUNCTION_COMMANDS } from './functions.ts';
+import { GEO_RADIUS_COMMANDS } from './geo-radius.ts';
+import { HYPERLOGLOG_COMMANDS } from './hyperloglog.ts';
+import { INTROSPECTION_COMMAND } from './introspection.ts';
+import { KEY_COMMANDS } from './keys.ts';
+import { LCS } from './lcs.ts';
+import { PUBSUB_COMMANDS } from './pubsub.ts';
+import { QUORAL_COMMANDS } from './quoral.ts';
+import { READ_MODIFY_WRITE_COMMANDS } from './read-modify-write.ts';
+import { SCAN_COMMANDS } from './scan.ts';
+import { SCRIPT_COMMANDS } from './scripts.ts';
+import { SENTINEL_COMMANDS } from './sentinel.ts';
+import { SERVER_COMMANDS } from './server.ts';
+import { SET_COMMANDS } from './set.ts';
+import { SORT_COMMANDS } from './sort.ts';
+import { STRING_COMMANDS } from './strings.ts';
+import { TRANSACTION_COMMANDS } from './transactions.ts';
+import { WAIT } from './wait.ts';
 
 export const COMMANDS = compileCommands([
   ...SET_COMMANDS,

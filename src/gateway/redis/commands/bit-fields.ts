@@ -1,14 +1,14 @@
 /** BITFIELD and BITFIELD_RO: integers of arbitrary width within a value. */
 
-import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import type { FieldNumbers, FieldOperation, Overflow } from '../../../ops/bit-fields.js';
-import { type KeyAccess, READ, READ_WRITE } from '../../../service/access/key-access.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { keywordAt, parseInteger, wideIntegerAt } from '../arguments.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { BAD_OFFSET, BITS_MAX } from './bits.js';
+import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
+import type { FieldNumbers, FieldOperation, Overflow } from '../../../ops/bit-fields.ts';
+import { type KeyAccess, READ, READ_WRITE } from '../../../service/access/key-access.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { keywordAt, parseInteger, wideIntegerAt } from '../arguments.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { BAD_OFFSET, BITS_MAX } from './bits.ts';
 
 const BAD_TYPE =
   'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';

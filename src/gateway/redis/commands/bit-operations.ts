@@ -1,13 +1,13 @@
 /** BITOP: combines values bit by bit, in one transaction. A shorter or missing value is padded with zeros. */
 
-import { spendOnScan } from '../../../base/work-meter.js';
-import { EMPTY } from '../../../ops/string-value.js';
-import { READ, WRITE } from '../../../service/access/key-access.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { keywordAt } from '../arguments.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { writeKeyOnView } from '../execution/key-writes.js';
+import { spendOnScan } from '../../../base/work-meter.ts';
+import { EMPTY } from '../../../ops/string-value.ts';
+import { READ, WRITE } from '../../../service/access/key-access.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { keywordAt } from '../arguments.ts';
+import { SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { writeKeyOnView } from '../execution/key-writes.ts';
 
 const OPERATORS = ['AND', 'OR', 'XOR', 'NOT'] as const;
 type Operator = (typeof OPERATORS)[number];

@@ -1,11 +1,11 @@
 /** SETBIT, GETBIT, BITCOUNT and BITPOS. Bit 0 is the most significant bit of the first byte. */
 
-import { VALUE_BYTES_MAX } from '../../../base/limits.js';
-import type { BitRange } from '../../../ops/bits.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt } from '../arguments.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
+import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
+import type { BitRange } from '../../../ops/bits.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt, keywordAt } from '../arguments.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
 
 /** Redis's limit, which follows from its 512 MiB values. */
 export const BITS_MAX = 2 ** 32;

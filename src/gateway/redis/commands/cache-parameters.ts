@@ -1,9 +1,9 @@
 /** How CONFIG and INFO show the cache (`cli/docs/cache.md`). */
-import { latin1 } from '../../../base/bytes.js';
-import type { KvError } from '../../../base/errors.js';
-import type { CallerAccess } from '../../../service/access/caller-access.js';
-import { CACHE_KEYS_SETTING, CacheKeys, TEXT_BYTES_MAX } from '../../../service/eviction/cache-keys.js';
-import type { RedisHost } from '../host.js';
+import { latin1 } from '../../../base/bytes.ts';
+import type { KvError } from '../../../base/errors.ts';
+import type { CallerAccess } from '../../../service/access/caller-access.ts';
+import { CACHE_KEYS_SETTING, CacheKeys, TEXT_BYTES_MAX } from '../../../service/eviction/cache-keys.ts';
+import type { RedisHost } from '../host.ts';
 
 export const CACHE_KEYS = {
   name: CACHE_KEYS_SETTING,

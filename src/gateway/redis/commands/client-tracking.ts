@@ -1,13 +1,13 @@
 /** The subcommands of CLIENT for client-side caching. */
-import { KEY_BYTES_MAX } from '../../../base/limits.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt } from '../arguments.js';
-import type { Client } from '../clients/client.js';
-import { redirectIdOf } from '../clients/client-list.js';
-import { CACHING_WORDS, Tracker } from '../clients/tracker.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
-import { OK } from '../replies.js';
+import { KEY_BYTES_MAX } from '../../../base/limits.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt, keywordAt } from '../arguments.ts';
+import type { Client } from '../clients/client.ts';
+import { redirectIdOf } from '../clients/client-list.ts';
+import { CACHING_WORDS, Tracker } from '../clients/tracker.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
+import type { CommandContext } from '../execution/command-context.ts';
+import { OK } from '../replies.ts';
 
 /** For one connection. Each is compared with all others. */
 const PREFIXES_MAX = 1024;

@@ -1,9 +1,9 @@
 /** CLIENT: names, lists, unblocks and closes connections. */
-import { ResultMemory } from '../../../scheduling/result-memory.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt, userNameAt } from '../arguments.js';
-import type { CommandFlag } from '../catalog/command.js';
-import type { Client } from '../clients/client.js';
+import { ResultMemory } from '../../../scheduling/result-memory.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt, keywordAt, userNameAt } from '../arguments.ts';
+import type { CommandFlag } from '../catalog/command.ts';
+import type { Client } from '../clients/client.ts';
 import {
   type ClientContext,
   type ClientType,
@@ -13,13 +13,13 @@ import {
   type ListFilter,
   matchesFilter,
   typeOfClient,
-} from '../clients/client-list.js';
-import { CLIENT_NAME_ERROR, fieldTextError, isFieldText } from '../clients/client-text.js';
-import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { OK, type Reply } from '../replies.js';
-import { TRACKING_HELP, TRACKING_SUBCOMMANDS } from './client-tracking.js';
-import { containerCommand, helpCommand } from './container.js';
+} from '../clients/client-list.ts';
+import { CLIENT_NAME_ERROR, fieldTextError, isFieldText } from '../clients/client-text.ts';
+import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { OK, type Reply } from '../replies.ts';
+import { TRACKING_HELP, TRACKING_SUBCOMMANDS } from './client-tracking.ts';
+import { containerCommand, helpCommand } from './container.ts';
 
 const PLAIN: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
 const ADMIN: readonly CommandFlag[] = ['admin', ...PLAIN];

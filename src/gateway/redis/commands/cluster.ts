@@ -4,7 +4,7 @@
  * cluster.
  */
 
-import type { Command, CommandContext } from '../execution/command-context.js';
+import type { Command, CommandContext } from '../execution/command-context.ts';
 
 const REFUSED = 'ERR This instance has cluster support disabled';
 const refuse = (context: CommandContext): void => context.fail(REFUSED);

@@ -3,17 +3,17 @@
  * on one key is one operation. A command that can have several keys is a transaction.
  */
 
-import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
-import type { CollectionCommand } from '../../../ops/collections/command.js';
-import { isScan, isTextualCursor } from '../../../ops/collections/scanning.js';
-import { keyAccessOfCommand, SEVERAL_KEYS_ACCESS } from '../../../service/access/key-access.js';
-import { collectionTransaction } from '../../../service/programs/collection-transaction.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { CommandFlag } from '../catalog/command.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { operandsOf } from '../execution/operands.js';
-import { containerCommand, helpCommand } from './container.js';
-import { scanWithHandles } from './scan-cursors.js';
+import { COLLECTION_COMMANDS } from '../../../ops/collections/all.ts';
+import type { CollectionCommand } from '../../../ops/collections/command.ts';
+import { isScan, isTextualCursor } from '../../../ops/collections/scanning.ts';
+import { keyAccessOfCommand, SEVERAL_KEYS_ACCESS } from '../../../service/access/key-access.ts';
+import { collectionTransaction } from '../../../service/programs/collection-transaction.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { CommandFlag } from '../catalog/command.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { operandsOf } from '../execution/operands.ts';
+import { containerCommand, helpCommand } from './container.ts';
+import { scanWithHandles } from './scan-cursors.ts';
 
 const SYNTAX_LABELS = /[\w-]+: |:\w+/g;
 const READS = ['RO', 'access'];

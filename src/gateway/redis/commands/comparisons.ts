@@ -1,13 +1,13 @@
 /** The conditions on a string's value, which SET also takes, and the deletes that have one. */
 
-import { transientCopy } from '../../../base/spare-memory.js';
-import type { Comparison } from '../../../ops/comparisons.js';
-import { READ_WRITE, WRITE } from '../../../service/access/key-access.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { keywordAt } from '../arguments.js';
-import { WRONG_TYPE, wrongArguments } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { replyDone } from '../replies.js';
+import { transientCopy } from '../../../base/spare-memory.ts';
+import type { Comparison } from '../../../ops/comparisons.ts';
+import { READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { keywordAt } from '../arguments.ts';
+import { WRONG_TYPE, wrongArguments } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { replyDone } from '../replies.ts';
 
 export const COMPARISON_SYNTAX = 'IFEQ ifeq-value | IFNE ifne-value';
 /** Each takes one operand. */

@@ -3,19 +3,19 @@
  * RuntimeConfig}, the log level and the cluster's settings can change at runtime. The others are constants or come from `kvd` options.
  */
 
-import { latin1 } from '../../../base/bytes.js';
-import { DATABASE_COUNT } from '../../../base/databases.js';
-import type { KvError } from '../../../base/errors.js';
-import { REDIS_BEHAVIOR, REDIS_BEHAVIOR_SETTING } from '../../../base/redis-version.js';
-import type { LogLevel } from '../../../ports/log.js';
-import type { CallerAccess } from '../../../service/access/caller-access.js';
-import { canonicalFlags, flagsProblem, NOTIFY_SETTING } from '../../../service/events/flags.js';
-import type { RuntimeConfig } from '../../../service/load/runtime-config.js';
-import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
-import { parseInteger } from '../arguments.js';
-import type { RedisHost } from '../host.js';
-import { CACHE_KEYS, MAXMEMORY, MAXMEMORY_POLICY } from './cache-parameters.js';
-import { isOnDisk } from './info.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { DATABASE_COUNT } from '../../../base/databases.ts';
+import type { KvError } from '../../../base/errors.ts';
+import { REDIS_BEHAVIOR, REDIS_BEHAVIOR_SETTING } from '../../../base/redis-version.ts';
+import type { LogLevel } from '../../../ports/log.ts';
+import type { CallerAccess } from '../../../service/access/caller-access.ts';
+import { canonicalFlags, flagsProblem, NOTIFY_SETTING } from '../../../service/events/flags.ts';
+import type { RuntimeConfig } from '../../../service/load/runtime-config.ts';
+import { REQUEST_LIMITS } from '../../../wire/resp/limits.ts';
+import { parseInteger } from '../arguments.ts';
+import type { RedisHost } from '../host.ts';
+import { CACHE_KEYS, MAXMEMORY, MAXMEMORY_POLICY } from './cache-parameters.ts';
+import { isOnDisk } from './info.ts';
 
 const INT64_MAX_TEXT = '9223372036854775807';
 

@@ -1,18 +1,18 @@
 /** CONFIG: reads the node's parameters, and sets those that can change at runtime. */
 
-import { latin1 } from '../../../base/bytes.js';
-import type { KvError } from '../../../base/errors.js';
-import { Glob } from '../../../base/glob.js';
-import { spend } from '../../../base/work-meter.js';
-import type { CallerAccess } from '../../../service/access/caller-access.js';
-import type { Settings } from '../../../service/system/cluster-settings.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { CommandFlag } from '../catalog/command.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { OK } from '../replies.js';
-import { PARAMETERS, type Parameter, parameterNamed } from './config-parameters.js';
-import { containerCommand, helpCommand } from './container.js';
+import { latin1 } from '../../../base/bytes.ts';
+import type { KvError } from '../../../base/errors.ts';
+import { Glob } from '../../../base/glob.ts';
+import { spend } from '../../../base/work-meter.ts';
+import type { CallerAccess } from '../../../service/access/caller-access.ts';
+import type { Settings } from '../../../service/system/cluster-settings.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { CommandFlag } from '../catalog/command.ts';
+import { SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { OK } from '../replies.ts';
+import { PARAMETERS, type Parameter, parameterNamed } from './config-parameters.ts';
+import { containerCommand, helpCommand } from './container.ts';
 
 const FLAGS: readonly CommandFlag[] = ['admin', 'noscript', 'loading', 'stale'];
 const STEPS_PER_COMPARISON = 15;

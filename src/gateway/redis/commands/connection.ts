@@ -1,11 +1,11 @@
 /** Connection commands: protocol negotiation, authentication, PING and the like. */
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { CommandFlag } from '../catalog/command.js';
-import { databaseAt } from '../databases.js';
-import { wrongArguments } from '../errors.js';
-import type { Command, CommandContext, Session } from '../execution/command-context.js';
-import { OK } from '../replies.js';
-import { auth, hello } from './login.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { CommandFlag } from '../catalog/command.ts';
+import { databaseAt } from '../databases.ts';
+import { wrongArguments } from '../errors.ts';
+import type { Command, CommandContext, Session } from '../execution/command-context.ts';
+import { OK } from '../replies.ts';
+import { auth, hello } from './login.ts';
 
 const NO_CLUSTER = 'ERR This instance has cluster support disabled';
 const FAST_FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale', 'fast'];

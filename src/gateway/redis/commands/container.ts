@@ -1,5 +1,5 @@
 /** Container commands, such as CLIENT, and their HELP. */
-import type { Command } from '../execution/command-context.js';
+import type { Command } from '../execution/command-context.ts';
 
 export type Subcommand = Pick<Command, 'name' | 'summary' | 'begin'> & Partial<Command>;
 

@@ -1,16 +1,16 @@
 /** RENAME, RENAMENX, COPY and MOVE. Each is one transaction, and gives the destination the source's expiry. */
 
-import { spendOnCopy } from '../../../base/work-meter.js';
-import { copyValue, isCollection } from '../../../collections/collection.js';
-import { ABSENT } from '../../../ops/key-view.js';
-import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { keywordAt } from '../arguments.js';
-import { databaseAt } from '../databases.js';
-import { ReplyError, SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { OK, replyDone } from '../replies.js';
+import { spendOnCopy } from '../../../base/work-meter.ts';
+import { copyValue, isCollection } from '../../../collections/collection.ts';
+import { ABSENT } from '../../../ops/key-view.ts';
+import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { keywordAt } from '../arguments.ts';
+import { databaseAt } from '../databases.ts';
+import { ReplyError, SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { OK, replyDone } from '../replies.ts';
 
 const SAME_OBJECTS = 'ERR source and destination objects are the same';
 

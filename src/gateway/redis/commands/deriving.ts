@@ -1,13 +1,13 @@
 /** Runs a command that derives a result from its keys. It reads a snapshot, unless an option such as STORE names a destination. */
-import { latin1Bytes } from '../../../base/bytes.js';
-import { spendOnArguments } from '../../../ops/collections/operations.js';
-import type { Reply } from '../../../ops/collections/reply.js';
-import type { Workspace } from '../../../ops/collections/workspace.js';
-import { READ } from '../../../service/access/key-access.js';
-import { runInWorkspace } from '../../../service/programs/collection-transaction.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import { destinationIndex, keyIndexes } from '../catalog/command.js';
-import type { Command } from '../execution/command-context.js';
+import { latin1Bytes } from '../../../base/bytes.ts';
+import { spendOnArguments } from '../../../ops/collections/operations.ts';
+import type { Reply } from '../../../ops/collections/reply.ts';
+import type { Workspace } from '../../../ops/collections/workspace.ts';
+import { READ } from '../../../service/access/key-access.ts';
+import { runInWorkspace } from '../../../service/programs/collection-transaction.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import { destinationIndex, keyIndexes } from '../catalog/command.ts';
+import type { Command } from '../execution/command-context.ts';
 
 /** @param args those after the name, in Latin-1. @param keys for the first key and the destination. Read any others from the view. */
 type Derive = (args: readonly string[], keys: Workspace, view: TransactionView, isInScript: boolean) => Reply;

@@ -11,42 +11,42 @@
  * Each command runs in the database that the queued SELECTs before it choose, so a transaction can span databases.
  */
 
-import { ARENA_BYTES_MAX } from '../../../base/byte-arena.js';
-import { latin1Bytes } from '../../../base/bytes.js';
-import { KvError, requireKvError } from '../../../base/errors.js';
-import { SCANNED_BYTES_PER_STEP, spend } from '../../../base/work-meter.js';
-import { pairOf } from '../../../ops/keys.js';
-import { SEQUENCE_BYTES_MAX, type Watch } from '../../../ops/sequence.js';
-import { ChargedWork } from '../../../scheduling/charged-work.js';
-import type { MemoryAccount } from '../../../scheduling/memory/account.js';
-import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
-import { SELECT } from '../../../service/access/permission.js';
-import type { CallContext } from '../../../service/call-context.js';
-import { MESSAGE_OVERHEAD_BYTES } from '../../../service/pubsub/topics.js';
-import type { ServiceSession } from '../../../service/session.js';
-import type { InputSize } from '../../../transactions/request.js';
-import { refusalOf } from '../catalog/authorization.js';
-import { keyIndexes } from '../catalog/command.js';
+import { ARENA_BYTES_MAX } from '../../../base/byte-arena.ts';
+import { latin1Bytes } from '../../../base/bytes.ts';
+import { KvError, requireKvError } from '../../../base/errors.ts';
+import { SCANNED_BYTES_PER_STEP, spend } from '../../../base/work-meter.ts';
+import { pairOf } from '../../../ops/keys.ts';
+import { SEQUENCE_BYTES_MAX, type Watch } from '../../../ops/sequence.ts';
+import { ChargedWork } from '../../../scheduling/charged-work.ts';
+import type { MemoryAccount } from '../../../scheduling/memory/account.ts';
+import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.ts';
+import { SELECT } from '../../../service/access/permission.ts';
+import type { CallContext } from '../../../service/call-context.ts';
+import { MESSAGE_OVERHEAD_BYTES } from '../../../service/pubsub/topics.ts';
+import type { ServiceSession } from '../../../service/session.ts';
+import type { InputSize } from '../../../transactions/request.ts';
+import { refusalOf } from '../catalog/authorization.ts';
+import { keyIndexes } from '../catalog/command.ts';
 import {
   COMMAND_BYTES,
   discardedBecause,
   type EndedTransaction,
   type QueuedCommand,
   type WatchedKeys,
-} from '../clients/transaction.js';
-import { databaseAt, storedName } from '../databases.js';
-import { CLOSED, errorText, ReplyError } from '../errors.js';
-import { BufferedExchange, type BufferedReply } from '../execution/buffered-exchange.js';
-import type { CommandContext, Session } from '../execution/command-context.js';
-import { runList } from '../execution/command-list.js';
-import { transactCounted } from '../execution/counted-transaction.js';
-import { KeySequence } from '../execution/key-sequence.js';
-import { KeylessWork } from '../execution/keyless-work.js';
-import { listProgram } from '../execution/list-program.js';
-import { OperationRunner } from '../execution/operation-runner.js';
-import type { Prepared } from '../execution/preparation.js';
-import { RUN_BYTES_MAX } from '../execution/run-messages.js';
-import type { Reply } from '../replies.js';
+} from '../clients/transaction.ts';
+import { databaseAt, storedName } from '../databases.ts';
+import { CLOSED, errorText, ReplyError } from '../errors.ts';
+import { BufferedExchange, type BufferedReply } from '../execution/buffered-exchange.ts';
+import type { CommandContext, Session } from '../execution/command-context.ts';
+import { runList } from '../execution/command-list.ts';
+import { transactCounted } from '../execution/counted-transaction.ts';
+import { KeySequence } from '../execution/key-sequence.ts';
+import { KeylessWork } from '../execution/keyless-work.ts';
+import { listProgram } from '../execution/list-program.ts';
+import { OperationRunner } from '../execution/operation-runner.ts';
+import type { Prepared } from '../execution/preparation.ts';
+import { RUN_BYTES_MAX } from '../execution/run-messages.ts';
+import type { Reply } from '../replies.ts';
 
 /** Redis's reply when a watched key has changed. */
 const CHANGED: Reply = (reply) => reply.nilArray();

@@ -1,13 +1,13 @@
 /** Commands that set or remove a key's expiry. */
 
-import type { ExpiryCondition } from '../../../ops/expiry.js';
-import { WRITE } from '../../../service/access/key-access.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorArgumentAt, keywordAt, wideIntegerAt } from '../arguments.js';
-import { NOT_AN_INTEGER } from '../errors.js';
-import type { Command } from '../execution/command-context.js';
-import { replyDone } from '../replies.js';
-import { cappedExpiryMs, invalidExpiry } from './set.js';
+import type { ExpiryCondition } from '../../../ops/expiry.ts';
+import { WRITE } from '../../../service/access/key-access.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { errorArgumentAt, keywordAt, wideIntegerAt } from '../arguments.ts';
+import { NOT_AN_INTEGER } from '../errors.ts';
+import type { Command } from '../execution/command-context.ts';
+import { replyDone } from '../replies.ts';
+import { cappedExpiryMs, invalidExpiry } from './set.ts';
 
 const GENERIC_WRITE = { flags: ['write', 'fast'], group: 'generic', keyAccess: WRITE } as const;
 

@@ -1,19 +1,19 @@
 /** FCALL, FCALL_RO and FUNCTION. Like the commands of `scripts.ts`, each uses the libraries in its `prepare` step. */
 
-import { latin1Bytes } from '../../../base/bytes.js';
-import { Glob } from '../../../base/glob.js';
-import { spend } from '../../../base/work-meter.js';
-import { ResultMemory } from '../../../scheduling/result-memory.js';
-import type { FunctionLibrary, StoredFunction } from '../../../service/scripts/library-record.js';
-import { type ReplyValue, typedReply } from '../../../wire/resp/reply-value.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorArgumentAt, keywordAt } from '../arguments.js';
-import { ReplyError } from '../errors.js';
-import type { Command, Session } from '../execution/command-context.js';
-import { type Prepared, preparing } from '../execution/preparation.js';
-import { OK, type Reply } from '../replies.js';
-import { containerCommand, helpCommand } from './container.js';
-import { kill, parseArguments, preparedScript, replying, scriptCallFields } from './scripts.js';
+import { latin1Bytes } from '../../../base/bytes.ts';
+import { Glob } from '../../../base/glob.ts';
+import { spend } from '../../../base/work-meter.ts';
+import { ResultMemory } from '../../../scheduling/result-memory.ts';
+import type { FunctionLibrary, StoredFunction } from '../../../service/scripts/library-record.ts';
+import { type ReplyValue, typedReply } from '../../../wire/resp/reply-value.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { errorArgumentAt, keywordAt } from '../arguments.ts';
+import { ReplyError } from '../errors.ts';
+import type { Command, Session } from '../execution/command-context.ts';
+import { type Prepared, preparing } from '../execution/preparation.ts';
+import { OK, type Reply } from '../replies.ts';
+import { containerCommand, helpCommand } from './container.ts';
+import { kill, parseArguments, preparedScript, replying, scriptCallFields } from './scripts.ts';
 
 /** Of a library or a function in the reply to FUNCTION LIST, besides its texts. */
 const ENTRY_BYTES = 128;

@@ -1,9 +1,9 @@
 /** GEORADIUS and GEORADIUSBYMEMBER. Unlike the commands of `ops/collections/geo/`, their options decide whether they write a key. */
-import { RADIUS_SYNTAX } from '../../../ops/collections/geo/commands.js';
-import type { SearchName } from '../../../ops/collections/geo/query.js';
-import { search } from '../../../ops/collections/geo/search.js';
-import type { Command } from '../execution/command-context.js';
-import { derivingCommand } from './deriving.js';
+import { RADIUS_SYNTAX } from '../../../ops/collections/geo/commands.ts';
+import type { SearchName } from '../../../ops/collections/geo/query.ts';
+import { search } from '../../../ops/collections/geo/search.ts';
+import type { Command } from '../execution/command-context.ts';
+import { derivingCommand } from './deriving.ts';
 
 export const GEO_RADIUS_COMMANDS: readonly Command[] = [
   radiusCommand('georadius', 'longitude latitude', 'Returns or stores the members near a position.'),

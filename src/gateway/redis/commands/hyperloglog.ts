@@ -1,14 +1,14 @@
 /** PFADD, PFCOUNT and PFMERGE. */
 
-import { Sketch } from '../../../ops/hyperloglog/sketch.js';
-import { eventsOfWrite } from '../../../ops/key-events.js';
-import { requireString } from '../../../ops/key-view.js';
-import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { distinctFrom } from '../arguments.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { operandsOf } from '../execution/operands.js';
+import { Sketch } from '../../../ops/hyperloglog/sketch.ts';
+import { eventsOfWrite } from '../../../ops/key-events.ts';
+import { requireString } from '../../../ops/key-view.ts';
+import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { distinctFrom } from '../arguments.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { operandsOf } from '../execution/operands.ts';
 
 const HYPERLOGLOG = {
   group: 'hyperloglog',

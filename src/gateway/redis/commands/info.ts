@@ -3,18 +3,18 @@
  * because tools look for them, and Quoral's own names otherwise. A Redis field that has no true value here is omitted.
  */
 
-import type { ReportedStatus } from '../../../base/node-status.js';
-import { REDIS_VERSION } from '../../../base/redis-version.js';
-import { HEARTBEAT_INTERVAL_MS } from '../../../membership/heartbeat.js';
-import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.js';
-import type { Monitor } from '../../../service/cluster/monitor.js';
-import type { Body } from '../../../wire/body.js';
-import { memoryOfClient } from '../clients/client-list.js';
-import type { RedisHost } from '../host.js';
-import { SERVER_NAME, versionOf } from '../redis-version.js';
-import type { CommandCounts } from '../statistics/statistics.js';
-import { CACHE_KEYS, MAXMEMORY_POLICY } from './cache-parameters.js';
-import { INFO_CONSTANTS } from './info-constants.js';
+import type { ReportedStatus } from '../../../base/node-status.ts';
+import { REDIS_VERSION } from '../../../base/redis-version.ts';
+import { HEARTBEAT_INTERVAL_MS } from '../../../membership/heartbeat.ts';
+import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.ts';
+import type { Monitor } from '../../../service/cluster/monitor.ts';
+import type { Body } from '../../../wire/body.ts';
+import { memoryOfClient } from '../clients/client-list.ts';
+import type { RedisHost } from '../host.ts';
+import { SERVER_NAME, versionOf } from '../redis-version.ts';
+import type { CommandCounts } from '../statistics/statistics.ts';
+import { CACHE_KEYS, MAXMEMORY_POLICY } from './cache-parameters.ts';
+import { INFO_CONSTANTS } from './info-constants.ts';
 
 const SECONDS_OF_DAY = 86_400;
 const MICROSECONDS = 1_000_000;

@@ -1,20 +1,20 @@
 /** COMMAND: describes the supported commands, for feature detection and interactive hints. */
 
-import { Glob } from '../../../base/glob.js';
-import { spend } from '../../../base/work-meter.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { keywordAt } from '../arguments.js';
+import { Glob } from '../../../base/glob.ts';
+import { spend } from '../../../base/work-meter.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { keywordAt } from '../arguments.ts';
 import {
   type CommandFlag,
   type KnownCommand,
   keyIndexes,
   lastKeyIndex,
   takesArguments,
-} from '../catalog/command.js';
-import { replyDocs, replyInfo } from '../catalog/command-replies.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
-import { containerCommand, helpCommand } from './container.js';
+} from '../catalog/command.ts';
+import { replyDocs, replyInfo } from '../catalog/command-replies.ts';
+import { SYNTAX_ERROR } from '../errors.ts';
+import type { CommandContext } from '../execution/command-context.ts';
+import { containerCommand, helpCommand } from './container.ts';
 
 const DESCRIPTION_STEPS = 600;
 const FLAGS: readonly CommandFlag[] = ['loading', 'stale'];

@@ -1,19 +1,19 @@
 /** Generic key commands: existence, type, TTL and deletion. */
 
-import { definite } from '../../../base/errors.js';
-import { decodeValue } from '../../../collections/collection.js';
-import type { Entry } from '../../../ops/keys.js';
-import { READ_WRITE, WRITE } from '../../../service/access/key-access.js';
-import { SELECT } from '../../../service/access/permission.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { distinctFrom, keywordAt } from '../arguments.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { writeAll } from '../execution/key-writes.js';
-import { OK, type Reply } from '../replies.js';
-import { containerCommand, helpCommand, type Subcommand } from './container.js';
-import { COMPACT_BYTES_MAX, encodingOf } from './object-encoding.js';
+import { definite } from '../../../base/errors.ts';
+import { decodeValue } from '../../../collections/collection.ts';
+import type { Entry } from '../../../ops/keys.ts';
+import { READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
+import { SELECT } from '../../../service/access/permission.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { distinctFrom, keywordAt } from '../arguments.ts';
+import { SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { writeAll } from '../execution/key-writes.ts';
+import { OK, type Reply } from '../replies.ts';
+import { containerCommand, helpCommand, type Subcommand } from './container.ts';
+import { COMPACT_BYTES_MAX, encodingOf } from './object-encoding.ts';
 
 const NO_SWAP =
   'ERR SWAPDB is not supported, because the database determines which nodes store a key; use SELECT, or MOVE each key';

@@ -1,10 +1,10 @@
 /** LATENCY: latency spikes and per-command histograms. */
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import type { Reply } from '../replies.js';
-import type { LatencyEvent, LatencyMonitor } from '../statistics/latency-monitor.js';
-import type { CommandCounts } from '../statistics/statistics.js';
-import { containerCommand, helpCommand } from './container.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import type { Reply } from '../replies.ts';
+import type { LatencyEvent, LatencyMonitor } from '../statistics/latency-monitor.ts';
+import type { CommandCounts } from '../statistics/statistics.ts';
+import { containerCommand, helpCommand } from './container.ts';
 
 const GRAPH_ROWS = 40;
 const GRAPH_COLUMNS = 40;

@@ -1,13 +1,13 @@
 /** LCS: compares two strings of one snapshot. A missing key counts as empty. */
-import { latin1, latin1Bytes } from '../../../base/bytes.js';
-import { isCollection } from '../../../collections/collection.js';
-import { badArgument, integer, keyword, syntaxError } from '../../../ops/collections/arguments.js';
-import { mapReply, type Reply } from '../../../ops/collections/reply.js';
-import { commonSubsequence } from '../../../ops/common-subsequence.js';
-import { EMPTY } from '../../../ops/string-value.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { Command } from '../execution/command-context.js';
-import { derivingCommand } from './deriving.js';
+import { latin1, latin1Bytes } from '../../../base/bytes.ts';
+import { isCollection } from '../../../collections/collection.ts';
+import { badArgument, integer, keyword, syntaxError } from '../../../ops/collections/arguments.ts';
+import { mapReply, type Reply } from '../../../ops/collections/reply.ts';
+import { commonSubsequence } from '../../../ops/common-subsequence.ts';
+import { EMPTY } from '../../../ops/string-value.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { Command } from '../execution/command-context.ts';
+import { derivingCommand } from './deriving.ts';
 
 export const LCS: Command = {
   name: 'lcs',

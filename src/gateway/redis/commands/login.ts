@@ -2,14 +2,14 @@
  * AUTH and HELLO. Both run alone, so every earlier command has ended before the user changes, and no later one starts
  * until the password has been checked.
  */
-import { REDIS_VERSION } from '../../../base/redis-version.js';
-import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.js';
-import { CLIENT_NAME_ERROR, isFieldText } from '../clients/client-text.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
-import { OK } from '../replies.js';
+import { REDIS_VERSION } from '../../../base/redis-version.ts';
+import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { errorArgumentAt, integerAt, keywordAt, userNameAt } from '../arguments.ts';
+import { CLIENT_NAME_ERROR, isFieldText } from '../clients/client-text.ts';
+import { SYNTAX_ERROR } from '../errors.ts';
+import type { CommandContext } from '../execution/command-context.ts';
+import { OK } from '../replies.ts';
 
 const NO_PASSWORD =
   'ERR AUTH <password> called without any password configured for the default user. ' +

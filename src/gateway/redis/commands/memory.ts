@@ -1,12 +1,12 @@
 /** MEMORY USAGE: the stored size of a key. */
 
-import { SLOT_BYTES } from '../../../storage/keyspace.js';
-import { recordBytes } from '../../../version/record.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt } from '../arguments.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { containerCommand, helpCommand } from './container.js';
+import { SLOT_BYTES } from '../../../storage/keyspace.ts';
+import { recordBytes } from '../../../version/record.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt, keywordAt } from '../arguments.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { containerCommand, helpCommand } from './container.ts';
 
 const KEY_INDEX = 2;
 

@@ -1,7 +1,7 @@
 /** MONITOR. */
-import { MonitorOutput } from '../clients/monitor-output.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { OK } from '../replies.js';
+import { MonitorOutput } from '../clients/monitor-output.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { OK } from '../replies.ts';
 
 export const MONITOR: Command = {
   name: 'monitor',

@@ -1,10 +1,10 @@
 /** The name that OBJECT ENCODING of Redis 7.0 gives a new value with these contents, under its default configuration. */
 
-import { isCollection, type Value } from '../../../collections/collection.js';
-import { HashEditor, SetEditor, SortedSetEditor } from '../../../collections/editors.js';
-import { lacksContents } from '../../../collections/omitted.js';
-import { INTEGER_SET_MAX, isIntegerSet } from '../../../ops/collections/integer-sets.js';
-import { parseInteger } from '../arguments.js';
+import { isCollection, type Value } from '../../../collections/collection.ts';
+import { HashEditor, SetEditor, SortedSetEditor } from '../../../collections/editors.ts';
+import { lacksContents } from '../../../collections/omitted.ts';
+import { INTEGER_SET_MAX, isIntegerSet } from '../../../ops/collections/integer-sets.ts';
+import { parseInteger } from '../arguments.ts';
 
 const EMBEDDED_BYTES_MAX = 44;
 const LISTPACK_ELEMENT_BYTES_MAX = 64;

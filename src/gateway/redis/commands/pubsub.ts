@@ -1,11 +1,11 @@
 /** The pub/sub commands. The sharded forms behave like the others, in a namespace of their own. */
-import { latin1Bytes } from '../../../base/bytes.js';
-import { Glob } from '../../../base/glob.js';
-import { type ChannelKind, requireNameLength, type TopicKind } from '../../../service/pubsub/topics.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { type Confirmation, Subscriptions } from '../clients/subscriptions.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { containerCommand, helpCommand } from './container.js';
+import { latin1Bytes } from '../../../base/bytes.ts';
+import { Glob } from '../../../base/glob.ts';
+import { type ChannelKind, requireNameLength, type TopicKind } from '../../../service/pubsub/topics.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { type Confirmation, Subscriptions } from '../clients/subscriptions.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { containerCommand, helpCommand } from './container.ts';
 
 const FLAGS = ['pubsub', 'loading', 'stale'] as const;
 const PER_NAME = 'O(N) where N is the number of channels or patterns';

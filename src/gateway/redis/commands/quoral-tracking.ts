@@ -1,10 +1,10 @@
 /** QUORAL TRACKING: extensions of BCAST for a client that follows all changes, such as a copier. */
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { keywordAt } from '../arguments.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import type { CommandContext } from '../execution/command-context.js';
-import { OK } from '../replies.js';
-import type { Subcommand } from './container.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { keywordAt } from '../arguments.ts';
+import { SYNTAX_ERROR } from '../errors.ts';
+import type { CommandContext } from '../execution/command-context.ts';
+import { OK } from '../replies.ts';
+import type { Subcommand } from './container.ts';
 
 export const QUORAL_TRACKING: Subcommand = {
   name: 'tracking',

@@ -1,19 +1,19 @@
 /** QUORAL: extensions for quorums, connection modes, replica lookup and node status. */
 
-import { REPLICAS_MAX } from '../../../membership/config/cluster-config.js';
-import { MULTI_KEY_MODES, PIPELINE_MODES } from '../../../options/redis-modes.js';
-import { WRITE } from '../../../service/access/key-access.js';
-import type { Body } from '../../../wire/body.js';
-import type { ReplyValue } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { asReached } from '../../own-address.js';
-import { integerAt, keywordAt } from '../arguments.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { OK, type Reply } from '../replies.js';
-import { containerCommand, helpCommand } from './container.js';
-import { QUORAL_TRACKING, QUORAL_TRACKING_HELP } from './quoral-tracking.js';
-import { EXPIRY_SYNTAX, set } from './set.js';
+import { REPLICAS_MAX } from '../../../membership/config/cluster-config.ts';
+import { MULTI_KEY_MODES, PIPELINE_MODES } from '../../../options/redis-modes.ts';
+import { WRITE } from '../../../service/access/key-access.ts';
+import type { Body } from '../../../wire/body.ts';
+import type { ReplyValue } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { asReached } from '../../own-address.ts';
+import { integerAt, keywordAt } from '../arguments.ts';
+import { SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { OK, type Reply } from '../replies.ts';
+import { containerCommand, helpCommand } from './container.ts';
+import { QUORAL_TRACKING, QUORAL_TRACKING_HELP } from './quoral-tracking.ts';
+import { EXPIRY_SYNTAX, set } from './set.ts';
 
 const QUORUM_ERROR = `ERR a quorum must be an integer from 1 to ${REPLICAS_MAX}, or 0 for the cluster default`;
 

@@ -1,13 +1,13 @@
 /** Read-modify-write commands. Each runs as one atomic operation on its key. */
 
-import { requireValueSize } from '../../../ops/fields.js';
-import { WRITE } from '../../../service/access/key-access.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, wideIntegerAt } from '../arguments.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { replyBefore, replyLength } from '../replies.js';
-import { EXPIRY_SYNTAX, expiryFrom, optionsOf } from './set.js';
+import { requireValueSize } from '../../../ops/fields.ts';
+import { WRITE } from '../../../service/access/key-access.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt, wideIntegerAt } from '../arguments.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { replyBefore, replyLength } from '../replies.ts';
+import { EXPIRY_SYNTAX, expiryFrom, optionsOf } from './set.ts';
 
 const INT64_MIN = -(2n ** 63n);
 /** GETEX accepts PERSIST where SET accepts KEEPTTL. */

@@ -1,11 +1,11 @@
 /** Runs HSCAN, SSCAN or ZSCAN for a client that uses numeric cursors, by exchanging them for textual ones. */
-import { latin1, latin1Bytes } from '../../../base/bytes.js';
-import { isTextualCursor } from '../../../ops/collections/scanning.js';
-import type { CommandOperation } from '../../../service/execution/collections.js';
-import type { Handles } from '../../../service/execution/scan-handles.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { CommandContext, Session } from '../execution/command-context.js';
+import { latin1, latin1Bytes } from '../../../base/bytes.ts';
+import { isTextualCursor } from '../../../ops/collections/scanning.ts';
+import type { CommandOperation } from '../../../service/execution/collections.ts';
+import type { Handles } from '../../../service/execution/scan-handles.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { CommandContext, Session } from '../execution/command-context.ts';
 
 const HANDLE = /^[1-9]\d{0,13}$/;
 const LINE_FEED = 10;

@@ -7,11 +7,11 @@
  * A numeric cursor cannot hold a key, so SCAN uses key order only for a prefix that it can list at once (`prefix-scans.ts`).
  */
 
-import { latin1 } from '../../../base/bytes.js';
-import { storedKey } from '../../../base/databases.js';
-import { Glob } from '../../../base/glob.js';
-import { KEY_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../../base/limits.js';
-import { spend, spendOnScan } from '../../../base/work-meter.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { storedKey } from '../../../base/databases.ts';
+import { Glob } from '../../../base/glob.ts';
+import { KEY_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../../base/limits.ts';
+import { spend, spendOnScan } from '../../../base/work-meter.ts';
 import {
   isPastEnd,
   keyPosition,
@@ -21,19 +21,19 @@ import {
   type SlotPart,
   slotAt,
   slotPosition,
-} from '../../../ring/scan-position.js';
-import { SLOT_COUNT } from '../../../ring/slot.js';
-import { ResultMemory } from '../../../scheduling/result-memory.js';
-import { keysOf, type Page, type ScanOptions } from '../../../service/scan/pages.js';
-import type { KeyFilter } from '../../../transactions/listings/listing.js';
-import { resultOf } from '../../../transactions/request.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt } from '../arguments.js';
-import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { type Found, newScanId, type Part, scanIdOf } from '../prefix-scans.js';
-import type { Reply } from '../replies.js';
+} from '../../../ring/scan-position.ts';
+import { SLOT_COUNT } from '../../../ring/slot.ts';
+import { ResultMemory } from '../../../scheduling/result-memory.ts';
+import { keysOf, type Page, type ScanOptions } from '../../../service/scan/pages.ts';
+import type { KeyFilter } from '../../../transactions/listings/listing.ts';
+import { resultOf } from '../../../transactions/request.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt, keywordAt } from '../arguments.ts';
+import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { type Found, newScanId, type Part, scanIdOf } from '../prefix-scans.ts';
+import type { Reply } from '../replies.ts';
 
 const COUNT_DEFAULT = 10;
 /** A slot is split by key hash only above this many keys, or above COUNT if that is larger. */

@@ -3,18 +3,18 @@
  * they see each other's effects in order, and a transaction that runs several times looks its scripts up once.
  */
 
-import { allOf } from '../../../base/key-window.js';
-import type { Script } from '../../../scripting/script.js';
-import { READ, READ_WRITE } from '../../../service/access/key-access.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt } from '../arguments.js';
-import { NOT_AN_INTEGER, ReplyError } from '../errors.js';
-import type { Command, CommandContext, Session } from '../execution/command-context.js';
-import { type Prepared, preparing } from '../execution/preparation.js';
-import { type ScriptArguments, scriptRequest } from '../execution/script-request.js';
-import { OK, type Reply } from '../replies.js';
-import { MissingScript } from '../scripts/scripts.js';
-import { containerCommand, helpCommand } from './container.js';
+import { allOf } from '../../../base/key-window.ts';
+import type { Script } from '../../../scripting/script.ts';
+import { READ, READ_WRITE } from '../../../service/access/key-access.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt, keywordAt } from '../arguments.ts';
+import { NOT_AN_INTEGER, ReplyError } from '../errors.ts';
+import type { Command, CommandContext, Session } from '../execution/command-context.ts';
+import { type Prepared, preparing } from '../execution/preparation.ts';
+import { type ScriptArguments, scriptRequest } from '../execution/script-request.ts';
+import { OK, type Reply } from '../replies.ts';
+import { MissingScript } from '../scripts/scripts.ts';
+import { containerCommand, helpCommand } from './container.ts';
 
 const SCRIPT_INDEX = 1;
 const COUNT_INDEX = 2;

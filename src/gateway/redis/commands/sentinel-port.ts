@@ -1,14 +1,14 @@
 /** The commands of the sentinel port. None reaches a key, a published message or another client, so every user may run them all. */
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { compileCommands } from '../catalog/compile.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { CLIENT_COMMANDS } from './client.js';
-import { CONNECTION_COMMANDS } from './connection.js';
-import { type Field, identityFields, sectionText } from './info.js';
-import { INTROSPECTION_COMMAND } from './introspection.js';
-import { PUBSUB_COMMANDS } from './pubsub.js';
-import { SENTINEL_COMMANDS, topologyOf } from './sentinel.js';
-import { SERVER_COMMANDS } from './server.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { compileCommands } from '../catalog/compile.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { CLIENT_COMMANDS } from './client.ts';
+import { CONNECTION_COMMANDS } from './connection.ts';
+import { type Field, identityFields, sectionText } from './info.ts';
+import { INTROSPECTION_COMMAND } from './introspection.ts';
+import { PUBSUB_COMMANDS } from './pubsub.ts';
+import { SENTINEL_COMMANDS, topologyOf } from './sentinel.ts';
+import { SERVER_COMMANDS } from './server.ts';
 
 export const SENTINEL_PORT_COMMANDS = compileCommands(
   [

@@ -2,14 +2,14 @@
  * The commands with which Sentinel clients find a node. Every node is a sentinel. Its master is the target of
  * `service/routing/client-routing.ts` or of `service/routing/common-master.ts`.
  */
-import { NO_REACH } from '../../../membership/reach.js';
-import { splitAddress } from '../../../ports/network.js';
-import type { RoutedNode } from '../../../service/routing/client-routing.js';
-import { type ReplyValue, typedReply } from '../../../wire/resp/reply-value.js';
-import { asReached } from '../../own-address.js';
-import { needsCommonMaster } from '../clients/failover.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { containerCommand, helpCommand, type Subcommand } from './container.js';
+import { NO_REACH } from '../../../membership/reach.ts';
+import { splitAddress } from '../../../ports/network.ts';
+import type { RoutedNode } from '../../../service/routing/client-routing.ts';
+import { type ReplyValue, typedReply } from '../../../wire/resp/reply-value.ts';
+import { asReached } from '../../own-address.ts';
+import { needsCommonMaster } from '../clients/failover.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { containerCommand, helpCommand, type Subcommand } from './container.ts';
 
 interface Topology {
   readonly serviceName: string;

@@ -1,18 +1,18 @@
 /** Server commands: INFO, TIME, DBSIZE, DEBUG, SHUTDOWN and MODULE. */
 
-import { spend } from '../../../base/work-meter.js';
-import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { keywordAt } from '../arguments.js';
-import { SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { OK, type Reply } from '../replies.js';
-import { containerCommand, helpCommand } from './container.js';
-import { infoSections, infoText, needsKeyCount } from './info.js';
-import { LATENCY_COMMANDS } from './latency.js';
-import { MEMORY_COMMANDS } from './memory.js';
-import { MONITOR } from './monitor.js';
-import { SLOW_LOG_COMMANDS } from './slow-log.js';
+import { spend } from '../../../base/work-meter.ts';
+import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { keywordAt } from '../arguments.ts';
+import { SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { OK, type Reply } from '../replies.ts';
+import { containerCommand, helpCommand } from './container.ts';
+import { infoSections, infoText, needsKeyCount } from './info.ts';
+import { LATENCY_COMMANDS } from './latency.ts';
+import { MEMORY_COMMANDS } from './memory.ts';
+import { MONITOR } from './monitor.ts';
+import { SLOW_LOG_COMMANDS } from './slow-log.ts';
 
 const SLEEP_SECONDS_MAX = 60;
 

@@ -3,17 +3,17 @@
  * it an atomic operation.
  */
 
-import { EXPIRY_MS_MAX } from '../../../base/limits.js';
-import { transientCopy } from '../../../base/spare-memory.js';
-import { isInt64 } from '../../../ops/fields.js';
-import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt, keywordAt, wideIntegerAt } from '../arguments.js';
-import type { Fence } from '../catalog/command.js';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { replyBefore, replyDone } from '../replies.js';
-import { COMPARISON_KEYWORDS, COMPARISON_SYNTAX, comparisonAt, isComparisonAt } from './comparisons.js';
+import { EXPIRY_MS_MAX } from '../../../base/limits.ts';
+import { transientCopy } from '../../../base/spare-memory.ts';
+import { isInt64 } from '../../../ops/fields.ts';
+import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt, keywordAt, wideIntegerAt } from '../arguments.ts';
+import type { Fence } from '../catalog/command.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { replyBefore, replyDone } from '../replies.ts';
+import { COMPARISON_KEYWORDS, COMPARISON_SYNTAX, comparisonAt, isComparisonAt } from './comparisons.ts';
 
 const FAST_WRITE = ['write', 'denyoom', 'fast'] as const;
 export const EXPIRY_SYNTAX =

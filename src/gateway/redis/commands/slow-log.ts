@@ -1,14 +1,14 @@
 /** SLOWLOG: the most recent slow commands. */
 
-import { userKey } from '../../../base/databases.js';
-import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.js';
-import type { SlowEntry } from '../../../service/load/slow-log.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt } from '../arguments.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { OK } from '../replies.js';
-import { containerCommand, helpCommand } from './container.js';
+import { userKey } from '../../../base/databases.ts';
+import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.ts';
+import type { SlowEntry } from '../../../service/load/slow-log.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt } from '../arguments.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { OK } from '../replies.ts';
+import { containerCommand, helpCommand } from './container.ts';
 
 const COUNT_DEFAULT = 10;
 const ALL = -1;

@@ -1,14 +1,14 @@
 /** SORT and SORT_RO. The keys that BY and GET name join the transaction as undeclared keys, and its view checks the access to each. */
-import { latin1, latin1Bytes } from '../../../base/bytes.js';
-import { databaseOf, storedKey, storedLengthProblem } from '../../../base/databases.js';
-import { holdScratch, STRING_BYTES } from '../../../base/scratch-memory.js';
-import { spend, spendOnCopy } from '../../../base/work-meter.js';
-import { isCollection, isTypedCollection } from '../../../collections/collection.js';
-import { HashEditor } from '../../../collections/editors.js';
-import { parseSort, sort, type Values } from '../../../ops/collections/sorting.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { Command } from '../execution/command-context.js';
-import { derivingCommand } from './deriving.js';
+import { latin1, latin1Bytes } from '../../../base/bytes.ts';
+import { databaseOf, storedKey, storedLengthProblem } from '../../../base/databases.ts';
+import { holdScratch, STRING_BYTES } from '../../../base/scratch-memory.ts';
+import { spend, spendOnCopy } from '../../../base/work-meter.ts';
+import { isCollection, isTypedCollection } from '../../../collections/collection.ts';
+import { HashEditor } from '../../../collections/editors.ts';
+import { parseSort, sort, type Values } from '../../../ops/collections/sorting.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { Command } from '../execution/command-context.ts';
+import { derivingCommand } from './deriving.ts';
 
 const SYNTAX = 'key [BY pattern] [LIMIT offset count] [GET pattern ...] [order: ASC|DESC] [ALPHA]';
 const FIELD_MARK = '->';

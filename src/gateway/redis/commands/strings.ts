@@ -1,12 +1,12 @@
 /** Commands that read string values, and MSET and MSETNX. */
 
-import { WRITE } from '../../../service/access/key-access.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt } from '../arguments.js';
-import { NOT_AN_INTEGER, wrongArguments } from '../errors.js';
-import type { Command, CommandContext, HeldValue } from '../execution/command-context.js';
-import { OK, replyDone } from '../replies.js';
+import { WRITE } from '../../../service/access/key-access.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt } from '../arguments.ts';
+import { NOT_AN_INTEGER, wrongArguments } from '../errors.ts';
+import type { Command, CommandContext, HeldValue } from '../execution/command-context.ts';
+import { OK, replyDone } from '../replies.ts';
 
 export const STRING_COMMANDS: readonly Command[] = [
   {

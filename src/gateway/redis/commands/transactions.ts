@@ -1,14 +1,14 @@
 /** MULTI, EXEC, DISCARD, WATCH and UNWATCH. `exec.ts` validates and executes the transaction. */
 
-import { allOf } from '../../../base/key-window.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { keyIndexes } from '../catalog/command.js';
-import { discardedBecause } from '../clients/transaction.js';
-import { storedName } from '../databases.js';
-import { ReplyError } from '../errors.js';
-import type { Command, CommandContext } from '../execution/command-context.js';
-import { OK, type Reply } from '../replies.js';
-import { execute, readWatch } from './exec.js';
+import { allOf } from '../../../base/key-window.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { keyIndexes } from '../catalog/command.ts';
+import { discardedBecause } from '../clients/transaction.ts';
+import { storedName } from '../databases.ts';
+import { ReplyError } from '../errors.ts';
+import type { Command, CommandContext } from '../execution/command-context.ts';
+import { OK, type Reply } from '../replies.ts';
+import { execute, readWatch } from './exec.ts';
 
 const COMMON = {
   group: 'transactions',

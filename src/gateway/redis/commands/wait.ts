@@ -1,8 +1,8 @@
 /** WAIT. A write is replicated before its reply, so this only follows the earlier commands, and reports what their quorum guarantees. */
 
-import { wideIntegerAt } from '../arguments.js';
-import { NOT_AN_INTEGER } from '../errors.js';
-import type { Command } from '../execution/command-context.js';
+import { wideIntegerAt } from '../arguments.ts';
+import { NOT_AN_INTEGER } from '../errors.ts';
+import type { Command } from '../execution/command-context.ts';
 
 export const WAIT: Command = {
   name: 'wait',

@@ -1,9 +1,9 @@
 /** How much a Redis request may add to the declared cache. */
-import { storedKey } from '../../../base/databases.js';
-import type { GatewayAdmission } from '../../../service/service.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { integerAt } from '../arguments.js';
-import { type KnownCommand, keyIndexes } from '../catalog/command.js';
+import { storedKey } from '../../../base/databases.ts';
+import type { GatewayAdmission } from '../../../service/service.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { integerAt } from '../arguments.ts';
+import { type KnownCommand, keyIndexes } from '../catalog/command.ts';
 
 interface Call {
   readonly command: KnownCommand;

@@ -1,22 +1,22 @@
 /** Stands in for a Redis connection, while this node runs another node's commands as a program, or a native client's script. */
 
-import { definite } from '../../../base/errors.js';
-import type { Connection } from '../../../ports/network.js';
-import type { Caller } from '../../../service/access/principal.js';
-import type { FaultBoundary } from '../../../service/fault-boundary.js';
-import { type Loader, loaderOf, malformedProgram } from '../../../service/programs/host.js';
-import { Flusher } from '../../../wire/outbox.js';
-import { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { takesArguments } from '../catalog/command.js';
-import { Client } from '../clients/client.js';
-import { Transaction } from '../clients/transaction.js';
-import { COMMANDS } from '../commands/all.js';
-import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.js';
-import { type ListedCommand, runList } from '../execution/command-list.js';
-import { isForwardable, LIST_PROGRAM, libraryOf } from '../execution/list-program.js';
-import { MessageOrder } from '../execution/message-order.js';
-import { type RunStatistics, runCounted } from '../execution/run-statistics.js';
-import type { RedisHost } from '../host.js';
+import { definite } from '../../../base/errors.ts';
+import type { Connection } from '../../../ports/network.ts';
+import type { Caller } from '../../../service/access/principal.ts';
+import type { FaultBoundary } from '../../../service/fault-boundary.ts';
+import { type Loader, loaderOf, malformedProgram } from '../../../service/programs/host.ts';
+import { Flusher } from '../../../wire/outbox.ts';
+import { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { takesArguments } from '../catalog/command.ts';
+import { Client } from '../clients/client.ts';
+import { Transaction } from '../clients/transaction.ts';
+import { COMMANDS } from '../commands/all.ts';
+import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.ts';
+import { type ListedCommand, runList } from '../execution/command-list.ts';
+import { isForwardable, LIST_PROGRAM, libraryOf } from '../execution/list-program.ts';
+import { MessageOrder } from '../execution/message-order.ts';
+import { type RunStatistics, runCounted } from '../execution/run-statistics.ts';
+import type { RedisHost } from '../host.ts';
 
 const NO_CONNECTION: Connection = {
   remote: '',

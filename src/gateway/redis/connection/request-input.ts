@@ -4,11 +4,11 @@
  * A request that must wait stays in the parser, which delivers it again later, and the socket is paused.
  */
 
-import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
-import { REQUEST_LIMITS } from '../../../wire/resp/limits.js';
-import { type RequestHandler, RequestParser } from '../../../wire/resp/request-parser.js';
-import type { Session } from '../execution/command-context.js';
-import type { PipelineInput } from '../pipeline/pipeline.js';
+import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.ts';
+import { REQUEST_LIMITS } from '../../../wire/resp/limits.ts';
+import { type RequestHandler, RequestParser } from '../../../wire/resp/request-parser.ts';
+import type { Session } from '../execution/command-context.ts';
+import type { PipelineInput } from '../pipeline/pipeline.ts';
 
 /** Before an indeterminate outcome is reported, requests are received until none arrives for one interval, within these limits. */
 const BACKLOG_INTERVAL_MS = 20;

@@ -3,33 +3,33 @@
  * EXEC. Requests wait while the pipeline is full, the node has no room, or the client leaves too many replies unread.
  */
 
-import { FROM_REDIS } from '../../../base/origin.js';
-import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.js';
-import type { Connection, ConnectionHandler } from '../../../ports/network.js';
-import type { Caller } from '../../../service/access/principal.js';
-import type { FaultBoundary } from '../../../service/fault-boundary.js';
-import type { Flusher } from '../../../wire/outbox.js';
-import { looksLikeHttp } from '../../../wire/resp/http.js';
-import type { RequestArguments, RequestHandler } from '../../../wire/resp/request-parser.js';
-import { LOGIN_BYTES_MAX } from '../../login-gate.js';
-import { refusalOf } from '../catalog/authorization.js';
-import { takesArguments } from '../catalog/command.js';
-import { unknownCommand, unknownSubcommand } from '../catalog/unknown-commands.js';
-import { Client, type OutputOptions } from '../clients/client.js';
-import { NOT_ALLOWED, Transaction } from '../clients/transaction.js';
-import { COMMANDS } from '../commands/all.js';
-import { SENTINEL_PORT_COMMANDS } from '../commands/sentinel-port.js';
-import { errorTextOf, wrongArguments } from '../errors.js';
-import type { CommandContext, RunnableCommand } from '../execution/command-context.js';
-import { MessageOrder } from '../execution/message-order.js';
-import type { RunStatistics } from '../execution/run-statistics.js';
-import type { RedisHost } from '../host.js';
-import { Pipeline, type PipelineSession } from '../pipeline/pipeline.js';
-import type { Reply } from '../replies.js';
-import { ScriptLookups } from '../scripts/script-lookups.js';
-import { cacheWeight } from './cache-weight.js';
-import { RequestInput } from './request-input.js';
-import { StuckCheck } from './stuck-check.js';
+import { FROM_REDIS } from '../../../base/origin.ts';
+import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.ts';
+import type { Connection, ConnectionHandler } from '../../../ports/network.ts';
+import type { Caller } from '../../../service/access/principal.ts';
+import type { FaultBoundary } from '../../../service/fault-boundary.ts';
+import type { Flusher } from '../../../wire/outbox.ts';
+import { looksLikeHttp } from '../../../wire/resp/http.ts';
+import type { RequestArguments, RequestHandler } from '../../../wire/resp/request-parser.ts';
+import { LOGIN_BYTES_MAX } from '../../login-gate.ts';
+import { refusalOf } from '../catalog/authorization.ts';
+import { takesArguments } from '../catalog/command.ts';
+import { unknownCommand, unknownSubcommand } from '../catalog/unknown-commands.ts';
+import { Client, type OutputOptions } from '../clients/client.ts';
+import { NOT_ALLOWED, Transaction } from '../clients/transaction.ts';
+import { COMMANDS } from '../commands/all.ts';
+import { SENTINEL_PORT_COMMANDS } from '../commands/sentinel-port.ts';
+import { errorTextOf, wrongArguments } from '../errors.ts';
+import type { CommandContext, RunnableCommand } from '../execution/command-context.ts';
+import { MessageOrder } from '../execution/message-order.ts';
+import type { RunStatistics } from '../execution/run-statistics.ts';
+import type { RedisHost } from '../host.ts';
+import { Pipeline, type PipelineSession } from '../pipeline/pipeline.ts';
+import type { Reply } from '../replies.ts';
+import { ScriptLookups } from '../scripts/script-lookups.ts';
+import { cacheWeight } from './cache-weight.ts';
+import { RequestInput } from './request-input.ts';
+import { StuckCheck } from './stuck-check.ts';
 
 /** As in Redis. */
 const LOGIN_ARGUMENTS_MAX = 10;

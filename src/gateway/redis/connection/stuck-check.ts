@@ -1,7 +1,7 @@
 /** Detects a Redis client that has stopped sending in the middle of a request, or has stopped reading its replies. */
-import type { Connection } from '../../../ports/network.js';
-import type { Outbox } from '../../../wire/outbox.js';
-import { ReadProgress, STUCK_CHECKS_MAX } from '../../read-progress.js';
+import type { Connection } from '../../../ports/network.ts';
+import type { Outbox } from '../../../wire/outbox.ts';
+import { ReadProgress, STUCK_CHECKS_MAX } from '../../read-progress.ts';
 
 /** An incomplete request that grows by less than this between two checks counts as stuck. */
 const PROGRESS_BYTES_MIN = 1024;

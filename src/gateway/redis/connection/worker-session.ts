@@ -1,17 +1,17 @@
 /** Stands in for a Redis connection and its node, while the worker runs commands (`execution/worker-programs.ts`). */
-import type { LuaEngine } from '../../../scripting/lua-engine.js';
-import type { Script } from '../../../scripting/script.js';
-import { type Loader, loaderOf } from '../../../service/programs/host.js';
-import type { WorkerService } from '../../../service/programs/worker-host.js';
-import { COMMANDS } from '../commands/all.js';
-import { preparedScript } from '../commands/scripts.js';
-import { ReplyError } from '../errors.js';
-import type { Session } from '../execution/command-context.js';
-import { type ListedCommand, runList } from '../execution/command-list.js';
-import { runCounted } from '../execution/run-statistics.js';
-import { limitedReply, scriptRequest } from '../execution/script-request.js';
-import { LONG_LIST_PROGRAM, LONG_SCRIPT_PROGRAM, unpacked } from '../execution/worker-programs.js';
-import { bytesOfReply } from '../replies.js';
+import type { LuaEngine } from '../../../scripting/lua-engine.ts';
+import type { Script } from '../../../scripting/script.ts';
+import { type Loader, loaderOf } from '../../../service/programs/host.ts';
+import type { WorkerService } from '../../../service/programs/worker-host.ts';
+import { COMMANDS } from '../commands/all.ts';
+import { preparedScript } from '../commands/scripts.ts';
+import { ReplyError } from '../errors.ts';
+import type { Session } from '../execution/command-context.ts';
+import { type ListedCommand, runList } from '../execution/command-list.ts';
+import { runCounted } from '../execution/run-statistics.ts';
+import { limitedReply, scriptRequest } from '../execution/script-request.ts';
+import { LONG_LIST_PROGRAM, LONG_SCRIPT_PROGRAM, unpacked } from '../execution/worker-programs.ts';
+import { bytesOfReply } from '../replies.ts';
 
 type Part<T> = { readonly [Name in keyof T]?: T[Name] | Part<T[Name]> };
 

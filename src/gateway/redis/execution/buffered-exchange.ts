@@ -1,14 +1,14 @@
 /** A command inside MULTI or a script. Its reply goes to a buffer, not to the connection. */
 
-import { KeyRef } from '../../../ring/key-ref.js';
-import { HeldBytes } from '../../../wire/resp/held-bytes.js';
-import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { hasOneKey } from '../catalog/command.js';
-import type { Reply } from '../replies.js';
-import type { RunnableCommand, Session } from './command-context.js';
-import { type Exchange, Invocation } from './invocation.js';
-import type { Runner } from './runner.js';
+import { KeyRef } from '../../../ring/key-ref.ts';
+import { HeldBytes } from '../../../wire/resp/held-bytes.ts';
+import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { hasOneKey } from '../catalog/command.ts';
+import type { Reply } from '../replies.ts';
+import type { RunnableCommand, Session } from './command-context.ts';
+import { type Exchange, Invocation } from './invocation.ts';
+import type { Runner } from './runner.ts';
 
 export interface BufferedReply {
   /** Encoded in the requested protocol version. */

@@ -5,26 +5,26 @@
  * its result it has no other effect, because it may begin several times.
  */
 
-import type { CollectionCommand } from '../../../ops/collections/command.js';
-import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.js';
-import type { LogFields } from '../../../ports/log.js';
-import type { CallContext } from '../../../service/call-context.js';
-import type { CommandOperation } from '../../../service/execution/collections.js';
-import type { Message } from '../../../service/pubsub/topics.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Definition, KnownCommand, ScriptCall } from '../catalog/command.js';
-import type { CommandTable } from '../catalog/command-table.js';
-import type { Client } from '../clients/client.js';
-import type { Transaction } from '../clients/transaction.js';
-import type { RedisHost } from '../host.js';
-import type { Reply } from '../replies.js';
-import type { ScriptLookups } from '../scripts/script-lookups.js';
-import type { KeyWrite } from './key-writes.js';
-import type { MessageOrder } from './message-order.js';
-import type { RunStatistics } from './run-statistics.js';
+import type { CollectionCommand } from '../../../ops/collections/command.ts';
+import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.ts';
+import type { LogFields } from '../../../ports/log.ts';
+import type { CallContext } from '../../../service/call-context.ts';
+import type { CommandOperation } from '../../../service/execution/collections.ts';
+import type { Message } from '../../../service/pubsub/topics.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { Definition, KnownCommand, ScriptCall } from '../catalog/command.ts';
+import type { CommandTable } from '../catalog/command-table.ts';
+import type { Client } from '../clients/client.ts';
+import type { Transaction } from '../clients/transaction.ts';
+import type { RedisHost } from '../host.ts';
+import type { Reply } from '../replies.ts';
+import type { ScriptLookups } from '../scripts/script-lookups.ts';
+import type { KeyWrite } from './key-writes.ts';
+import type { MessageOrder } from './message-order.ts';
+import type { RunStatistics } from './run-statistics.ts';
 
 export type Command = Definition<CommandContext>;
 export type RunnableCommand = KnownCommand<CommandContext>;

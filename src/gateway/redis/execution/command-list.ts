@@ -1,16 +1,16 @@
 /** Runs commands one after another on a view: those of an EXEC, or of a pipeline. */
 
-import { equalBytes } from '../../../base/bytes.js';
-import { definite } from '../../../base/errors.js';
-import { currentMeter } from '../../../base/work-meter.js';
-import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../../ops/sequence.js';
-import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { ScriptCall } from '../catalog/command.js';
-import type { BufferedReply } from './buffered-exchange.js';
-import type { RunnableCommand, Session } from './command-context.js';
-import { runOnView } from './view-runner.js';
+import { equalBytes } from '../../../base/bytes.ts';
+import { definite } from '../../../base/errors.ts';
+import { currentMeter } from '../../../base/work-meter.ts';
+import { SEQUENCE_BYTES_MAX, TOO_MUCH_COPIED } from '../../../ops/sequence.ts';
+import { PROGRAM_BYTES_MAX } from '../../../transactions/program.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { ScriptCall } from '../catalog/command.ts';
+import type { BufferedReply } from './buffered-exchange.ts';
+import type { RunnableCommand, Session } from './command-context.ts';
+import { runOnView } from './view-runner.ts';
 
 /** For the requests of a pipelined list, and for its output. It leaves room in a program and its result. */
 export const PIPELINED_BYTES_MAX = PROGRAM_BYTES_MAX / 2;

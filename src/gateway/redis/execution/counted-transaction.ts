@@ -1,12 +1,12 @@
 /** Runs a transaction for a connection. Only the commands of its last run are counted, and only that run's messages are sent. */
-import { KvError } from '../../../base/errors.js';
-import type { PublicationId } from '../../../ops/key-events.js';
-import type { CallContext } from '../../../service/call-context.js';
-import type { Message } from '../../../service/pubsub/topics.js';
-import type { Publisher, TransactionRequest } from '../../../transactions/request.js';
-import type { Session, ViewRequest } from './command-context.js';
-import { type Counted, runCounted } from './run-statistics.js';
-import { transactGuessing } from './script-guesses.js';
+import { KvError } from '../../../base/errors.ts';
+import type { PublicationId } from '../../../ops/key-events.ts';
+import type { CallContext } from '../../../service/call-context.ts';
+import type { Message } from '../../../service/pubsub/topics.ts';
+import type { Publisher, TransactionRequest } from '../../../transactions/request.ts';
+import type { Session, ViewRequest } from './command-context.ts';
+import { type Counted, runCounted } from './run-statistics.ts';
+import { transactGuessing } from './script-guesses.ts';
 
 /** Ends a run that publishes while an earlier transaction of its connection is running. */
 const TOO_EARLY = Symbol('too early');

@@ -1,21 +1,21 @@
 /** Implements a command's context from two parts: a runner for its keys, and an exchange for its reply. */
 
-import { KvError } from '../../../base/errors.js';
-import type { CollectionCommand } from '../../../ops/collections/command.js';
-import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { LogFields } from '../../../ports/log.js';
-import type { KeyRef } from '../../../ring/key-ref.js';
-import type { Payer } from '../../../scheduling/request-terms.js';
-import type { CallContext } from '../../../service/call-context.js';
-import type { CommandOperation } from '../../../service/execution/collections.js';
-import type { Message } from '../../../service/pubsub/topics.js';
-import type { ReplyStream } from '../../../service/reads/reply-stream.js';
-import type { ReadResult } from '../../../service/reads/reply-streams.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { errorTextOf, WRONG_TYPE } from '../errors.js';
-import type { RedisHost } from '../host.js';
-import type { Reply } from '../replies.js';
+import { KvError } from '../../../base/errors.ts';
+import type { CollectionCommand } from '../../../ops/collections/command.ts';
+import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { LogFields } from '../../../ports/log.ts';
+import type { KeyRef } from '../../../ring/key-ref.ts';
+import type { Payer } from '../../../scheduling/request-terms.ts';
+import type { CallContext } from '../../../service/call-context.ts';
+import type { CommandOperation } from '../../../service/execution/collections.ts';
+import type { Message } from '../../../service/pubsub/topics.ts';
+import type { ReplyStream } from '../../../service/reads/reply-stream.ts';
+import type { ReadResult } from '../../../service/reads/reply-streams.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { errorTextOf, WRONG_TYPE } from '../errors.ts';
+import type { RedisHost } from '../host.ts';
+import type { Reply } from '../replies.ts';
 import type {
   CommandContext,
   HeldValue,
@@ -23,10 +23,10 @@ import type {
   RunnableCommand,
   Session,
   ViewRequest,
-} from './command-context.js';
-import type { KeyWrite } from './key-writes.js';
-import { ManyValues } from './many-values.js';
-import type { Runner } from './runner.js';
+} from './command-context.ts';
+import type { KeyWrite } from './key-writes.ts';
+import { ManyValues } from './many-values.ts';
+import type { Runner } from './runner.ts';
 
 /** One request and the destination of its reply: a pipeline's entry, or a buffer. */
 export interface Exchange {

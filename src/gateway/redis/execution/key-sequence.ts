@@ -3,15 +3,15 @@
  * sequence. Commands issue their operations before they first await, so they run unchanged in one.
  */
 
-import { assert, definite, type ErrorCode } from '../../../base/errors.js';
-import type { SequenceArgs, Watch } from '../../../ops/sequence.js';
-import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { CallContext } from '../../../service/call-context.js';
-import type { Executed } from '../../../service/execution/executor.js';
-import type { ServiceSession } from '../../../service/session.js';
-import type { Version } from '../../../version/version.js';
-import type { Body } from '../../../wire/body.js';
-import { type Keys, writeOperation } from './key-writes.js';
+import { assert, definite, type ErrorCode } from '../../../base/errors.ts';
+import type { SequenceArgs, Watch } from '../../../ops/sequence.ts';
+import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { CallContext } from '../../../service/call-context.ts';
+import type { Executed } from '../../../service/execution/executor.ts';
+import type { ServiceSession } from '../../../service/session.ts';
+import type { Version } from '../../../version/version.ts';
+import type { Body } from '../../../wire/body.ts';
+import { type Keys, writeOperation } from './key-writes.ts';
 
 interface Collected {
   readonly operation: Operation;

@@ -1,12 +1,12 @@
 /** The writes of a command on several keys, either as independent requests or on a transaction's view. */
-import { KvError } from '../../../base/errors.js';
-import { forEachKey, PARALLEL } from '../../../base/key-window.js';
-import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { CallContext } from '../../../service/call-context.js';
-import { isUnreadable } from '../../../service/execution/exact-delete.js';
-import type { Executed } from '../../../service/execution/executor.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { Reply } from '../replies.js';
+import { KvError } from '../../../base/errors.ts';
+import { forEachKey, PARALLEL } from '../../../base/key-window.ts';
+import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { CallContext } from '../../../service/call-context.ts';
+import { isUnreadable } from '../../../service/execution/exact-delete.ts';
+import type { Executed } from '../../../service/execution/executor.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { Reply } from '../replies.ts';
 
 /** The target of a command's operations: the service or, in a transaction, its key sequence. */
 export interface Keys {

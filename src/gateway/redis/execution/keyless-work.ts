@@ -1,7 +1,7 @@
 /** Meters a connection's commands without data, such as INFO and COMMAND DOCS, by their arguments and replies. */
 
-import { spend } from '../../../base/work-meter.js';
-import { ChargedWork } from '../../../scheduling/charged-work.js';
+import { spend } from '../../../base/work-meter.ts';
+import { ChargedWork } from '../../../scheduling/charged-work.ts';
 
 const COMMAND_STEPS = 20;
 const ARGUMENT_STEPS = 30;

@@ -1,18 +1,18 @@
 /** A list of commands as a program, for its sender. `connection/hosted-session.ts` runs it on another node. */
 
-import { DATABASE, malformedResult, programOf, RESP_VERSION } from '../../../service/programs/encoding.js';
-import { PROGRAM_BYTES_MAX } from '../../../transactions/program.js';
-import type { Program } from '../../../transactions/request.js';
-import { REDIS_PROGRAM_NAME } from '../../../wire/previous-release.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import * as s from '../../../wire/schema.js';
-import type { Rest, ScriptCall } from '../catalog/command.js';
-import type { Reply } from '../replies.js';
-import { type BufferedReply, replyOfBuffered } from './buffered-exchange.js';
-import type { CommandContext, RunnableCommand, Session } from './command-context.js';
-import type { CommandList } from './command-list.js';
-import { type Counted, RunStatistics } from './run-statistics.js';
-import { longList, longScript } from './worker-programs.js';
+import { DATABASE, malformedResult, programOf, RESP_VERSION } from '../../../service/programs/encoding.ts';
+import { PROGRAM_BYTES_MAX } from '../../../transactions/program.ts';
+import type { Program } from '../../../transactions/request.ts';
+import { REDIS_PROGRAM_NAME } from '../../../wire/previous-release.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import * as s from '../../../wire/schema.ts';
+import type { Rest, ScriptCall } from '../catalog/command.ts';
+import type { Reply } from '../replies.ts';
+import { type BufferedReply, replyOfBuffered } from './buffered-exchange.ts';
+import type { CommandContext, RunnableCommand, Session } from './command-context.ts';
+import type { CommandList } from './command-list.ts';
+import { type Counted, RunStatistics } from './run-statistics.ts';
+import { longList, longScript } from './worker-programs.ts';
 
 /**
  * A release that adds a command, an option or a Lua function gives it a new name. An older receiver then returns the program to its

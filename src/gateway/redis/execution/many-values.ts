@@ -6,38 +6,38 @@
  * transaction's mark. Only then are the keys read again, together, and also if one holds a paged string.
  */
 
-import { copyRange } from '../../../base/bytes.js';
-import { storedKey } from '../../../base/databases.js';
-import { definite, type ErrorCode, KvError } from '../../../base/errors.js';
-import { KeyWindow } from '../../../base/key-window.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
+import { copyRange } from '../../../base/bytes.ts';
+import { storedKey } from '../../../base/databases.ts';
+import { definite, type ErrorCode, KvError } from '../../../base/errors.ts';
+import { KeyWindow } from '../../../base/key-window.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.ts';
 import {
   type Collection,
   isCollection,
   isPaged,
   isTypedCollection,
   type Value,
-} from '../../../collections/collection.js';
-import { EMPTY } from '../../../ops/string-value.js';
-import type { Operation, ResultOf } from '../../../ops/table.js';
-import { KeyRef } from '../../../ring/key-ref.js';
-import type { Payer } from '../../../scheduling/request-terms.js';
-import { ResultMemory } from '../../../scheduling/result-memory.js';
-import type { CallContext, CallResponder } from '../../../service/call-context.js';
-import { shouldReadAgain } from '../../../service/reads/rereads.js';
-import { flatten } from '../../../service/reads/whole-values.js';
-import type { TransactionView } from '../../../transactions/view.js';
+} from '../../../collections/collection.ts';
+import { EMPTY } from '../../../ops/string-value.ts';
+import type { Operation, ResultOf } from '../../../ops/table.ts';
+import { KeyRef } from '../../../ring/key-ref.ts';
+import type { Payer } from '../../../scheduling/request-terms.ts';
+import { ResultMemory } from '../../../scheduling/result-memory.ts';
+import type { CallContext, CallResponder } from '../../../service/call-context.ts';
+import { shouldReadAgain } from '../../../service/reads/rereads.ts';
+import { flatten } from '../../../service/reads/whole-values.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
 import {
   holdsCollection,
   holdsPagedString,
   isAbsent,
   recordMark,
   valueStart,
-} from '../../../version/record.js';
-import type { Version } from '../../../version/version.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Counters } from '../statistics/statistics.js';
-import type { CommandContext, HeldValue } from './command-context.js';
+} from '../../../version/record.ts';
+import type { Version } from '../../../version/version.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { Counters } from '../statistics/statistics.ts';
+import type { CommandContext, HeldValue } from './command-context.ts';
 
 /** The maximum total size of the values in one reply. */
 const REPLY_BYTES_MAX = 256 * 1024 * 1024;

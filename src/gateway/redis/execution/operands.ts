@@ -1,6 +1,6 @@
 /** Copies the arguments of a request for an operation. */
-import { mayBePacked, type PackedArguments } from '../../../ops/packed-arguments.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { mayBePacked, type PackedArguments } from '../../../ops/packed-arguments.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 
 /** These include a command's options, which are examined before it runs. */
 const LEADING_COUNT = 1024;

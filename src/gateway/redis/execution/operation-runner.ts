@@ -1,14 +1,14 @@
 /** Runs commands as operations: in a sequence (`key-sequence.ts`), or each as its own request to the service. */
 
-import { assert, isHeldError } from '../../../base/errors.js';
-import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { Executed } from '../../../service/execution/executor.js';
-import type { Message } from '../../../service/pubsub/topics.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { OK, type Reply } from '../replies.js';
-import type { Counters } from '../statistics/statistics.js';
-import type { CommandContext, Session, ViewRequest } from './command-context.js';
-import { transactCounted } from './counted-transaction.js';
+import { assert, isHeldError } from '../../../base/errors.ts';
+import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { Executed } from '../../../service/execution/executor.ts';
+import type { Message } from '../../../service/pubsub/topics.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { OK, type Reply } from '../replies.ts';
+import type { Counters } from '../statistics/statistics.ts';
+import type { CommandContext, Session, ViewRequest } from './command-context.ts';
+import { transactCounted } from './counted-transaction.ts';
 import {
   asTransaction,
   type Keys,
@@ -16,11 +16,11 @@ import {
   writeAll,
   writeKey,
   writeOperation,
-} from './key-writes.js';
-import { commandProgram, scriptProgram } from './list-program.js';
-import type { ManyValues } from './many-values.js';
-import { isRefusal } from './refusal.js';
-import { countLookUp, getByOperation, type Runner } from './runner.js';
+} from './key-writes.ts';
+import { commandProgram, scriptProgram } from './list-program.ts';
+import type { ManyValues } from './many-values.ts';
+import { isRefusal } from './refusal.ts';
+import { countLookUp, getByOperation, type Runner } from './runner.ts';
 
 export class OperationRunner implements Runner {
   readonly counters: Counters;

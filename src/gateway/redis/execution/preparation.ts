@@ -2,10 +2,10 @@
  * Commands with a step that must happen exactly once, and may have to wait, such as fetching a script. EXEC takes these
  * steps in order before its transaction, which is synchronous and may run several times.
  */
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Rest } from '../catalog/command.js';
-import { errorTextOf } from '../errors.js';
-import type { Command, CommandContext, Session } from './command-context.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { Rest } from '../catalog/command.ts';
+import { errorTextOf } from '../errors.ts';
+import type { Command, CommandContext, Session } from './command-context.ts';
 
 export type Prepared = Rest<CommandContext>;
 

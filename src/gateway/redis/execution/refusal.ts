@@ -1,6 +1,6 @@
 /** Tells a request that was refused from one that was cancelled. Neither has had an effect, but only the first may run another way. */
-import { KvError } from '../../../base/errors.js';
-import type { Session } from './command-context.js';
+import { KvError } from '../../../base/errors.ts';
+import type { Session } from './command-context.ts';
 
 /**
  * Whether the request definitely failed, and not because its client has left or its node is stopping. The code alone cannot tell:

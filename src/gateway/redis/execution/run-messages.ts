@@ -2,8 +2,8 @@
  * The messages that a script or MULTI publishes. A transaction may run several times, so each run collects its own, and only
  * those of the run that commits are sent.
  */
-import { definite } from '../../../base/errors.js';
-import { type Message, sizeOf } from '../../../service/pubsub/topics.js';
+import { definite } from '../../../base/errors.ts';
+import { type Message, sizeOf } from '../../../service/pubsub/topics.ts';
 
 /** They are sent at once, so more would disconnect a subscriber that receives them all. */
 export const RUN_BYTES_MAX = 24 * 1024 * 1024;

@@ -3,10 +3,10 @@
  * statistics, and only those of the run that commits reach the node's.
  */
 
-import * as s from '../../../wire/schema.js';
-import { errorCodeOf } from '../errors.js';
-import type { Statistics } from '../statistics/statistics.js';
-import { RunMessages } from './run-messages.js';
+import * as s from '../../../wire/schema.ts';
+import { errorCodeOf } from '../errors.ts';
+import type { Statistics } from '../statistics/statistics.ts';
+import { RunMessages } from './run-messages.ts';
 
 export interface Counted<R> {
   readonly value: R;

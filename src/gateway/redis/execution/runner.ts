@@ -6,15 +6,15 @@
  * - `view-runner.ts` runs it synchronously on a transaction's view.
  */
 
-import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { Message } from '../../../service/pubsub/topics.js';
-import type { Body } from '../../../wire/body.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { type Reply, replyEntry } from '../replies.js';
-import type { Counters } from '../statistics/statistics.js';
-import type { CommandContext, ViewRequest } from './command-context.js';
-import type { KeyWrites } from './key-writes.js';
-import type { ManyValues } from './many-values.js';
+import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { Message } from '../../../service/pubsub/topics.ts';
+import type { Body } from '../../../wire/body.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { type Reply, replyEntry } from '../replies.ts';
+import type { Counters } from '../statistics/statistics.ts';
+import type { CommandContext, ViewRequest } from './command-context.ts';
+import type { KeyWrites } from './key-writes.ts';
+import type { ManyValues } from './many-values.ts';
 
 export interface Runner {
   readonly nowMs: number;

@@ -1,25 +1,25 @@
 /** `redis.call` for one request: decides whether a script may run a command, with Redis's errors, and runs it on a view. */
 
-import { KvError } from '../../../base/errors.js';
-import { currentMeter, spendOnCopy } from '../../../base/work-meter.js';
-import { COMMAND_STEPS, SCRIPT_MEMORY_BYTES_MAX, ScriptLimitError } from '../../../scripting/limits.js';
-import type { ScriptValue, StepMeter } from '../../../scripting/script.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
+import { KvError } from '../../../base/errors.ts';
+import { currentMeter, spendOnCopy } from '../../../base/work-meter.ts';
+import { COMMAND_STEPS, SCRIPT_MEMORY_BYTES_MAX, ScriptLimitError } from '../../../scripting/limits.ts';
+import type { ScriptValue, StepMeter } from '../../../scripting/script.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import {
   CHANNEL_DENIAL,
   commandDenial,
   findDenied,
   KEY_DENIAL,
   refusalOf,
-} from '../catalog/authorization.js';
-import { takesArguments } from '../catalog/command.js';
-import { unknownInScript } from '../catalog/unknown-commands.js';
-import { errorTextOf } from '../errors.js';
-import type { RunnableCommand, Session } from './command-context.js';
-import { runOnCollection } from './script-collections.js';
-import { valueOfReply } from './script-values.js';
-import { runOnView } from './view-runner.js';
+} from '../catalog/authorization.ts';
+import { takesArguments } from '../catalog/command.ts';
+import { unknownInScript } from '../catalog/unknown-commands.ts';
+import { errorTextOf } from '../errors.ts';
+import type { RunnableCommand, Session } from './command-context.ts';
+import { runOnCollection } from './script-collections.ts';
+import { valueOfReply } from './script-values.ts';
+import { runOnView } from './view-runner.ts';
 
 const WRONG_ARGUMENTS = 'ERR Wrong number of args calling Redis command from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';

@@ -2,23 +2,23 @@
  * Runs a script's commands on one collection, which are most of the calls of queue libraries. The arguments and the reply never leave
  * the run, so the command needs neither an operation that could be forwarded nor, usually, an encoded reply.
  */
-import { latin1 } from '../../../base/bytes.js';
-import { KvError } from '../../../base/errors.js';
-import { spendAfterwards, spendOnCopy } from '../../../base/work-meter.js';
-import { COLLECTION_COMMANDS } from '../../../ops/collections/all.js';
-import type { CollectionCommand } from '../../../ops/collections/command.js';
-import { spendOnArguments } from '../../../ops/collections/operations.js';
-import { encodeReply, OK, type Reply, spendOnStrings } from '../../../ops/collections/reply.js';
-import { isScan } from '../../../ops/collections/scanning.js';
-import { Workspace } from '../../../ops/collections/workspace.js';
-import type { FoundKey } from '../../../ops/key-view.js';
-import { isSparingCommand } from '../../../ops/sparing-writes.js';
-import type { ScriptValue } from '../../../scripting/script.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { RunnableCommand, Session } from './command-context.js';
-import { valueOfReply } from './script-values.js';
-import { spendOnCommand } from './view-runner.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { KvError } from '../../../base/errors.ts';
+import { spendAfterwards, spendOnCopy } from '../../../base/work-meter.ts';
+import { COLLECTION_COMMANDS } from '../../../ops/collections/all.ts';
+import type { CollectionCommand } from '../../../ops/collections/command.ts';
+import { spendOnArguments } from '../../../ops/collections/operations.ts';
+import { encodeReply, OK, type Reply, spendOnStrings } from '../../../ops/collections/reply.ts';
+import { isScan } from '../../../ops/collections/scanning.ts';
+import { Workspace } from '../../../ops/collections/workspace.ts';
+import type { FoundKey } from '../../../ops/key-view.ts';
+import { isSparingCommand } from '../../../ops/sparing-writes.ts';
+import type { ScriptValue } from '../../../scripting/script.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { RunnableCommand, Session } from './command-context.ts';
+import { valueOfReply } from './script-values.ts';
+import { spendOnCommand } from './view-runner.ts';
 
 /** What the operation and a short reply cost elsewhere. A command counts alike on every path. */
 const OPERATION_STEPS = 60;

@@ -7,17 +7,17 @@
  *
  * The same holds for a call that lacks a page of a collection.
  */
-import { latin1 } from '../../../base/bytes.js';
-import { KvError } from '../../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
-import { encodedBytesMax } from '../../../ops/sequence.js';
-import type { RunResult, ScriptValue } from '../../../scripting/script.js';
-import type { CallContext } from '../../../service/call-context.js';
-import { isStopped } from '../../../transactions/long/allowance.js';
-import type { TransactionOutcome, TransactionRequest } from '../../../transactions/request.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Session } from './command-context.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { KvError } from '../../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.ts';
+import { encodedBytesMax } from '../../../ops/sequence.ts';
+import type { RunResult, ScriptValue } from '../../../scripting/script.ts';
+import type { CallContext } from '../../../service/call-context.ts';
+import { isStopped } from '../../../transactions/long/allowance.ts';
+import type { TransactionOutcome, TransactionRequest } from '../../../transactions/request.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { Session } from './command-context.ts';
 
 /** The runs that must end early before the first guess. Guesses that do not help double the number. */
 const EARLY_ENDS_MIN = 3;

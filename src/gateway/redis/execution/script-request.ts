@@ -1,19 +1,19 @@
 /** One call of a script, as the function of a transaction. It may run several times, each time with the same random seed. */
 
-import { fitsAllDatabases } from '../../../base/databases.js';
-import { definite } from '../../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
-import { encodedBytesMax } from '../../../ops/sequence.js';
-import { ScriptLimitError } from '../../../scripting/limits.js';
-import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import { ReplyError } from '../errors.js';
-import { bytesOfReply, errorReply, type Reply } from '../replies.js';
-import { LuaSteps } from '../scripts/lua-steps.js';
-import type { Session, ViewRequest } from './command-context.js';
-import { ScriptCalls } from './script-calls.js';
-import { ScriptGuesses } from './script-guesses.js';
-import { writeValue } from './script-values.js';
+import { fitsAllDatabases } from '../../../base/databases.ts';
+import { definite } from '../../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.ts';
+import { encodedBytesMax } from '../../../ops/sequence.ts';
+import { ScriptLimitError } from '../../../scripting/limits.ts';
+import type { RunRequest, RunResult, Script, ScriptValue } from '../../../scripting/script.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import { ReplyError } from '../errors.ts';
+import { bytesOfReply, errorReply, type Reply } from '../replies.ts';
+import { LuaSteps } from '../scripts/lua-steps.ts';
+import type { Session, ViewRequest } from './command-context.ts';
+import { ScriptCalls } from './script-calls.ts';
+import { ScriptGuesses } from './script-guesses.ts';
+import { writeValue } from './script-values.ts';
 
 /** A void run is useful only for the keys and pages that it discovers, so it ends after this many calls without a new one. */
 const FRUITLESS_CALLS_MAX = 100;

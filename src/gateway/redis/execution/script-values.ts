@@ -1,8 +1,8 @@
 /** Converts between encoded replies and the values that the Lua engine exchanges. */
-import { latin1, latin1Bytes } from '../../../base/bytes.js';
-import type { ScriptValue } from '../../../scripting/script.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import { parseInteger } from '../arguments.js';
+import { latin1, latin1Bytes } from '../../../base/bytes.ts';
+import type { ScriptValue } from '../../../scripting/script.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import { parseInteger } from '../arguments.ts';
 
 const CARRIAGE_RETURN = 0x0d;
 const LINE_END_BYTES = 2;

@@ -1,19 +1,19 @@
 /** Runs Redis commands synchronously on a transaction's view, for EXEC and for scripts. */
 
-import { assert, KvError } from '../../../base/errors.js';
-import { COPIED_BYTES_PER_STEP, spend, spendAfterwards, spendOnCopy } from '../../../base/work-meter.js';
-import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { Message } from '../../../service/pubsub/topics.js';
-import type { TransactionView } from '../../../transactions/view.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { ReplyError } from '../errors.js';
-import { OK, type Reply } from '../replies.js';
-import { BufferedExchange, type BufferedReply } from './buffered-exchange.js';
-import type { CommandContext, RunnableCommand, Session, ViewRequest } from './command-context.js';
-import { asTransaction, type KeyWrites, writeOperation } from './key-writes.js';
-import type { ManyValues } from './many-values.js';
-import { RunStatistics } from './run-statistics.js';
-import { countLookUp, getByOperation, type Runner } from './runner.js';
+import { assert, KvError } from '../../../base/errors.ts';
+import { COPIED_BYTES_PER_STEP, spend, spendAfterwards, spendOnCopy } from '../../../base/work-meter.ts';
+import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { Message } from '../../../service/pubsub/topics.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { ReplyError } from '../errors.ts';
+import { OK, type Reply } from '../replies.ts';
+import { BufferedExchange, type BufferedReply } from './buffered-exchange.ts';
+import type { CommandContext, RunnableCommand, Session, ViewRequest } from './command-context.ts';
+import { asTransaction, type KeyWrites, writeOperation } from './key-writes.ts';
+import type { ManyValues } from './many-values.ts';
+import { RunStatistics } from './run-statistics.ts';
+import { countLookUp, getByOperation, type Runner } from './runner.ts';
 
 const CONTEXT_STEPS = 400;
 const ARGUMENT_STEPS = 10;

@@ -1,16 +1,16 @@
 /** A list of commands and a script as programs for the worker, on the event loop's side. `connection/worker-session.ts` runs them. */
-import { definite } from '../../../base/errors.js';
-import { RESP_VERSION, workerProgramOf } from '../../../service/programs/encoding.js';
-import type { WorkerProgram } from '../../../transactions/request.js';
-import { RequestArguments } from '../../../wire/resp/request-parser.js';
-import * as s from '../../../wire/schema.js';
-import type { Rest } from '../catalog/command.js';
-import { ReplyError } from '../errors.js';
-import { errorReply, type Reply } from '../replies.js';
-import type { BufferedReply } from './buffered-exchange.js';
-import type { CommandContext, Session } from './command-context.js';
-import type { CommandList } from './command-list.js';
-import { type Counted, RunStatistics } from './run-statistics.js';
+import { definite } from '../../../base/errors.ts';
+import { RESP_VERSION, workerProgramOf } from '../../../service/programs/encoding.ts';
+import type { WorkerProgram } from '../../../transactions/request.ts';
+import { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import * as s from '../../../wire/schema.ts';
+import type { Rest } from '../catalog/command.ts';
+import { ReplyError } from '../errors.ts';
+import { errorReply, type Reply } from '../replies.ts';
+import type { BufferedReply } from './buffered-exchange.ts';
+import type { CommandContext, Session } from './command-context.ts';
+import type { CommandList } from './command-list.ts';
+import { type Counted, RunStatistics } from './run-statistics.ts';
 
 const SCRIPT_ARGUMENTS = {
   functionName: s.optional(s.string),

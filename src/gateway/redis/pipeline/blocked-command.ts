@@ -4,15 +4,15 @@
  * The socket is read meanwhile, because a close arrives behind the pipelined requests. A connection that the node closes gets no reply
  * but an element: clients then reconnect and wait again, whereas an error or an early nil would reach the application.
  */
-import { latin1 } from '../../../base/bytes.js';
-import { definite } from '../../../base/errors.js';
-import type { CollectionCommand } from '../../../ops/collections/command.js';
-import type { Blocked } from '../../../service/blocking/waiter.js';
-import type { UnblockMode, Waiting } from '../clients/client.js';
-import { errorTextOf } from '../errors.js';
-import type { Session } from '../execution/command-context.js';
-import { errorReply, type Reply } from '../replies.js';
-import type { PipelineEntry } from './pipeline-entry.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { definite } from '../../../base/errors.ts';
+import type { CollectionCommand } from '../../../ops/collections/command.ts';
+import type { Blocked } from '../../../service/blocking/waiter.ts';
+import type { UnblockMode, Waiting } from '../clients/client.ts';
+import { errorTextOf } from '../errors.ts';
+import type { Session } from '../execution/command-context.ts';
+import { errorReply, type Reply } from '../replies.ts';
+import type { PipelineEntry } from './pipeline-entry.ts';
 
 const UNBLOCKED = definite('ABORTED', 'UNBLOCKED client unblocked via CLIENT UNBLOCK');
 const CLOSING = definite('CLOSED', 'the connection is closing');

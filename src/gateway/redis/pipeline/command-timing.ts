@@ -1,8 +1,8 @@
 /** Records a finished command in the Redis statistics, the latency monitor and the node's load. */
-import { FROM_REDIS } from '../../../base/origin.js';
-import { RequestTrace } from '../../../service/load/request-trace.js';
-import type { Session } from '../execution/command-context.js';
-import type { PipelineEntry } from './pipeline-entry.js';
+import { FROM_REDIS } from '../../../base/origin.ts';
+import { RequestTrace } from '../../../service/load/request-trace.ts';
+import type { Session } from '../execution/command-context.ts';
+import type { PipelineEntry } from './pipeline-entry.ts';
 
 export function recordCommand(session: Session, entry: PipelineEntry, failed: boolean): void {
   const { flags, fullName, kind } = entry.command!;

@@ -1,10 +1,10 @@
 /** Traces a script, an EXEC or a command on several keys when it starts, because its arguments are gone by the time of its reply. */
-import { latin1, latin1Bytes } from '../../../base/bytes.js';
-import { parseDatabase } from '../../../base/databases.js';
-import { RequestTrace } from '../../../service/load/request-trace.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { firstKeyIndex, lastKeyIndex } from '../catalog/command.js';
-import type { RunnableCommand, Session } from '../execution/command-context.js';
+import { latin1, latin1Bytes } from '../../../base/bytes.ts';
+import { parseDatabase } from '../../../base/databases.ts';
+import { RequestTrace } from '../../../service/load/request-trace.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { firstKeyIndex, lastKeyIndex } from '../catalog/command.ts';
+import type { RunnableCommand, Session } from '../execution/command-context.ts';
 
 const SCRIPT_NAME_BYTES_MAX = 128;
 /** The keys of an EXEC come from this many of its first commands. */

@@ -1,25 +1,25 @@
 /** Runs a pipeline's command alone. GET and SET use the store's callbacks instead of an operation, and so allocate nothing. */
 
-import { latin1 } from '../../../base/bytes.js';
-import { storedKey } from '../../../base/databases.js';
-import type { ErrorCode } from '../../../base/errors.js';
-import type { Operation, ResultOf } from '../../../ops/table.js';
-import type { Payer } from '../../../scheduling/request-terms.js';
-import type { Executed } from '../../../service/execution/executor.js';
-import { executeAnyLength } from '../../../service/programs/long-writes.js';
-import type { Message } from '../../../service/pubsub/topics.js';
-import type { Reader } from '../../../service/reads/in-order.js';
-import type { OperationRead } from '../../../service/reads/operation-read.js';
-import type { Answer } from '../../../service/reads/paced-evaluation.js';
-import type { Reads } from '../../../service/reads/reads.js';
-import type { Responder, ServiceSession } from '../../../service/session.js';
-import { holdsCollection, holdsPagedString, isAbsent, valueStart } from '../../../version/record.js';
-import { errorText, WRONG_TYPE } from '../errors.js';
-import type { CommandContext, Session } from '../execution/command-context.js';
-import type { Exchange } from '../execution/invocation.js';
-import { OperationRunner } from '../execution/operation-runner.js';
-import { type Reply, replyEntry } from '../replies.js';
-import type { Role } from './pipeline-rule.js';
+import { latin1 } from '../../../base/bytes.ts';
+import { storedKey } from '../../../base/databases.ts';
+import type { ErrorCode } from '../../../base/errors.ts';
+import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { Payer } from '../../../scheduling/request-terms.ts';
+import type { Executed } from '../../../service/execution/executor.ts';
+import { executeAnyLength } from '../../../service/programs/long-writes.ts';
+import type { Message } from '../../../service/pubsub/topics.ts';
+import type { Reader } from '../../../service/reads/in-order.ts';
+import type { OperationRead } from '../../../service/reads/operation-read.ts';
+import type { Answer } from '../../../service/reads/paced-evaluation.ts';
+import type { Reads } from '../../../service/reads/reads.ts';
+import type { Responder, ServiceSession } from '../../../service/session.ts';
+import { holdsCollection, holdsPagedString, isAbsent, valueStart } from '../../../version/record.ts';
+import { errorText, WRONG_TYPE } from '../errors.ts';
+import type { CommandContext, Session } from '../execution/command-context.ts';
+import type { Exchange } from '../execution/invocation.ts';
+import { OperationRunner } from '../execution/operation-runner.ts';
+import { type Reply, replyEntry } from '../replies.ts';
+import type { Role } from './pipeline-rule.ts';
 
 export interface OrderedExchange extends Exchange {
   readonly terms: Payer;

@@ -5,15 +5,15 @@
  * when it is the first of its line, or together with the first, so nothing in a line overtakes anything else. A command that a batch has
  * definitely not run is held again, and later begins anew from its arguments.
  */
-import { equalBytes } from '../../../base/bytes.js';
-import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.js';
-import { refusalOf } from '../catalog/authorization.js';
-import { ABORTED, CLOSED } from '../errors.js';
-import type { Session } from '../execution/command-context.js';
-import type { Runner } from '../execution/runner.js';
-import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.js';
-import { PIPELINE_DEPTH_MAX } from './pipeline-rule.js';
-import type { ReplyOrder } from './reply-order.js';
+import { equalBytes } from '../../../base/bytes.ts';
+import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.ts';
+import { refusalOf } from '../catalog/authorization.ts';
+import { ABORTED, CLOSED } from '../errors.ts';
+import type { Session } from '../execution/command-context.ts';
+import type { Runner } from '../execution/runner.ts';
+import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.ts';
+import { PIPELINE_DEPTH_MAX } from './pipeline-rule.ts';
+import type { ReplyOrder } from './reply-order.ts';
 
 /** The most request bytes that one connection keeps for batches, and so the most in one batch. Further commands stay in the parser. */
 const REQUEST_BYTES_MAX = 1024 * 1024;

@@ -2,14 +2,14 @@
  * The rule for held commands (`held-commands.ts`) on one key. Their line is the key's chain in `pipeline-order.ts`. A batch is one atomic
  * operation (`execution/key-sequence.ts`), so its commands share a consensus round and a record.
  */
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { Session } from '../execution/command-context.js';
-import { KeySequence } from '../execution/key-sequence.js';
-import { OperationRunner } from '../execution/operation-runner.js';
-import { isRefusal } from '../execution/refusal.js';
-import { type HeldCommands, windowAfter } from './held-commands.js';
-import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.js';
-import { mayBeBatched } from './pipeline-rule.js';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { Session } from '../execution/command-context.ts';
+import { KeySequence } from '../execution/key-sequence.ts';
+import { OperationRunner } from '../execution/operation-runner.ts';
+import { isRefusal } from '../execution/refusal.ts';
+import { type HeldCommands, windowAfter } from './held-commands.ts';
+import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.ts';
+import { mayBeBatched } from './pipeline-rule.ts';
 
 /** A batch ends before its results exceed this. The largest value fits. */
 const ANSWER_BYTES_MAX = 32 * 1024 * 1024;

@@ -2,11 +2,11 @@
  * What MONITOR shows of a Redis command. Only known, authorized commands get here, and their arguments are hidden unless this file
  * lists them as data. A mistyped command or a new administrative one therefore cannot reveal a password.
  */
-import { type MonitoredCommand, WORDS_SHOWN_MAX, type Word } from '../../../wire/resp/monitor-line.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { CommandGroup, KnownCommand } from '../catalog/command.js';
-import { databaseAt } from '../databases.js';
-import type { Session } from '../execution/command-context.js';
+import { type MonitoredCommand, WORDS_SHOWN_MAX, type Word } from '../../../wire/resp/monitor-line.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { CommandGroup, KnownCommand } from '../catalog/command.ts';
+import { databaseAt } from '../databases.ts';
+import type { Session } from '../execution/command-context.ts';
 
 const SHOWN_GROUPS: ReadonlySet<CommandGroup> = new Set<CommandGroup>([
   'generic',

@@ -1,21 +1,21 @@
 /** Where one request stands in its pipeline. Entries are pooled, so GET and SET allocate nothing here. */
 
-import type { CollectionCommand } from '../../../ops/collections/command.js';
-import { KeyRef } from '../../../ring/key-ref.js';
-import type { Payer } from '../../../scheduling/request-terms.js';
-import type { RequestTrace } from '../../../service/load/request-trace.js';
-import type { ReplyStream } from '../../../service/reads/reply-stream.js';
-import { type ReadOwner, SharedRead } from '../../../service/reads/shared-read.js';
-import type { Responder } from '../../../service/session.js';
-import type { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import type { RunnableCommand, Session } from '../execution/command-context.js';
-import { Invocation } from '../execution/invocation.js';
-import { DirectRunner, type OrderedExchange } from './direct-runner.js';
-import type { OrderedStep, PipelineOrder } from './pipeline-order.js';
-import type { Role } from './pipeline-rule.js';
-import type { StrictReads } from './strict-reads.js';
-import type { UnknownOutcome } from './unknown-outcomes.js';
+import type { CollectionCommand } from '../../../ops/collections/command.ts';
+import { KeyRef } from '../../../ring/key-ref.ts';
+import type { Payer } from '../../../scheduling/request-terms.ts';
+import type { RequestTrace } from '../../../service/load/request-trace.ts';
+import type { ReplyStream } from '../../../service/reads/reply-stream.ts';
+import { type ReadOwner, SharedRead } from '../../../service/reads/shared-read.ts';
+import type { Responder } from '../../../service/session.ts';
+import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import type { RunnableCommand, Session } from '../execution/command-context.ts';
+import { Invocation } from '../execution/invocation.ts';
+import { DirectRunner, type OrderedExchange } from './direct-runner.ts';
+import type { OrderedStep, PipelineOrder } from './pipeline-order.ts';
+import type { Role } from './pipeline-rule.ts';
+import type { StrictReads } from './strict-reads.ts';
+import type { UnknownOutcome } from './unknown-outcomes.ts';
 
 /** Up to this length, a loop copies a key fastest. */
 const SHORT_KEY_BYTES_MAX = 64;

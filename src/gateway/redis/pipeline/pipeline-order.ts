@@ -14,7 +14,7 @@
  * requests. It counts as in flight, and `held-commands.ts` begins it in its turn. The same holds for a script behind other scripts.
  */
 
-import type { PipelineMode } from '../../../options/redis-modes.js';
+import type { PipelineMode } from '../../../options/redis-modes.ts';
 import {
   followsAll,
   isFence,
@@ -22,8 +22,8 @@ import {
   PIPELINE_DEPTH_MAX,
   precedesAll,
   type Step,
-} from './pipeline-rule.js';
-import { type UnknownOutcome, UnknownOutcomes } from './unknown-outcomes.js';
+} from './pipeline-rule.ts';
+import { type UnknownOutcome, UnknownOutcomes } from './unknown-outcomes.ts';
 
 /** Shorter runs stay in order, so that `DEL data; DEL lock1; DEL lock2` releases neither lock early. */
 export const LONG_RUN_MIN = 8;

@@ -3,9 +3,9 @@
  * users. Both waiting (`pipeline-order.ts`) and aborting (`unknown-outcomes.ts`) derive from it.
  */
 
-import type { PipelineMode } from '../../../options/redis-modes.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { hasOneKey, ignoresKey, type KnownCommand } from '../catalog/command.js';
+import type { PipelineMode } from '../../../options/redis-modes.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { hasOneKey, ignoresKey, type KnownCommand } from '../catalog/command.ts';
 
 /**
  * How one request is ordered.

@@ -1,29 +1,29 @@
 /** The commands of one connection that are in flight. Starts each when `pipeline-order.ts` allows, and replies in request order. */
 
-import type { KvError } from '../../../base/errors.js';
-import { keyLengthProblem } from '../../../base/limits.js';
-import type { CollectionCommand } from '../../../ops/collections/command.js';
-import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
-import type { ReplyStream } from '../../../service/reads/reply-stream.js';
-import { ReplyWriter } from '../../../wire/resp/reply-writer.js';
-import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.js';
-import { takesArguments } from '../catalog/command.js';
-import { ABORTED } from '../errors.js';
-import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.js';
-import { KeylessWork } from '../execution/keyless-work.js';
-import { BlockedCommand, type BlockedInput } from './blocked-command.js';
-import { recordCommand } from './command-timing.js';
-import { traceCommand } from './command-trace.js';
-import { HeldCommands } from './held-commands.js';
-import { KeyBatches } from './key-batches.js';
-import { feedCommand } from './monitored.js';
-import { type EntryOwner, PipelineEntry } from './pipeline-entry.js';
-import { type Decision, type LookAhead, PipelineOrder } from './pipeline-order.js';
-import { roleOf } from './pipeline-rule.js';
-import { ReplyOrder } from './reply-order.js';
-import { ScriptBatches } from './script-batches.js';
-import { StreamedReply } from './streamed-reply.js';
-import { StrictReads } from './strict-reads.js';
+import type { KvError } from '../../../base/errors.ts';
+import { keyLengthProblem } from '../../../base/limits.ts';
+import type { CollectionCommand } from '../../../ops/collections/command.ts';
+import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.ts';
+import type { ReplyStream } from '../../../service/reads/reply-stream.ts';
+import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
+import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.ts';
+import { takesArguments } from '../catalog/command.ts';
+import { ABORTED } from '../errors.ts';
+import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.ts';
+import { KeylessWork } from '../execution/keyless-work.ts';
+import { BlockedCommand, type BlockedInput } from './blocked-command.ts';
+import { recordCommand } from './command-timing.ts';
+import { traceCommand } from './command-trace.ts';
+import { HeldCommands } from './held-commands.ts';
+import { KeyBatches } from './key-batches.ts';
+import { feedCommand } from './monitored.ts';
+import { type EntryOwner, PipelineEntry } from './pipeline-entry.ts';
+import { type Decision, type LookAhead, PipelineOrder } from './pipeline-order.ts';
+import { roleOf } from './pipeline-rule.ts';
+import { ReplyOrder } from './reply-order.ts';
+import { ScriptBatches } from './script-batches.ts';
+import { StreamedReply } from './streamed-reply.ts';
+import { StrictReads } from './strict-reads.ts';
 
 const ENTRY_POOL_MAX = 32;
 

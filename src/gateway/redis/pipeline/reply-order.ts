@@ -7,12 +7,12 @@
  * The reorder buffer empties only when no reply waits, which may never happen in a long pipeline. Replies that do not fit in its first
  * bytes therefore move to buffers of their own.
  */
-import type { MemoryAccount } from '../../../scheduling/memory/account.js';
-import type { Outbox } from '../../../wire/outbox.js';
-import { HeldBytes } from '../../../wire/resp/held-bytes.js';
-import type { ByteSink } from '../../../wire/resp/reply-writer.js';
-import type { PipelineEntry } from './pipeline-entry.js';
-import { PIPELINE_DEPTH_MAX } from './pipeline-rule.js';
+import type { MemoryAccount } from '../../../scheduling/memory/account.ts';
+import type { Outbox } from '../../../wire/outbox.ts';
+import { HeldBytes } from '../../../wire/resp/held-bytes.ts';
+import type { ByteSink } from '../../../wire/resp/reply-writer.ts';
+import type { PipelineEntry } from './pipeline-entry.ts';
+import { PIPELINE_DEPTH_MAX } from './pipeline-rule.ts';
 
 const INDEX_MASK = PIPELINE_DEPTH_MAX - 1;
 const COMMON_BYTES_MAX = 32 * 1024;

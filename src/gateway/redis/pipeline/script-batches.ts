@@ -7,18 +7,18 @@
  * A script with one declared key is held only behind one with the same key, because a long run of others is faster in parallel.
  * Scripts that publish cannot run in parallel, so they are held on any key.
  */
-import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../../../base/limits.js';
-import type { RequestArguments } from '../../../wire/resp/request-parser.js';
-import { type BufferedReply, replyOfBuffered } from '../execution/buffered-exchange.js';
-import type { Session } from '../execution/command-context.js';
-import { PIPELINED_BYTES_MAX, runList } from '../execution/command-list.js';
-import { transactCounted } from '../execution/counted-transaction.js';
-import { listProgram } from '../execution/list-program.js';
-import type { Prepared } from '../execution/preparation.js';
-import { isRefusal } from '../execution/refusal.js';
-import { type HeldCommands, requestBytesOf, windowAfter } from './held-commands.js';
-import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.js';
-import type { Decision, PipelineOrder } from './pipeline-order.js';
+import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../../../base/limits.ts';
+import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
+import { type BufferedReply, replyOfBuffered } from '../execution/buffered-exchange.ts';
+import type { Session } from '../execution/command-context.ts';
+import { PIPELINED_BYTES_MAX, runList } from '../execution/command-list.ts';
+import { transactCounted } from '../execution/counted-transaction.ts';
+import { listProgram } from '../execution/list-program.ts';
+import type { Prepared } from '../execution/preparation.ts';
+import { isRefusal } from '../execution/refusal.ts';
+import { type HeldCommands, requestBytesOf, windowAfter } from './held-commands.ts';
+import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.ts';
+import type { Decision, PipelineOrder } from './pipeline-order.ts';
 
 /** Leaves room for undeclared keys. */
 const DECLARED_KEYS_MAX = TRANSACTION_KEYS_MAX / 4;

@@ -2,10 +2,10 @@
  * Sends a streamed reply at the client's pace, once all earlier replies have been written. The command stays in flight until the
  * last piece, so nothing else writes to the connection meanwhile.
  */
-import { requireKvError } from '../../../base/errors.js';
-import type { ReplyStream } from '../../../service/reads/reply-stream.js';
-import type { Session } from '../execution/command-context.js';
-import type { PipelineEntry } from './pipeline-entry.js';
+import { requireKvError } from '../../../base/errors.ts';
+import type { ReplyStream } from '../../../service/reads/reply-stream.ts';
+import type { Session } from '../execution/command-context.ts';
+import type { PipelineEntry } from './pipeline-entry.ts';
 
 /** A socket emits a drain event only after it has buffered 64 KiB. */
 const UNSENT_BYTES_MAX = 128 * 1024;

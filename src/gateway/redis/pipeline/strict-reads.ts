@@ -7,15 +7,15 @@
  * A read whose pages are gone also waits for the next round, with those behind it.
  */
 
-import { copyBytes, latin1 } from '../../../base/bytes.js';
-import { definite, KvError } from '../../../base/errors.js';
-import type { Clock } from '../../../ports/clock.js';
-import { KeyRef } from '../../../ring/key-ref.js';
-import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.js';
-import { answerInOrder, type Offer } from '../../../service/reads/in-order.js';
-import { prefetchFor } from '../../../service/reads/operation-read.js';
-import { PromiseResponder, type Responder, type ServiceSession } from '../../../service/session.js';
-import { recordNode, recordTime } from '../../../version/record.js';
+import { copyBytes, latin1 } from '../../../base/bytes.ts';
+import { definite, KvError } from '../../../base/errors.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { KeyRef } from '../../../ring/key-ref.ts';
+import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.ts';
+import { answerInOrder, type Offer } from '../../../service/reads/in-order.ts';
+import { prefetchFor } from '../../../service/reads/operation-read.ts';
+import { PromiseResponder, type Responder, type ServiceSession } from '../../../service/session.ts';
+import { recordNode, recordTime } from '../../../version/record.ts';
 
 /**
  * A key without a record has no version. It also has none after a write, a delete and the collection of the tombstone, but that takes

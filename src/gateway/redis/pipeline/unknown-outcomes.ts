@@ -6,7 +6,7 @@
  * This applies to requests that arrive before the error is sent. The client may have seen the error before it sent a
  * later request, so the connection is usable again from then on.
  */
-import { precedesAll, type Step } from './pipeline-rule.js';
+import { precedesAll, type Step } from './pipeline-rule.ts';
 
 export interface UnknownOutcome {
   /** The offset of the failed command. Errors are sent in this order. */

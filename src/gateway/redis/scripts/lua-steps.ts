@@ -1,5 +1,5 @@
 /** Connects the interpreter's own step counter to the meter of the current run. */
-import { currentMeter, spendAfterwards } from '../../../base/work-meter.js';
+import { currentMeter, spendAfterwards } from '../../../base/work-meter.ts';
 
 export class LuaSteps {
   readonly meter = currentMeter()!;

@@ -2,8 +2,8 @@
  * The lookups of scripts that a connection has begun since it last received input. Every request that it has then was sent before they
  * began, so their results hold for all of them. A pipeline of EVALSHA thus asks the peers once.
  */
-import type { CachedScript } from '../../../service/scripts/script-cache.js';
-import type { SharedScripts } from '../../../service/scripts/shared-scripts.js';
+import type { CachedScript } from '../../../service/scripts/script-cache.ts';
+import type { SharedScripts } from '../../../service/scripts/shared-scripts.ts';
 
 const LOOKUPS_MAX = 64;
 

@@ -1,17 +1,17 @@
 /** A node's scripting services: the engine, and the cache that it shares with its peers. */
 
-import { copyBytes } from '../../../base/bytes.js';
-import { POSTPONED, Ticket, type WorkBudget } from '../../../scheduling/work-budget.js';
-import { SCRIPT_STEPS_MAX } from '../../../scripting/limits.js';
-import type { LuaEngine } from '../../../scripting/lua-engine.js';
-import { type CompileBudget, CompileError, type Script } from '../../../scripting/script.js';
-import { parseLibraryShebang } from '../../../scripting/shebang.js';
-import type { FunctionLibrary, StoredFunction } from '../../../service/scripts/library-record.js';
-import { type CachedScript, SCRIPT_BYTES_MAX } from '../../../service/scripts/script-cache.js';
-import { SharedScripts, type SharedScriptsOptions } from '../../../service/scripts/shared-scripts.js';
-import { ReplyError } from '../errors.js';
-import { LuaSteps } from './lua-steps.js';
-import type { ScriptLookups } from './script-lookups.js';
+import { copyBytes } from '../../../base/bytes.ts';
+import { POSTPONED, Ticket, type WorkBudget } from '../../../scheduling/work-budget.ts';
+import { SCRIPT_STEPS_MAX } from '../../../scripting/limits.ts';
+import type { LuaEngine } from '../../../scripting/lua-engine.ts';
+import { type CompileBudget, CompileError, type Script } from '../../../scripting/script.ts';
+import { parseLibraryShebang } from '../../../scripting/shebang.ts';
+import type { FunctionLibrary, StoredFunction } from '../../../service/scripts/library-record.ts';
+import { type CachedScript, SCRIPT_BYTES_MAX } from '../../../service/scripts/script-cache.ts';
+import { SharedScripts, type SharedScriptsOptions } from '../../../service/scripts/shared-scripts.ts';
+import { ReplyError } from '../errors.ts';
+import { LuaSteps } from './lua-steps.ts';
+import type { ScriptLookups } from './script-lookups.ts';
 
 const TOO_LARGE = `ERR the script is over the limit of ${SCRIPT_BYTES_MAX} bytes; pass its data as arguments`;
 /** The cost of preparing the interpreter for a compilation, and of keeping its result. */

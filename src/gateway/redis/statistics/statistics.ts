@@ -1,7 +1,7 @@
 /** Per-node statistics of Redis commands, for INFO and LATENCY HISTOGRAM. */
-import { errorCodeOf } from '../errors.js';
-import { LatencyHistogram } from './latency-histogram.js';
-import { Rate } from './rate.js';
+import { errorCodeOf } from '../errors.ts';
+import { LatencyHistogram } from './latency-histogram.ts';
+import { Rate } from './rate.ts';
 
 export type CommandOutcome = 'done' | 'failed' | 'rejected';
 

@@ -1,5 +1,5 @@
 /** Distances on a spherical Earth, in metres, and the ranges of scores that cover a circle or a box. */
-import { spend } from '../../../base/work-meter.js';
+import { spend } from '../../../base/work-meter.ts';
 import {
   type Axis,
   DEPTH_MAX,
@@ -8,7 +8,7 @@ import {
   LONGITUDES,
   type Position,
   positionOf,
-} from './grid.js';
+} from './grid.ts';
 
 /** In a circle, both halves are the radius. */
 export interface Shape {

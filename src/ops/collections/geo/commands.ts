@@ -1,15 +1,15 @@
 /** The geospatial commands, on sorted sets. The two whose options can name a key are in `gateway/redis/commands/geo-radius.ts`. */
-import { spend } from '../../../base/work-meter.js';
-import type { Scored } from '../../../collections/editors.js';
-import { keyword, syntaxError } from '../arguments.js';
-import { inGroup } from '../command.js';
-import { NIL_ARRAY, type Reply } from '../reply.js';
-import { addMembers } from '../sorted-sets.js';
-import type { Workspace } from '../workspace.js';
-import { distanceBetween } from './area.js';
-import { geohashOf, type Position, positionOf, scoreAt } from './grid.js';
-import { search } from './search.js';
-import { distanceReply, parsePosition, parseUnit, positionReply } from './values.js';
+import { spend } from '../../../base/work-meter.ts';
+import type { Scored } from '../../../collections/editors.ts';
+import { keyword, syntaxError } from '../arguments.ts';
+import { inGroup } from '../command.ts';
+import { NIL_ARRAY, type Reply } from '../reply.ts';
+import { addMembers } from '../sorted-sets.ts';
+import type { Workspace } from '../workspace.ts';
+import { distanceBetween } from './area.ts';
+import { geohashOf, type Position, positionOf, scoreAt } from './grid.ts';
+import { search } from './search.ts';
+import { distanceReply, parsePosition, parseUnit, positionReply } from './values.ts';
 
 const UNIT = 'unit: M|KM|FT|MI';
 const SELECTION = '[order: ASC|DESC] [COUNT count [ANY]]';

@@ -1,10 +1,10 @@
 /** Parses the arguments of GEOSEARCH, GEORADIUS and their variants, and reports errors in Redis's order. */
-import type { SortedSetEditor } from '../../../collections/editors.js';
-import { badArgument, integer, keyword, syntaxError } from '../arguments.js';
-import { score } from '../scores.js';
-import type { Shape } from './area.js';
-import { type Position, positionOf } from './grid.js';
-import { parsePosition, parseUnit } from './values.js';
+import type { SortedSetEditor } from '../../../collections/editors.ts';
+import { badArgument, integer, keyword, syntaxError } from '../arguments.ts';
+import { score } from '../scores.ts';
+import type { Shape } from './area.ts';
+import { type Position, positionOf } from './grid.ts';
+import { parsePosition, parseUnit } from './values.ts';
 
 export type SearchName = 'geosearch' | 'geosearchstore' | `georadius${'' | 'bymember'}${'' | '_ro'}`;
 

@@ -1,19 +1,19 @@
 /** Finds the members in an area, and returns or stores them. It reads only the ranges of scores that cover the area. */
-import { holdScratch } from '../../../base/scratch-memory.js';
-import { spend } from '../../../base/work-meter.js';
-import { Sorter } from '../../../collections/bulk.js';
-import type { Collection } from '../../../collections/collection.js';
-import { type Scored, type SortedSetEditor, sortedSetOf } from '../../../collections/editors.js';
-import { SCORE_BYTES, scoreIn, scoreKey } from '../../../collections/score-key.js';
-import { prefetchTogether } from '../../../collections/tree/page-source.js';
-import type { Ranks } from '../arguments.js';
-import { CHUNK_BYTES_MAX, growingChunks } from '../chunks.js';
-import { inSequence, type Reply, SHAPES } from '../reply.js';
-import type { Workspace } from '../workspace.js';
-import { coveringScores, distanceWithin, reachOf, type Scores, scoresNear } from './area.js';
-import { positionOf, scoreAt } from './grid.js';
-import { Query, type SearchName } from './query.js';
-import { distanceReply, positionReply } from './values.js';
+import { holdScratch } from '../../../base/scratch-memory.ts';
+import { spend } from '../../../base/work-meter.ts';
+import { Sorter } from '../../../collections/bulk.ts';
+import type { Collection } from '../../../collections/collection.ts';
+import { type Scored, type SortedSetEditor, sortedSetOf } from '../../../collections/editors.ts';
+import { SCORE_BYTES, scoreIn, scoreKey } from '../../../collections/score-key.ts';
+import { prefetchTogether } from '../../../collections/tree/page-source.ts';
+import type { Ranks } from '../arguments.ts';
+import { CHUNK_BYTES_MAX, growingChunks } from '../chunks.ts';
+import { inSequence, type Reply, SHAPES } from '../reply.ts';
+import type { Workspace } from '../workspace.ts';
+import { coveringScores, distanceWithin, reachOf, type Scores, scoresNear } from './area.ts';
+import { positionOf, scoreAt } from './grid.ts';
+import { Query, type SearchName } from './query.ts';
+import { distanceReply, positionReply } from './values.ts';
 
 interface Match {
   readonly member: string;

@@ -1,9 +1,9 @@
 /** Positions, units and distances, as arguments and in replies. Errors have Redis's texts. */
-import { spend } from '../../../base/work-meter.js';
-import { badArgument, keyword } from '../arguments.js';
-import type { Reply } from '../reply.js';
-import { score } from '../scores.js';
-import { LATITUDES, LONGITUDES, type Position } from './grid.js';
+import { spend } from '../../../base/work-meter.ts';
+import { badArgument, keyword } from '../arguments.ts';
+import type { Reply } from '../reply.ts';
+import { score } from '../scores.ts';
+import { LATITUDES, LONGITUDES, type Position } from './grid.ts';
 
 const METRES = new Map([
   ['M', 1],

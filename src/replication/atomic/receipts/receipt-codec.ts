@@ -1,7 +1,7 @@
 /** The receipts section of a record, as bytes and as objects. `storage/FORMAT.md` describes the layout. */
-import { type ByteSlice, copyRange, readU64, viewOf, writeU64 } from '../../../base/bytes.js';
-import { assert } from '../../../base/errors.js';
-import type { Version } from '../../../version/version.js';
+import { type ByteSlice, copyRange, readU64, viewOf, writeU64 } from '../../../base/bytes.ts';
+import { assert } from '../../../base/errors.ts';
+import type { Version } from '../../../version/version.ts';
 
 /** Together with the largest key and value, this still fits in a frame. */
 export const RECEIPTS_BYTES_MAX = 32 * 1024;

@@ -5,11 +5,11 @@
  * Invariant: a request that took effect has a receipt, or is acknowledged, or has a stamp at or below the retry horizon. A record
  * without receipts has its own version time as both horizons, so dropping all receipts is always safe. Clocks only choose what to evict.
  */
-import type { ByteSlice } from '../../../base/bytes.js';
-import { isTombstone, receiptsStart, valueStart } from '../../../version/record.js';
-import type { RecordBytes } from '../../../version/record-ref.js';
-import type { Version } from '../../../version/version.js';
-import type { RequestId } from '../../../wire/request-id.js';
+import type { ByteSlice } from '../../../base/bytes.ts';
+import { isTombstone, receiptsStart, valueStart } from '../../../version/record.ts';
+import type { RecordBytes } from '../../../version/record-ref.ts';
+import type { Version } from '../../../version/version.ts';
+import type { RequestId } from '../../../wire/request-id.ts';
 import {
   type ClientEntry,
   decodeReceipts,
@@ -20,7 +20,7 @@ import {
   type Receipts,
   receiptBytes,
   receiptsBytes,
-} from './receipt-codec.js';
+} from './receipt-codec.ts';
 
 /** An idle client's entry is evicted after this long. It exceeds the age of the oldest stamp that a client still sends. */
 const IDLE_S_MAX = 60;

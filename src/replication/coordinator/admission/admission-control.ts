@@ -6,20 +6,20 @@
  * `src/docs/waits.md` lists these gates among all others, in order.
  */
 
-import { definite, type KvError, OVERLOADED, stoppingError } from '../../../base/errors.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
-import { FROM_FRAME, FROM_HTTP, type Origin, type RequestKind } from '../../../base/origin.js';
-import { isSystemKey } from '../../../base/system-keys.js';
-import { membershipProblem } from '../../../membership/availability.js';
-import type { KeyRef } from '../../../ring/key-ref.js';
-import { slotOf } from '../../../ring/slot.js';
-import type { RequestTerms } from '../../../scheduling/request-terms.js';
-import type { Responder } from '../../peer.js';
-import { type RequestContext, refuse } from '../request.js';
-import type { OperationCounts } from '../request-meter.js';
-import { CacheLane } from './cache-lane.js';
-import { AdmissionLine, type Lane, type Room, type Waiter } from './line.js';
-import { LoadLimit } from './load-limit.js';
+import { definite, type KvError, OVERLOADED, stoppingError } from '../../../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.ts';
+import { FROM_FRAME, FROM_HTTP, type Origin, type RequestKind } from '../../../base/origin.ts';
+import { isSystemKey } from '../../../base/system-keys.ts';
+import { membershipProblem } from '../../../membership/availability.ts';
+import type { KeyRef } from '../../../ring/key-ref.ts';
+import { slotOf } from '../../../ring/slot.ts';
+import type { RequestTerms } from '../../../scheduling/request-terms.ts';
+import type { Responder } from '../../peer.ts';
+import { type RequestContext, refuse } from '../request.ts';
+import type { OperationCounts } from '../request-meter.ts';
+import { CacheLane } from './cache-lane.ts';
+import { AdmissionLine, type Lane, type Room, type Waiter } from './line.ts';
+import { LoadLimit } from './load-limit.ts';
 
 /** Waiters take all room as soon as it appears, so the requests that cannot wait need a higher limit beside them. */
 const LIMIT_BESIDE_WAITERS = 1.5;

@@ -1,8 +1,8 @@
 /** The lane of writes that add to the declared cache, while a member asks for a slower pace (`src/docs/eviction.md`). */
-import type { Clock } from '../../../ports/clock.js';
-import { KeyRef } from '../../../ring/key-ref.js';
-import { PACE, writesPerSecondAt } from '../../../storage/space/eviction-notice.js';
-import { type AdmissionLine, CHECK_MS, type Lane, type Room } from './line.js';
+import type { Clock } from '../../../ports/clock.ts';
+import { KeyRef } from '../../../ring/key-ref.ts';
+import { PACE, writesPerSecondAt } from '../../../storage/space/eviction-notice.ts';
+import { type AdmissionLine, CHECK_MS, type Lane, type Room } from './line.ts';
 
 /** This many bytes count as one more write. */
 const WRITE_BYTES = 16 * 1024;

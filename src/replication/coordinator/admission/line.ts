@@ -2,7 +2,7 @@
  * The line in which clients of all protocols wait while the node has no room for their next request (`src/docs/waits.md`).
  * They get turns in order of arrival. Each lane waits for its own kind of room, so a slow disk does not delay reads.
  */
-import type { Clock } from '../../../ports/clock.js';
+import type { Clock } from '../../../ports/clock.ts';
 
 /** `none` is a hard limit. Where room is only `scarce`, fairness may still admit a request. */
 export type Room = 'free' | 'scarce' | 'none';

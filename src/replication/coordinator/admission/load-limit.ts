@@ -12,9 +12,9 @@
  * The minimum latency distinguishes a standing queue from a burst (CoDel: Nichols and Jacobson 2012).
  */
 
-import { FLOAT_ZERO } from '../../../base/float-zero.js';
-import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../base/limits.js';
-import { RoundTrips } from '../../round-trips.js';
+import { FLOAT_ZERO } from '../../../base/float-zero.ts';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../../../base/limits.ts';
+import { RoundTrips } from '../../round-trips.ts';
 
 /** A minimum latency above this indicates a standing queue. */
 const STANDING_MS = REQUEST_TIMEOUT_MS_DEFAULT / 8;

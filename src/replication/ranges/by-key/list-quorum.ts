@@ -3,12 +3,12 @@
  * Slots with the same owners are checked once, and the usual page, which follows the cached plan, checks none.
  */
 
-import { nearestFirst } from '../../../base/distance.js';
-import { quorumOf } from '../../../membership/config/cluster-config.js';
-import { SLOT_COUNT } from '../../../ring/slot.js';
-import type { ReplicaPeer } from '../../peer.js';
-import { isDoubtful, type RangePlacement, type RunPlan, RunQuorum } from '../run-quorum.js';
-import type { Run } from './run.js';
+import { nearestFirst } from '../../../base/distance.ts';
+import { quorumOf } from '../../../membership/config/cluster-config.ts';
+import { SLOT_COUNT } from '../../../ring/slot.ts';
+import type { ReplicaPeer } from '../../peer.ts';
+import { isDoubtful, type RangePlacement, type RunPlan, RunQuorum } from '../run-quorum.ts';
+import type { Run } from './run.ts';
 
 export type Runs = ReadonlyMap<ReplicaPeer, Run>;
 /** `first` is empty if too few members are live. */

@@ -1,30 +1,30 @@
 /** The coordinator's side of a listing: one attempt at a page of the cluster's keys, in key order (`src/docs/ordered-keys.md`). */
 
-import { definite, requireKvError } from '../../../base/errors.js';
+import { definite, requireKvError } from '../../../base/errors.ts';
 import {
   boundaryPast,
   type KeyRange,
   rangesPast,
   storedKeyAt,
   storedKeysAt,
-} from '../../../base/key-range.js';
-import { requireMembership } from '../../../membership/availability.js';
-import type { FoundKey } from '../../../ops/key-view.js';
-import type { Clock } from '../../../ports/clock.js';
-import { recordVersion } from '../../../version/record.js';
-import { malformedResult } from '../../../wire/peer-rpc.js';
-import { formatKey } from '../../coordinator/request.js';
-import type { Coordinator } from '../../coordinator.js';
-import type { RemotePeer, ReplicaPeer } from '../../peer.js';
-import type { VersionPage } from '../by-slot/scan-page.js';
-import { corruptKeyError, ListingError, type Obstacle } from '../errors.js';
-import { type PageRecord, type RecordPage, stampsOf, unanimousRecord } from '../record-page.js';
-import { type Failure, lackOfQuorum, RunCollector } from '../run-collector.js';
-import { ListQuorum, type Runs } from './list-quorum.js';
-import { type KeyVotes, Merge } from './merge.js';
-import { buildPage, type RangePage, type ReadResult } from './page.js';
-import { type PackedRun, REPLICA_LIST, RUN_KEYS_MAX, type RunRequest } from './rpc.js';
-import { type Run, unpackRun } from './run.js';
+} from '../../../base/key-range.ts';
+import { requireMembership } from '../../../membership/availability.ts';
+import type { FoundKey } from '../../../ops/key-view.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { recordVersion } from '../../../version/record.ts';
+import { malformedResult } from '../../../wire/peer-rpc.ts';
+import { formatKey } from '../../coordinator/request.ts';
+import type { Coordinator } from '../../coordinator.ts';
+import type { RemotePeer, ReplicaPeer } from '../../peer.ts';
+import type { VersionPage } from '../by-slot/scan-page.ts';
+import { corruptKeyError, ListingError, type Obstacle } from '../errors.ts';
+import { type PageRecord, type RecordPage, stampsOf, unanimousRecord } from '../record-page.ts';
+import { type Failure, lackOfQuorum, RunCollector } from '../run-collector.ts';
+import { ListQuorum, type Runs } from './list-quorum.ts';
+import { type KeyVotes, Merge } from './merge.ts';
+import { buildPage, type RangePage, type ReadResult } from './page.ts';
+import { type PackedRun, REPLICA_LIST, RUN_KEYS_MAX, type RunRequest } from './rpc.ts';
+import { type Run, unpackRun } from './run.ts';
 
 const TIMEOUT_MS = 5000;
 /** In a large cluster the runs are shorter, so that together they have about this many keys at most. */

@@ -1,9 +1,9 @@
 /** Merges a quorum's runs, and decides what they prove about each key. It does no I/O. */
-import { spend } from '../../../base/work-meter.js';
-import { isProvisional, isTombstone, needsExpiry, recordNode, recordTime } from '../../../version/record.js';
-import { compareVersions } from '../../../version/version.js';
-import type { ListQuorum, Runs } from './list-quorum.js';
-import { isPassed, precedes, type RunEntry } from './run.js';
+import { spend } from '../../../base/work-meter.ts';
+import { isProvisional, isTombstone, needsExpiry, recordNode, recordTime } from '../../../version/record.ts';
+import { compareVersions } from '../../../version/version.ts';
+import type { ListQuorum, Runs } from './list-quorum.ts';
+import { isPassed, precedes, type RunEntry } from './run.ts';
 
 /** Includes decoding the entry, and its share of the page. */
 const STEPS_PER_ENTRY = 100;

@@ -1,10 +1,10 @@
 /** Turns merged keys into a page of bounded size. The keys that the runs leave undecided are read, several at a time. */
-import { boundaryPast } from '../../../base/key-range.js';
-import type { Value } from '../../../collections/collection.js';
-import { type FoundKey, foundByRead } from '../../../ops/key-view.js';
-import type { Version } from '../../../version/version.js';
-import type { KeyVotes } from './merge.js';
-import { LISTED_BYTES_MAX } from './rpc.js';
+import { boundaryPast } from '../../../base/key-range.ts';
+import type { Value } from '../../../collections/collection.ts';
+import { type FoundKey, foundByRead } from '../../../ops/key-view.ts';
+import type { Version } from '../../../version/version.ts';
+import type { KeyVotes } from './merge.ts';
+import { LISTED_BYTES_MAX } from './rpc.ts';
 
 const PAGE_READS_MAX = 256;
 const READS_IN_FLIGHT_MAX = 16;

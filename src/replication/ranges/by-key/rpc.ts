@@ -1,10 +1,10 @@
 /** The peer RPC that fetches a *run*: a bounded number of a replica's records, in key order. */
-import { latin1, latin1Bytes } from '../../../base/bytes.js';
-import type { KeyRange } from '../../../base/key-range.js';
-import { senderEpoch } from '../../../wire/epoch.js';
-import { peerRpc, type ReplyOf, type RequestOf } from '../../../wire/peer-rpc.js';
-import * as s from '../../../wire/schema.js';
-import { slotSchema } from '../../slot-schemas.js';
+import { latin1, latin1Bytes } from '../../../base/bytes.ts';
+import type { KeyRange } from '../../../base/key-range.ts';
+import { senderEpoch } from '../../../wire/epoch.ts';
+import { peerRpc, type ReplyOf, type RequestOf } from '../../../wire/peer-rpc.ts';
+import * as s from '../../../wire/schema.ts';
+import { slotSchema } from '../../slot-schemas.ts';
 
 export const RANGES_MAX = 1024;
 export const RUN_KEYS_MAX = 1024;

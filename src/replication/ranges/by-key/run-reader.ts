@@ -2,13 +2,13 @@
  * The replica's side of a listing: takes keys from the index, and looks up their records as a read does. It pauses for the work budget,
  * and to load cache misses off the main thread. A run is therefore no snapshot.
  */
-import { definite, type KvError } from '../../../base/errors.js';
-import { boundaryPast, storedKeysAt } from '../../../base/key-range.js';
-import { SCANNED_BYTES_PER_STEP, spend, spendOnScan } from '../../../base/work-meter.js';
-import type { KeyHasher } from '../../../ring/hash.js';
-import { KeyRef } from '../../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../../ring/slot.js';
-import { ChunkSize } from '../../../storage/chunks.js';
+import { definite, type KvError } from '../../../base/errors.ts';
+import { boundaryPast, storedKeysAt } from '../../../base/key-range.ts';
+import { SCANNED_BYTES_PER_STEP, spend, spendOnScan } from '../../../base/work-meter.ts';
+import type { KeyHasher } from '../../../ring/hash.ts';
+import { KeyRef } from '../../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../../ring/slot.ts';
+import { ChunkSize } from '../../../storage/chunks.ts';
 import {
   COLD,
   CORRUPT,
@@ -16,14 +16,14 @@ import {
   MISSING,
   QUEUED,
   type StoredKey,
-} from '../../../storage/records/record-store.js';
-import { coversSummary, isTombstone } from '../../../version/record.js';
-import { requireEpoch } from '../../../wire/epoch.js';
-import type { Coordinator } from '../../coordinator.js';
-import type { LocalParts } from '../../replica/local-parts.js';
-import { EXAMINED_BYTES_MAX } from '../../replica/scan-range.js';
-import { LISTED_BYTES_MAX, type PackedRun, type RunRequest } from './rpc.js';
-import { RunWriter } from './run.js';
+} from '../../../storage/records/record-store.ts';
+import { coversSummary, isTombstone } from '../../../version/record.ts';
+import { requireEpoch } from '../../../wire/epoch.ts';
+import type { Coordinator } from '../../coordinator.ts';
+import type { LocalParts } from '../../replica/local-parts.ts';
+import { EXAMINED_BYTES_MAX } from '../../replica/scan-range.ts';
+import { LISTED_BYTES_MAX, type PackedRun, type RunRequest } from './rpc.ts';
+import { RunWriter } from './run.ts';
 
 const STEPS_PER_KEY = 200;
 

@@ -13,13 +13,13 @@ import {
   setU32At,
   u32At,
   writeLatin1,
-} from '../../../base/bytes.js';
-import { crc32 } from '../../../base/crc32.js';
-import { DATABASE_COUNT, DATABASE_PREFIX_BYTES } from '../../../base/databases.js';
-import { KEY_BYTES_MAX } from '../../../base/limits.js';
-import { isSlot, type Slot } from '../../../ring/slot.js';
-import { copySummary, isRecordShape, summaryBytes } from '../../../version/record.js';
-import { LISTED_BYTES_MAX, type PackedRun, type RunRequest } from './rpc.js';
+} from '../../../base/bytes.ts';
+import { crc32 } from '../../../base/crc32.ts';
+import { DATABASE_COUNT, DATABASE_PREFIX_BYTES } from '../../../base/databases.ts';
+import { KEY_BYTES_MAX } from '../../../base/limits.ts';
+import { isSlot, type Slot } from '../../../ring/slot.ts';
+import { copySummary, isRecordShape, summaryBytes } from '../../../version/record.ts';
+import { LISTED_BYTES_MAX, type PackedRun, type RunRequest } from './rpc.ts';
 
 const ENTRY_HEADER_BYTES = 8;
 const INITIAL_BYTES = 512;

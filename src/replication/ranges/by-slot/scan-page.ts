@@ -15,14 +15,14 @@
  * that the scan has omitted. A hash with due fields is read for the same reason. While no majority is live, the page only omits them.
  */
 
-import { compareBytes } from '../../../base/bytes.js';
-import { asKvError, definite } from '../../../base/errors.js';
-import { isSystemKey } from '../../../base/system-keys.js';
-import { typeOf, type Value, type ValueType } from '../../../collections/collection.js';
-import type { KeyState } from '../../../ops/key-view.js';
-import type { Clock } from '../../../ports/clock.js';
-import type { SlotPart } from '../../../ring/scan-position.js';
-import { idOfEngineKey, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.js';
+import { compareBytes } from '../../../base/bytes.ts';
+import { asKvError, definite } from '../../../base/errors.ts';
+import { isSystemKey } from '../../../base/system-keys.ts';
+import { typeOf, type Value, type ValueType } from '../../../collections/collection.ts';
+import type { KeyState } from '../../../ops/key-view.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { SlotPart } from '../../../ring/scan-position.ts';
+import { idOfEngineKey, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.ts';
 import {
   hasDueFields,
   holdsCollection,
@@ -34,22 +34,22 @@ import {
   recordTime,
   recordVersion,
   typedValue,
-} from '../../../version/record.js';
-import { compareVersions, type Version } from '../../../version/version.js';
-import { AT_LEAST_MAJORITY } from '../../coordinator/blocked-requests.js';
+} from '../../../version/record.ts';
+import { compareVersions, type Version } from '../../../version/version.ts';
+import { AT_LEAST_MAJORITY } from '../../coordinator/blocked-requests.ts';
 import {
   EXAMINED_MAX,
   isFiltered,
   type ScanRangeEntry,
   type ScanRangeRequest,
   type ScanRangeResult,
-} from '../../replica/scan-range.js';
-import { corruptKeyError } from '../errors.js';
-import { type PageRecord, type RecordPage, stampsOf, unanimousRecord } from '../record-page.js';
-import { lackOfQuorum, RunCollector } from '../run-collector.js';
-import type { RangeMember } from '../run-quorum.js';
-import { isBefore, type ScanPlacement, ScanQuorum, type ScanRun, type ScanRuns } from './scan-quorum.js';
-import { type IntentResolver, readKeys } from './scan-reads.js';
+} from '../../replica/scan-range.ts';
+import { corruptKeyError } from '../errors.ts';
+import { type PageRecord, type RecordPage, stampsOf, unanimousRecord } from '../record-page.ts';
+import { lackOfQuorum, RunCollector } from '../run-collector.ts';
+import type { RangeMember } from '../run-quorum.ts';
+import { isBefore, type ScanPlacement, ScanQuorum, type ScanRun, type ScanRuns } from './scan-quorum.ts';
+import { type IntentResolver, readKeys } from './scan-reads.ts';
 
 export interface ScanPageRequest {
   /** The engine key to resume at; undefined for the first page. */

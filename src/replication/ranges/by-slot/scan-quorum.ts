@@ -2,13 +2,13 @@
  * Which members one page of a scan needs: few, but enough for a quorum of every slot that the page is expected to cover.
  * The choice is the same from page to page, so a replica continues in a slot that it has just sorted.
  */
-import { compareBytes } from '../../../base/bytes.js';
-import { nearestFirst } from '../../../base/distance.js';
-import { quorumOf } from '../../../membership/config/cluster-config.js';
-import { SLOT_COUNT, type Slot } from '../../../ring/slot.js';
-import { idOfEngineKey, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../../storage/keyspace.js';
-import { AT_LEAST_MAJORITY } from '../../coordinator/blocked-requests.js';
-import type { ScanRangeResult } from '../../replica/scan-range.js';
+import { compareBytes } from '../../../base/bytes.ts';
+import { nearestFirst } from '../../../base/distance.ts';
+import { quorumOf } from '../../../membership/config/cluster-config.ts';
+import { SLOT_COUNT, type Slot } from '../../../ring/slot.ts';
+import { idOfEngineKey, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../../storage/keyspace.ts';
+import { AT_LEAST_MAJORITY } from '../../coordinator/blocked-requests.ts';
+import type { ScanRangeResult } from '../../replica/scan-range.ts';
 import {
   isDoubtful,
   type RangeMember,
@@ -16,7 +16,7 @@ import {
   type RunPlan,
   RunQuorum,
   type VotingRun,
-} from '../run-quorum.js';
+} from '../run-quorum.ts';
 
 export interface ScanPlacement extends RangePlacement {
   readonly writeQuorum: number;

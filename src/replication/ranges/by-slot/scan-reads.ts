@@ -1,10 +1,10 @@
 /** Reads the keys whose states a scan's runs leave open: those with an intent, a due expiry or an unfinished delete. The work per page is bounded. */
-import { asKvError, definite } from '../../../base/errors.js';
-import type { KeyState } from '../../../ops/key-view.js';
-import { keyOfEngineKey } from '../../../storage/keyspace.js';
-import { hasFieldTtls, isProvisional, isTombstone } from '../../../version/record.js';
-import { formatKey } from '../../coordinator/request.js';
-import type { ScanRangeEntry } from '../../replica/scan-range.js';
+import { asKvError, definite } from '../../../base/errors.ts';
+import type { KeyState } from '../../../ops/key-view.ts';
+import { keyOfEngineKey } from '../../../storage/keyspace.ts';
+import { hasFieldTtls, isProvisional, isTombstone } from '../../../version/record.ts';
+import { formatKey } from '../../coordinator/request.ts';
+import type { ScanRangeEntry } from '../../replica/scan-range.ts';
 
 /**
  * An ordinary read: returns the committed state that a key has once any intent is resolved. The page keeps the value.

@@ -1,8 +1,8 @@
 /** One entry of the promise table in `key-promises.ts`. */
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
-import type { KeyRef } from '../../../ring/key-ref.js';
-import { KeyEntry } from '../../recent-keys.js';
-import type { PromiseSpan } from './promise-span.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.ts';
+import type { KeyRef } from '../../../ring/key-ref.ts';
+import { KeyEntry } from '../../recent-keys.ts';
+import type { PromiseSpan } from './promise-span.ts';
 
 /** A replica's latest promise for one key: to accept nothing below a ballot. The key's next promise overwrites it. */
 export class KeyPromise extends KeyEntry {

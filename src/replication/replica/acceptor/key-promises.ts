@@ -14,31 +14,31 @@
  * key: it takes part only in prepare rounds until an atomic operation has rewritten the key.
  */
 
-import { latin1Bytes, readU64, viewOf, wholeOf, writeU64 } from '../../../base/bytes.js';
-import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.js';
-import type { Clock } from '../../../ports/clock.js';
-import type { StorageEngine } from '../../../ports/storage-engine.js';
-import type { KeyHasher } from '../../../ring/hash.js';
-import { hashedKey, KeyRef } from '../../../ring/key-ref.js';
-import { type Slot, slotOf } from '../../../ring/slot.js';
-import { readChunks } from '../../../storage/chunks.js';
-import type { CommitWriter } from '../../../storage/commit/group-committer.js';
+import { latin1Bytes, readU64, viewOf, wholeOf, writeU64 } from '../../../base/bytes.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { StorageEngine } from '../../../ports/storage-engine.ts';
+import type { KeyHasher } from '../../../ring/hash.ts';
+import { hashedKey, KeyRef } from '../../../ring/key-ref.ts';
+import { type Slot, slotOf } from '../../../ring/slot.ts';
+import { readChunks } from '../../../storage/chunks.ts';
+import type { CommitWriter } from '../../../storage/commit/group-committer.ts';
 import {
   EngineKey,
   engineKey,
   keyOfEngineKey,
   PROMISE_RANGE,
   recordKeyOfPromise,
-} from '../../../storage/keyspace.js';
-import type { Storage } from '../../../storage/storage.js';
-import { checkRecord, recordNode, recordTime } from '../../../version/record.js';
-import { compareVersions, NO_VERSION, VERSION_BYTES, type Version } from '../../../version/version.js';
-import { hasSelf, isReplicaOf, type Placement } from '../../peer.js';
-import { RecentKeys } from '../../recent-keys.js';
-import { RoundTrips } from '../../round-trips.js';
-import { KeyPromise } from './key-promise.js';
-import { LostPromises } from './lost-promises.js';
-import { PromiseSpan, type SpanStatus } from './promise-span.js';
+} from '../../../storage/keyspace.ts';
+import type { Storage } from '../../../storage/storage.ts';
+import { checkRecord, recordNode, recordTime } from '../../../version/record.ts';
+import { compareVersions, NO_VERSION, VERSION_BYTES, type Version } from '../../../version/version.ts';
+import { hasSelf, isReplicaOf, type Placement } from '../../peer.ts';
+import { RecentKeys } from '../../recent-keys.ts';
+import { RoundTrips } from '../../round-trips.ts';
+import { KeyPromise } from './key-promise.ts';
+import { LostPromises } from './lost-promises.ts';
+import { PromiseSpan, type SpanStatus } from './promise-span.ts';
 
 /** At this size, ended promises are evicted early. If all are outstanding, new promises are refused. */
 const ENTRIES_MAX = 100_000;

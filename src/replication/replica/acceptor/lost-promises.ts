@@ -1,8 +1,8 @@
 /** The stored promises that a start could not read. A replica that voted without them could break them, so it recovers their slots. */
-import type { NamelessEntry } from '../../../ports/storage-engine.js';
-import { ALL_SLOTS, type Slot } from '../../../ring/slot.js';
-import type { Generation } from '../../../storage/generation.js';
-import { recordKeyOfPromise, slotOfEngineKey } from '../../../storage/keyspace.js';
+import type { NamelessEntry } from '../../../ports/storage-engine.ts';
+import { ALL_SLOTS, type Slot } from '../../../ring/slot.ts';
+import type { Generation } from '../../../storage/generation.ts';
+import { recordKeyOfPromise, slotOfEngineKey } from '../../../storage/keyspace.ts';
 
 export class LostPromises {
   readonly #corrupt: readonly Uint8Array[];

@@ -5,7 +5,7 @@
  *
  * Widening a range is always safe. Old ranges are merged into one that starts at zero, so time bounds only the memory.
  */
-import { compareVersions, NO_VERSION, type Version } from '../../../version/version.js';
+import { compareVersions, NO_VERSION, type Version } from '../../../version/version.ts';
 
 const SPANS_MAX = 64;
 /** A write that is delayed for longer has usually timed out. */

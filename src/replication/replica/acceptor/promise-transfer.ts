@@ -2,10 +2,10 @@
  * Transfers outstanding promises from a slot's previous owner to its new owners, in the BARRIER reply. The new owners keep them as their
  * own; see `key-promises.ts`.
  */
-import type { Slot } from '../../../ring/slot.js';
-import * as s from '../../../wire/schema.js';
-import { keySchema, slotSchema } from '../../slot-schemas.js';
-import type { KeyPromises, TransferredPromise } from './key-promises.js';
+import type { Slot } from '../../../ring/slot.ts';
+import * as s from '../../../wire/schema.ts';
+import { keySchema, slotSchema } from '../../slot-schemas.ts';
+import type { KeyPromises, TransferredPromise } from './key-promises.ts';
 
 /** A longer list would stall the node, so none is sent. The new owner then waits for all previous owners. */
 const PROMISES_MAX = 10_000;

@@ -5,11 +5,11 @@
  * Only higher ballots wait for lower ones, so waits form no cycle (wait-die: Rosenkrantz, Stearns and Lewis 1978). To the protocol,
  * a wait is the same as a delayed message.
  */
-import type { Clock, Timer } from '../../../ports/clock.js';
-import { type KeyRef, keyNumber } from '../../../ring/key-ref.js';
-import { compareVersions, type Version } from '../../../version/version.js';
-import type { RoundTrips } from '../../round-trips.js';
-import type { ReplicaClient } from '../replica-client.js';
+import type { Clock, Timer } from '../../../ports/clock.ts';
+import { type KeyRef, keyNumber } from '../../../ring/key-ref.ts';
+import { compareVersions, type Version } from '../../../version/version.ts';
+import type { RoundTrips } from '../../round-trips.ts';
+import type { ReplicaClient } from '../replica-client.ts';
 
 /** Shorter than the silence after which a proposer considers this replica stalled. */
 const WAIT_MS_MAX = 100;

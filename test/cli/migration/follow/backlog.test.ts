@@ -1,6 +1,6 @@
 import t from 'tap';
-import { Backlog } from '../../../../cli/transfer/migration/follow/backlog.js';
-import { VirtualClock } from '../../../support/virtual-clock.js';
+import { Backlog } from '../../../../cli/transfer/migration/follow/backlog.ts';
+import { VirtualClock } from '../../../support/virtual-clock.ts';
 
 const KEY = { database: 0, name: 'k' };
 

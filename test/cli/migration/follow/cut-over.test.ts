@@ -1,5 +1,5 @@
 import t from 'tap';
-import { CutOver, type Verdict } from '../../../../cli/transfer/migration/follow/cut-over.js';
+import { CutOver, type Verdict } from '../../../../cli/transfer/migration/follow/cut-over.ts';
 
 const QUIET = { changed: [], isComplete: true, hasFailures: false, isPassRunning: false };
 const ROUNDS = {

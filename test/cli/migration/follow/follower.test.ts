@@ -1,7 +1,7 @@
 import t from 'tap';
-import { KeyBusy, KeyProblem } from '../../../../cli/transfer/migration/findings.js';
-import { redisProblem } from '../../../../cli/transfer/migration/key-refused.js';
-import { World } from './world.js';
+import { KeyBusy, KeyProblem } from '../../../../cli/transfer/migration/findings.ts';
+import { redisProblem } from '../../../../cli/transfer/migration/key-refused.ts';
+import { World } from './world.ts';
 
 const KEY = { database: 0, name: 'k' };
 

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { Ledger, type LedgerEntry } from '../../../../cli/transfer/migration/follow/ledger.js';
-import { VALUE_TYPES } from '../../../../src/collections/collection.js';
-import { fc } from '../../../support/fast-check.js';
-import { inLong } from '../../../support/long.js';
+import { Ledger, type LedgerEntry } from '../../../../cli/transfer/migration/follow/ledger.ts';
+import { VALUE_TYPES } from '../../../../src/collections/collection.ts';
+import { fc } from '../../../support/fast-check.ts';
+import { inLong } from '../../../support/long.ts';
 
 /** Enough for most tables to grow. */
 const KEYS = 5000;

@@ -1,8 +1,8 @@
 /** A server in memory, and a connection to it that implements `store.ts` with random delays and failures. */
 
-import { pause } from '../../../../cli/session.js';
-import type { AnyValue } from '../../../../cli/transfer/large/spooled-collection.js';
-import { KeyBusy, KeyProblem } from '../../../../cli/transfer/migration/findings.js';
+import { pause } from '../../../../cli/session.ts';
+import type { AnyValue } from '../../../../cli/transfer/large/spooled-collection.ts';
+import { KeyBusy, KeyProblem } from '../../../../cli/transfer/migration/findings.ts';
 import {
   type ChangeFeed,
   FeedRefused,
@@ -11,13 +11,13 @@ import {
   type KeyState,
   type StoreKey,
   type Target,
-} from '../../../../cli/transfer/migration/store.js';
-import { builderOf } from '../../../../cli/transfer/redis/stream-replies.js';
-import { UsageError } from '../../../../cli/usage-error.js';
-import type { SeededRandom } from '../../../../src/base/seeded-random.js';
-import { timedValue } from '../../../../src/collections/hash/layout.js';
-import { collectionOfEntries } from '../../../../src/collections/slice.js';
-import type { VirtualClock } from '../../../support/virtual-clock.js';
+} from '../../../../cli/transfer/migration/store.ts';
+import { builderOf } from '../../../../cli/transfer/redis/stream-replies.ts';
+import { UsageError } from '../../../../cli/usage-error.ts';
+import type { SeededRandom } from '../../../../src/base/seeded-random.ts';
+import { timedValue } from '../../../../src/collections/hash/layout.ts';
+import { collectionOfEntries } from '../../../../src/collections/slice.ts';
+import type { VirtualClock } from '../../../support/virtual-clock.ts';
 
 export interface Content {
   readonly text: string;

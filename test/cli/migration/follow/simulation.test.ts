@@ -1,8 +1,8 @@
 /** `QUORAL_FUZZ_SEED` gives the first seed, so it also repeats one that has failed. */
 import t from 'tap';
-import { inFull, inLong } from '../../../support/long.js';
-import { FUZZ_SEED } from '../../../support/seeds.js';
-import { simulate } from './simulation.js';
+import { inFull, inLong } from '../../../support/long.ts';
+import { FUZZ_SEED } from '../../../support/seeds.ts';
+import { simulate } from './simulation.ts';
 
 const SEEDS = inFull(2000, inLong(200, 6));
 

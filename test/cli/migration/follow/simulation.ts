@@ -1,9 +1,9 @@
 /** Draws a history of writes and faults from a seed, follows it, and checks what `--follow` promises. */
-import { idOf, type StoreKey } from '../../../../cli/transfer/migration/store.js';
-import type { SeededRandom } from '../../../../src/base/seeded-random.js';
-import { randomStream } from '../../../support/random-stream.js';
-import { type Cell, type Content, DATABASES, type MemoryServer } from './memory-server.js';
-import { type Result, TOLERANCE_MS, World } from './world.js';
+import { idOf, type StoreKey } from '../../../../cli/transfer/migration/store.ts';
+import type { SeededRandom } from '../../../../src/base/seeded-random.ts';
+import { randomStream } from '../../../support/random-stream.ts';
+import { type Cell, type Content, DATABASES, type MemoryServer } from './memory-server.ts';
+import { type Result, TOLERANCE_MS, World } from './world.ts';
 
 /** The share of the runs that have each feature. */
 const FEATURES = {

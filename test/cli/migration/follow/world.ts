@@ -1,12 +1,12 @@
 /** The real Follower between two servers in memory, on a virtual clock. */
-import type { Session } from '../../../../cli/session.js';
-import { Findings } from '../../../../cli/transfer/migration/findings.js';
-import { Follower, type FollowOptions } from '../../../../cli/transfer/migration/follow/follower.js';
-import type { Tally } from '../../../../cli/transfer/migration/report.js';
-import { idOf, type Sides } from '../../../../cli/transfer/migration/store.js';
-import { randomStream } from '../../../support/random-stream.js';
-import { VirtualClock } from '../../../support/virtual-clock.js';
-import { MemoryServer, MemoryStore } from './memory-server.js';
+import type { Session } from '../../../../cli/session.ts';
+import { Findings } from '../../../../cli/transfer/migration/findings.ts';
+import { Follower, type FollowOptions } from '../../../../cli/transfer/migration/follow/follower.ts';
+import type { Tally } from '../../../../cli/transfer/migration/report.ts';
+import { idOf, type Sides } from '../../../../cli/transfer/migration/store.ts';
+import { randomStream } from '../../../support/random-stream.ts';
+import { VirtualClock } from '../../../support/virtual-clock.ts';
+import { MemoryServer, MemoryStore } from './memory-server.ts';
 
 export const TOLERANCE_MS = 2000;
 const FINISH_TIMEOUT_MS = 20_000;

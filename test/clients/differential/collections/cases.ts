@@ -2,8 +2,8 @@
  * Commands with their options, their edge cases and their errors. A case is one or more commands, separated by `;`. It has
  * its own keys: `@name` starts with the contents in {@link FIXTURES}, or is absent. The keys are compared afterwards.
  */
-import { REDIS_7_EXAMPLES } from '../../../support/collection-examples.js';
-import { STREAM_FIXTURES } from './stream-cases.js';
+import { REDIS_7_EXAMPLES } from '../../../support/collection-examples.ts';
+import { STREAM_FIXTURES } from './stream-cases.ts';
 
 const MAX = '9223372036854775807';
 const MIN = '-9223372036854775808';

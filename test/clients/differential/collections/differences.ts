@@ -18,9 +18,9 @@
  * - XREADGROUP does not mistake the highest id for `>`, and XADD does not blame an exhausted `ms-*` on the size of the entry.
  */
 
-import { doubleText } from '../../../../src/wire/resp/double-text.js';
-import { type Reply, show } from '../../resp-reply.js';
-import { inWordsOfRedis70 } from '../later-wordings.js';
+import { doubleText } from '../../../../src/wire/resp/double-text.ts';
+import { type Reply, show } from '../../resp-reply.ts';
+import { inWordsOfRedis70 } from '../later-wordings.ts';
 
 interface Difference {
   readonly reason: string;

@@ -1,9 +1,9 @@
 /** Sends the same commands to Redis and to a node, and lists the replies that differ. */
 import type { Test } from 'tap';
-import { encodeCommand, type RespClient } from '../../resp-client.js';
-import { type Reply, show } from '../../resp-reply.js';
-import { openAs, type Protocol } from '../../suite/tables.js';
-import { isRefusedInScripts, normalized } from './differences.js';
+import { encodeCommand, type RespClient } from '../../resp-client.ts';
+import { type Reply, show } from '../../resp-reply.ts';
+import { openAs, type Protocol } from '../../suite/tables.ts';
+import { isRefusedInScripts, normalized } from './differences.ts';
 
 /** In Latin-1. */
 export type Words = readonly string[];

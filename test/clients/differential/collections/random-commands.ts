@@ -1,7 +1,7 @@
 /** Random commands on collections that span several pages. Some have a wrong key or a wrong argument. */
-import type { Random } from '../../../../src/ports/random.js';
-import { oneIn, pick } from '../random-words.js';
-import type { Words } from './pair.js';
+import type { Random } from '../../../../src/ports/random.ts';
+import { oneIn, pick } from '../random-words.ts';
+import type { Words } from './pair.ts';
 
 const MEMBERS = 500;
 const KEYS: Readonly<Record<string, readonly string[]>> = {

@@ -1,9 +1,9 @@
 /** Random histories of streams with consumer groups. Idle times are whole hours, so no reply depends on the test's speed. */
-import type { Random } from '../../../../src/ports/random.js';
-import { oneIn, pick } from '../random-words.js';
-import { cases } from './cases.js';
-import type { Words } from './pair.js';
-import { expand, type Placeholders } from './random-commands.js';
+import type { Random } from '../../../../src/ports/random.ts';
+import { oneIn, pick } from '../random-words.ts';
+import { cases } from './cases.ts';
+import type { Words } from './pair.ts';
+import { expand, type Placeholders } from './random-commands.ts';
 
 export const STREAM_KEYS = ['x1', 'x2'];
 

@@ -1,9 +1,9 @@
 /** Runs cases on both servers, and compares the keys that they leave. */
 import type { Test } from 'tap';
-import { RealCluster } from '../../../support/real-cluster.js';
-import { fixedSeeds } from '../../../support/seeds.js';
-import { FIXTURES } from './cases.js';
-import { type Mode, type Pair, type Step, type Words, wordsOf } from './pair.js';
+import { RealCluster } from '../../../support/real-cluster.ts';
+import { fixedSeeds } from '../../../support/seeds.ts';
+import { FIXTURES } from './cases.ts';
+import { type Mode, type Pair, type Step, type Words, wordsOf } from './pair.ts';
 
 const { QUORAL_DIFFERENTIAL_SEED: GIVEN } = process.env;
 export const SEEDS = GIVEN === undefined ? fixedSeeds('differential').slice(0, 1) : [Number(GIVEN)];

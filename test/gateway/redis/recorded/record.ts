@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import t from 'tap';
-import { RespClient } from '../../../clients/resp-client.js';
-import { type Reply, show } from '../../../clients/resp-reply.js';
-import { startRedis } from '../../../clients/servers.js';
-import { EVENTS, linesOf, play } from './recording.js';
+import { RespClient } from '../../../clients/resp-client.ts';
+import { type Reply, show } from '../../../clients/resp-reply.ts';
+import { startRedis } from '../../../clients/servers.ts';
+import { EVENTS, linesOf, play } from './recording.ts';
 
 async function messagesBeforePong(subscriber: RespClient): Promise<Reply[]> {
   const messages = [await subscriber.command('PING')];

@@ -3,7 +3,7 @@
  * keyspace events, separated by tabs. `SLEEP ms` lets time pass, and the first line names the server.
  */
 import { readFileSync } from 'node:fs';
-import { type Reply, show } from '../../../clients/resp-reply.js';
+import { type Reply, show } from '../../../clients/resp-reply.ts';
 
 export interface Server {
   ask(words: string[]): Promise<Reply>;

@@ -2,11 +2,11 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import type { Reply } from '../../../clients/resp-reply.js';
-import { Cluster } from '../../../support/cluster.js';
-import { projectRoot } from '../../../support/project-root.js';
-import { RespClient } from '../../../support/resp-client.js';
-import { EVENTS, linesOf, play } from './recording.js';
+import type { Reply } from '../../../clients/resp-reply.ts';
+import { Cluster } from '../../../support/cluster.ts';
+import { projectRoot } from '../../../support/project-root.ts';
+import { RespClient } from '../../../support/resp-client.ts';
+import { EVENTS, linesOf, play } from './recording.ts';
 
 const FOLDER = join(projectRoot(), 'test/gateway/redis/recorded');
 /** A node reports an expiry that nobody reads a few seconds later than Redis. */

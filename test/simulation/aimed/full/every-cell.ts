@@ -1,8 +1,8 @@
 /** The whole matrix takes longer than one test file may, so each procedure has its own file. */
 import t from 'tap';
-import { cellsMatching } from '../cells.js';
-import { PROCEDURES } from '../procedures.js';
-import { aimedRuns, runCells } from '../report.js';
+import { cellsMatching } from '../cells.ts';
+import { PROCEDURES } from '../procedures.ts';
+import { aimedRuns, runCells } from '../report.ts';
 
 export function testEveryCell(procedure: string): void {
   for (const step of Object.keys(PROCEDURES[procedure]!.steps))

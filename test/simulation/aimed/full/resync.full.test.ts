@@ -1,4 +1,4 @@
 /** Every cell of the aimed faults at a resync. */
-import { testEveryCell } from './every-cell.js';
+import { testEveryCell } from './every-cell.ts';
 
 testEveryCell('resync');

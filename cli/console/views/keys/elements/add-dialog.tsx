@@ -1,16 +1,16 @@
 /** The dialog that adds one element. If the element is refused, it stays open and keeps the user's text. */
 import { useState } from 'preact/hooks';
-import type { Redis } from '../../../api/redis.js';
-import { Button } from '../../../ui/button.js';
-import { ConfirmDialog } from '../../../ui/dialog.js';
-import { Field, TextField } from '../../../ui/field.js';
-import { bytesOfDraft, type Draft } from '../draft.js';
-import { DraftFields } from '../draft-fields.js';
-import { ESCAPES_HINT } from '../key-name.js';
-import type { Addition } from './additions.js';
-import { OUTCOME } from './changes.js';
-import { scoreBytes } from './inputs.js';
-import type { Kind } from './kinds.js';
+import type { Redis } from '../../../api/redis.ts';
+import { Button } from '../../../ui/button.tsx';
+import { ConfirmDialog } from '../../../ui/dialog.tsx';
+import { Field, TextField } from '../../../ui/field.tsx';
+import { bytesOfDraft, type Draft } from '../draft.ts';
+import { DraftFields } from '../draft-fields.tsx';
+import { ESCAPES_HINT } from '../key-name.tsx';
+import type { Addition } from './additions.ts';
+import { OUTCOME } from './changes.ts';
+import { scoreBytes } from './inputs.ts';
+import type { Kind } from './kinds.ts';
 
 interface AddDialogProps {
   readonly redis: Redis;

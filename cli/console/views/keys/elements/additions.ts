@@ -1,6 +1,6 @@
 /** The commands that add one element. None replaces an element, or recreates a key that has gone, which would have no TTL. */
-import type { Command } from '../../../api/redis.js';
-import { OUTCOME } from './changes.js';
+import type { Command } from '../../../api/redis.ts';
+import { OUTCOME } from './changes.ts';
 
 export interface Addition {
   /** What the user enters. */

@@ -1,22 +1,22 @@
 /** The dialogs that edit, expire or delete one element. After a conflict they stay open, keep the user's text, and show what happened. */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Redis } from '../../../api/redis.js';
-import { formatBytes } from '../../../format.js';
-import { Button } from '../../../ui/button.js';
-import { ConfirmDialog, Dialog } from '../../../ui/dialog.js';
-import { TextField } from '../../../ui/field.js';
-import { Notice } from '../../../ui/states.js';
-import { bytesOfDraft, draftOf, EDITABLE_BYTES_MAX } from '../draft.js';
-import { DraftFields } from '../draft-fields.js';
-import { TtlFields } from '../expiry.js';
-import { KeyName } from '../key-name.js';
-import { parseTtlMs, type TtlChoice } from '../ttl-choice.js';
-import { ValueView } from '../value-view.js';
-import { type Change, OUTCOME, type Target } from './changes.js';
-import { Excerpt, titleOf } from './excerpt.js';
-import { scoreBytes } from './inputs.js';
-import type { Kind } from './kinds.js';
+import type { Redis } from '../../../api/redis.ts';
+import { formatBytes } from '../../../format.ts';
+import { Button } from '../../../ui/button.tsx';
+import { ConfirmDialog, Dialog } from '../../../ui/dialog.tsx';
+import { TextField } from '../../../ui/field.tsx';
+import { Notice } from '../../../ui/states.tsx';
+import { bytesOfDraft, draftOf, EDITABLE_BYTES_MAX } from '../draft.ts';
+import { DraftFields } from '../draft-fields.tsx';
+import { TtlFields } from '../expiry.tsx';
+import { KeyName } from '../key-name.tsx';
+import { parseTtlMs, type TtlChoice } from '../ttl-choice.ts';
+import { ValueView } from '../value-view.tsx';
+import { type Change, OUTCOME, type Target } from './changes.ts';
+import { Excerpt, titleOf } from './excerpt.tsx';
+import { scoreBytes } from './inputs.ts';
+import type { Kind } from './kinds.ts';
 
 interface ChangeProps {
   readonly redis: Redis;

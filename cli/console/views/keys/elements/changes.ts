@@ -2,8 +2,8 @@
  * The commands that edit or delete one element, if it is still as the user saw it. They compare the element and not the key's
  * version, so they also succeed while clients write other elements. None empties the key on the way, which would drop its TTL.
  */
-import type { Command } from '../../../api/redis.js';
-import type { Element, ElementPage } from './element.js';
+import type { Command } from '../../../api/redis.ts';
+import type { Element, ElementPage } from './element.ts';
 
 /** The element that the user chose, and the page that showed it. */
 export interface Target {

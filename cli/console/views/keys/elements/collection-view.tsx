@@ -1,27 +1,27 @@
 /** A collection: the lookup, a page of its elements, and the dialog for one of them. */
 import './elements.css';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { CollectionType } from '../../../../../src/collections/collection.js';
-import { Redis } from '../../../api/redis.js';
-import { useResource } from '../../../api/use-resource.js';
-import { plural } from '../../../format.js';
-import { denialOfAction } from '../../../session/abilities.js';
-import { useIdentity } from '../../../session/session.js';
-import { announce } from '../../../ui/announce.js';
-import { Badge } from '../../../ui/badge.js';
-import { Button } from '../../../ui/button.js';
-import { Empty, ErrorState, Loading } from '../../../ui/states.js';
-import type { Entry } from '../key-requests.js';
-import { usePlace } from '../place.js';
-import { AddDialog } from './add-dialog.js';
-import { DeleteDialog, EditDialog, TtlDialog } from './change-dialogs.js';
-import type { Target } from './changes.js';
-import { type Action, ElementTable } from './element-table.js';
-import { KINDS } from './kinds.js';
-import { firstQuery, LookupForm, type Query } from './lookup-form.js';
-import { fromSlice, type PageReader } from './pages.js';
-import { StreamGroups } from './stream-groups.js';
-import { ViewDialog } from './view-dialog.js';
+import type { CollectionType } from '../../../../../src/collections/collection.ts';
+import { Redis } from '../../../api/redis.ts';
+import { useResource } from '../../../api/use-resource.ts';
+import { plural } from '../../../format.ts';
+import { denialOfAction } from '../../../session/abilities.ts';
+import { useIdentity } from '../../../session/session.ts';
+import { announce } from '../../../ui/announce.tsx';
+import { Badge } from '../../../ui/badge.tsx';
+import { Button } from '../../../ui/button.tsx';
+import { Empty, ErrorState, Loading } from '../../../ui/states.tsx';
+import type { Entry } from '../key-requests.ts';
+import { usePlace } from '../place.ts';
+import { AddDialog } from './add-dialog.tsx';
+import { DeleteDialog, EditDialog, TtlDialog } from './change-dialogs.tsx';
+import type { Target } from './changes.ts';
+import { type Action, ElementTable } from './element-table.tsx';
+import { KINDS } from './kinds.ts';
+import { firstQuery, LookupForm, type Query } from './lookup-form.tsx';
+import { fromSlice, type PageReader } from './pages.ts';
+import { StreamGroups } from './stream-groups.tsx';
+import { ViewDialog } from './view-dialog.tsx';
 
 interface CollectionViewProps {
   readonly bytes: Uint8Array;

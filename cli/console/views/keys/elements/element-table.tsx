@@ -1,15 +1,15 @@
 /** A page of elements as a table, with the actions on each. */
 import type { ComponentChildren } from 'preact';
-import { pairsOf } from '../../../api/redis.js';
-import { formatCount } from '../../../format.js';
-import { Button } from '../../../ui/button.js';
-import { Icon } from '../../../ui/icon.js';
-import { type Column, Table } from '../../../ui/table.js';
-import { TimeLeft } from '../expiry.js';
-import type { Element } from './element.js';
-import { Excerpt, excerptOf, titleOf } from './excerpt.js';
-import { timeOfId } from './inputs.js';
-import type { Kind } from './kinds.js';
+import { pairsOf } from '../../../api/redis.ts';
+import { formatCount } from '../../../format.ts';
+import { Button } from '../../../ui/button.tsx';
+import { Icon } from '../../../ui/icon.tsx';
+import { type Column, Table } from '../../../ui/table.tsx';
+import { TimeLeft } from '../expiry.tsx';
+import type { Element } from './element.ts';
+import { Excerpt, excerptOf, titleOf } from './excerpt.tsx';
+import { timeOfId } from './inputs.ts';
+import type { Kind } from './kinds.ts';
 
 export type Action = 'view' | 'edit' | 'expire' | 'delete';
 

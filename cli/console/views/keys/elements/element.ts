@@ -1,6 +1,6 @@
 /** An element of a collection, in one form for all types, and a page of them. */
-import { compareBytes } from '../../../../../src/base/bytes.js';
-import { textOf } from '../../../../../src/base/text-bytes.js';
+import { compareBytes } from '../../../../../src/base/bytes.ts';
+import { textOf } from '../../../../../src/base/text-bytes.ts';
 
 export interface Element {
   /** The field of a hash, the member of a set or sorted set, or the id of a stream's entry. */

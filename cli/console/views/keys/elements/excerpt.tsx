@@ -1,8 +1,8 @@
 /** The start of an element's name or value, on one line. */
-import { formatBytes } from '../../../format.js';
-import { escapeKey } from '../escapes.js';
-import { startOf } from '../value-formats.js';
-import type { Element } from './element.js';
+import { formatBytes } from '../../../format.ts';
+import { escapeKey } from '../escapes.ts';
+import { startOf } from '../value-formats.ts';
+import type { Element } from './element.ts';
 
 export const EXCERPT_BYTES_MAX = 160;
 

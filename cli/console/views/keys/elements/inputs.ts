@@ -1,5 +1,5 @@
 /** Parses the positions, scores and stream ids that users type, and shows the time in an id in the form that they can type. */
-import { type Parsed, parseText } from '../escapes.js';
+import { type Parsed, parseText } from '../escapes.ts';
 
 /** An id outside the years 2001 to 2286 was probably chosen by its writer, and is no time. */
 const TIMED_ID = /^(\d{13})-/;

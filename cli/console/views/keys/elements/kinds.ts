@@ -1,10 +1,10 @@
 /** What differs between the types of collection: their terms, lookups and changes. */
-import type { CollectionType } from '../../../../../src/collections/collection.js';
-import { type Parsed, parseEscaped } from '../escapes.js';
-import * as additions from './additions.js';
-import * as changes from './changes.js';
-import { parseRank, parseScore, parseStreamBound } from './inputs.js';
-import { containing, fromId, fromRank, fromScore, fromValue, type PageReader, withPrefix } from './pages.js';
+import type { CollectionType } from '../../../../../src/collections/collection.ts';
+import { type Parsed, parseEscaped } from '../escapes.ts';
+import * as additions from './additions.ts';
+import * as changes from './changes.ts';
+import { parseRank, parseScore, parseStreamBound } from './inputs.ts';
+import { containing, fromId, fromRank, fromScore, fromValue, type PageReader, withPrefix } from './pages.ts';
 
 export interface Lookup {
   readonly label: string;

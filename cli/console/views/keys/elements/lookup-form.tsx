@@ -1,8 +1,8 @@
 /** The form that chooses which elements the table shows, and in which order. */
 import { useId, useState } from 'preact/hooks';
-import { Button } from '../../../ui/button.js';
-import type { Kind } from './kinds.js';
-import type { PageReader } from './pages.js';
+import { Button } from '../../../ui/button.tsx';
+import type { Kind } from './kinds.ts';
+import type { PageReader } from './pages.ts';
 
 export interface Query {
   readonly start: PageReader;

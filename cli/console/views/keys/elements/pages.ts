@@ -1,9 +1,9 @@
 /** Reads a collection one page at a time. No page costs the browser more than a few megabytes, or else one element. */
-import { equalBytes } from '../../../../../src/base/bytes.js';
-import { textOf } from '../../../../../src/base/text-bytes.js';
-import { type Command, pairsOf, type Redis } from '../../../api/redis.js';
-import { PAGE_ELEMENTS, readKey } from '../key-requests.js';
-import { type Element, type ElementPage, elementsOfSlice } from './element.js';
+import { equalBytes } from '../../../../../src/base/bytes.ts';
+import { textOf } from '../../../../../src/base/text-bytes.ts';
+import { type Command, pairsOf, type Redis } from '../../../api/redis.ts';
+import { PAGE_ELEMENTS, readKey } from '../key-requests.ts';
+import { type Element, type ElementPage, elementsOfSlice } from './element.ts';
 
 export interface Source {
   readonly redis: Redis;

@@ -1,15 +1,15 @@
 /** A stream's consumer groups, and how far each is behind. */
-import { textOf } from '../../../../../src/base/text-bytes.js';
-import { pairsOf, Redis } from '../../../api/redis.js';
-import { useResource } from '../../../api/use-resource.js';
-import { formatCount } from '../../../format.js';
-import { denialOfAction } from '../../../session/abilities.js';
-import { useIdentity } from '../../../session/session.js';
-import { ErrorNotice } from '../../../ui/states.js';
-import { type Column, Table } from '../../../ui/table.js';
-import { escapeKey } from '../escapes.js';
-import { usePlace } from '../place.js';
-import { Excerpt } from './excerpt.js';
+import { textOf } from '../../../../../src/base/text-bytes.ts';
+import { pairsOf, Redis } from '../../../api/redis.ts';
+import { useResource } from '../../../api/use-resource.ts';
+import { formatCount } from '../../../format.ts';
+import { denialOfAction } from '../../../session/abilities.ts';
+import { useIdentity } from '../../../session/session.ts';
+import { ErrorNotice } from '../../../ui/states.tsx';
+import { type Column, Table } from '../../../ui/table.tsx';
+import { escapeKey } from '../escapes.ts';
+import { usePlace } from '../place.ts';
+import { Excerpt } from './excerpt.tsx';
 
 /** As XINFO GROUPS reports it. */
 interface Group {

@@ -1,15 +1,15 @@
 /** Shows one element in full, a part at a time. */
 import { useMemo, useState } from 'preact/hooks';
-import { pairsOf } from '../../../api/redis.js';
-import { Button } from '../../../ui/button.js';
-import { Dialog } from '../../../ui/dialog.js';
-import { Field } from '../../../ui/field.js';
-import { save } from '../download.js';
-import { KeyName } from '../key-name.js';
-import { ValueView } from '../value-view.js';
-import type { Element } from './element.js';
-import { EXCERPT_BYTES_MAX, excerptOf, titleOf } from './excerpt.js';
-import type { Kind } from './kinds.js';
+import { pairsOf } from '../../../api/redis.ts';
+import { Button } from '../../../ui/button.tsx';
+import { Dialog } from '../../../ui/dialog.tsx';
+import { Field } from '../../../ui/field.tsx';
+import { save } from '../download.ts';
+import { KeyName } from '../key-name.tsx';
+import { ValueView } from '../value-view.tsx';
+import type { Element } from './element.ts';
+import { EXCERPT_BYTES_MAX, excerptOf, titleOf } from './excerpt.tsx';
+import type { Kind } from './kinds.ts';
 
 type Part = readonly [label: string, bytes: Uint8Array];
 
