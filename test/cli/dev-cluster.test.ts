@@ -349,8 +349,8 @@ test('nodes with data get the addresses of all the others, in case the ports hav
 test('nodes that never connect are not reported as serving', async (t) => {
   const members = [
     { name: 'n1', state: 'self' },
-    { name: 'n2', state: 'faulty' },
-    { name: 'n9', state: 'faulty' },
+    { name: 'n2', state: 'faulty', reachable: false },
+    { name: 'n9', state: 'faulty', reachable: false },
   ];
   const { exitCode, output } = dev({ nodes: 2 }, undefined, ['n1', 'n2'], undefined, undefined, async () => [
     { name: 'n1', state: 'serving', members },

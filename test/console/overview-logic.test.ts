@@ -106,7 +106,7 @@ t.test(
 t.test('advice links to the views that can follow it', async (t) => {
   const members = [
     { name: 'a', state: 'self' },
-    { name: 'b', state: 'faulty' },
+    { name: 'b', state: 'faulty', reachable: false },
   ];
   const cases: [ReportedStatus, labels: string[]][] = [
     [{ members, replicas: 1 }, ['If it is lost, remove it in Operations']],
