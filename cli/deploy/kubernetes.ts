@@ -244,7 +244,6 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 6
           # A pod is ready once it counts as a replica, so the disruption budget waits for its data and its links.
-          # Releases before 0.7.0 refuse this probe: roll back with the file that their kvcli prints.
           readinessProbe:
             ${probe('/readyz?replica')}
             periodSeconds: 5
