@@ -19,6 +19,7 @@ export const RANGE_RULES = {
   'no tombstone is collected between the passes': 'keys that come and go',
   'the run omits the keys that have expired by its time': 'expiry',
   'a value may give way to its expired form only after its deadline': 'eviction',
+  'a renewed value must not have been omitted': 'renewal',
 } as const;
 
 type Rule = keyof typeof RANGE_RULES;
@@ -37,6 +38,8 @@ interface Scenario {
   readonly collects: boolean;
   /** How a timed value ends. Eviction replaces no value that is about to expire (`src/docs/expiry.md`), so no scenario has both. */
   readonly end?: 'deadline' | 'eviction';
+  /** The timed value may be renewed, which keeps its version. That is possible until its deadline. */
+  readonly renews?: true;
 }
 
 export const RANGE_SCENARIOS = {
@@ -59,6 +62,15 @@ export const RANGE_SCENARIOS = {
   'two keys that take turns': { transactions: 1, creates: false, value: LASTING, writes: 4, collects: false },
   expiry: { transactions: 1, creates: false, value: TIMED, writes: 2, collects: true, end: 'deadline' },
   eviction: { transactions: 1, creates: false, value: TIMED, writes: 2, collects: true, end: 'eviction' },
+  renewal: {
+    transactions: 1,
+    creates: false,
+    value: TIMED,
+    writes: 2,
+    collects: true,
+    end: 'deadline',
+    renews: true,
+  },
 } as const satisfies Record<string, Scenario>;
 
 interface Cell {
@@ -143,6 +155,17 @@ export function rangeModel(scenario: Scenario, broken?: Rule): Model<State> {
       yield [`${next.value === ABSENT ? 'delete' : 'set'} ${key}`, { ...put(next), writes: writes + 1 }];
     }
     if (cell.holder !== FREE) return;
+    if (scenario.renews && cell.value === TIMED) {
+      const unseen = histories.filter((history) => history[key] === TIMED);
+      if (unseen.length > 0)
+        yield [
+          'the value is renewed',
+          {
+            cells: replaced(cells, key, { ...cell, value: LASTING }),
+            histories: unseen.map((history) => replaced(history, key, LASTING)),
+          },
+        ];
+    }
     const agreeing = histories.filter((history) => history[key] === cell.value);
     if (cell.value === TIMED && (isLate || scenario.end === 'eviction'))
       yield ['the value ends', put({ ...cell, value: ABSENT })];
@@ -154,9 +177,11 @@ export function rangeModel(scenario: Scenario, broken?: Rule): Model<State> {
       ];
   }
 
-  function agrees({ isLate }: State, first: Cell, second: Cell): boolean {
+  function agrees({ isLate }: State, first: Cell, second: Cell, wasShown: boolean): boolean {
     if (second.holder !== FREE)
       return !holds('an intent of another transaction is a difference') && first.value === second.value;
+    if (first.value === TIMED && second.value === LASTING && first.version === second.version)
+      return wasShown || !holds('a renewed value must not have been omitted');
     if (second.value !== ABSENT)
       return (
         first.value === second.value &&
@@ -210,7 +235,7 @@ export function rangeModel(scenario: Scenario, broken?: Rule): Model<State> {
       const isValid = isOwn(key)
         ? cell.holder === i
         : !holds('the range is listed again') ||
-          (mayRead && isSettled(cell) && agrees(state, first[key]!, cell));
+          (mayRead && isSettled(cell) && agrees(state, first[key]!, cell, ((seen ?? 0) & (1 << key)) !== 0));
       if (isValid) yield [`${i} validates ${key}`, set({ valid: replaced(valid, key, true) })];
     }
     const reply = (phase: Transaction['phase'], saw: number | null) => ({
