@@ -421,7 +421,8 @@ export class ServiceSession extends ClusterSession {
     if (claims.isEmpty) return forwarding.write(key, operation, execution);
     const ref = executor.keyRef(key);
     const bytes = encodedBytesMax(operation);
-    if (!claims.holdsWrite(ref, bytes)) return forwarding.write(key, operation, execution);
+    if (!claims.holdsWrite(ref, bytes, operation.op === 'renew'))
+      return forwarding.write(key, operation, execution);
     const copy = copyBytes(key);
     const released = claims.released(ref, bytes, execution.timeoutMs, execution.terms);
     return released.then(() => forwarding.write(copy, operation, execution));

@@ -145,7 +145,8 @@ export class JobListings implements ListingSource {
     try {
       for (const { range, source } of this.#loaded())
         if (!(await this.#passes.second(range, source, () => this.#checkTime()))) {
-          this.#conflicts++;
+          // No claim helps against a rebalance.
+          if (range.hasOneEpoch) this.#conflicts++;
           return false;
         }
       return true;
@@ -227,5 +228,6 @@ export class JobListings implements ListingSource {
   #checkTime(): void {
     const { deadline } = this.#job;
     if (deadline.remainingMs <= 0 || deadline.elapsedMs > this.#parts.limits.totalMs) throw deadline.error;
+    this.#job.memory?.requireClient();
   }
 }

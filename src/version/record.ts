@@ -307,12 +307,6 @@ export function headerOf(bytes: Uint8Array, start = 0): Uint8Array {
   return header;
 }
 
-/** {@link headerOf} a whole record. For a collection, the byte with its type follows. */
-export function typedHeaderOf(record: Uint8Array): Uint8Array {
-  const header = headerOf(record);
-  return holdsCollection(record) ? Uint8Array.of(...header, record[valueStart(record)]!) : header;
-}
-
 /** The size of a record's *summary*: the record without its receipts and value, except for the byte with a collection's type. */
 export function summaryBytes(bytes: Uint8Array, start: number): number {
   return versionsEnd(bytes, start) - start + (holdsCollection(bytes, start) ? 1 : 0);
@@ -324,7 +318,14 @@ export function coversSummary(bytes: Uint8Array, start: number, length: number):
   return end <= start + length;
 }
 
-/** Unlike {@link typedHeaderOf}, the copy has the version that clients see. */
+/** A copy of a whole record's summary. */
+export function summaryOf(record: Uint8Array): Uint8Array {
+  const summary = new Uint8Array(summaryBytes(record, 0));
+  copySummary(summary, 0, record, 0);
+  return summary;
+}
+
+/** Unlike {@link headerOf}, the copy has the version that clients see. */
 export function copySummary(target: Uint8Array, at: number, bytes: Uint8Array, start: number): void {
   const length = versionsEnd(bytes, start) - start;
   copyRange(target, at, bytes, start, length);

@@ -10,6 +10,7 @@ import { JobListings } from '../../src/transactions/job-listings.ts';
 import { SMALL_LIMITS } from '../../src/transactions/limits.ts';
 import { ListedRange } from '../../src/transactions/listings/listed-range.ts';
 import { Snapshot } from '../../src/transactions/snapshot.ts';
+import { connected } from '../client/on-cluster.ts';
 import { show } from '../clients/resp-reply.ts';
 import { patch } from '../simulation/planted/planted-bug.ts';
 import { Cluster } from '../support/cluster.ts';
@@ -147,6 +148,72 @@ for (const order of inLong(['key', 'slot'], ['key']))
         t.strictSame(results, isValid ? [true] : [false, true]);
       },
     );
+
+for (const order of ['key', 'slot'])
+  await t.test(
+    `a claim lets a lease be renewed, and validation in ${order} order passes after that`,
+    async (t) => {
+      const { cluster, a, b } = await start();
+      if (order === 'slot') withoutIndex(t);
+      const lease = await cluster.until((await connected(cluster)).lease({ ttlMs: 3000 }));
+      await cluster.until(lease.set('p:lease', 'v'));
+      const results: boolean[] = [];
+      async function validateLater(this: JobListings) {
+        if (results.length === 0) await b.ask('SET', 'p:other', '1');
+        else await new Promise<void>((resolve) => cluster.clock.setTimer(4000, resolve));
+        results.push(await validate.call(this));
+        return results.at(-1)!;
+      }
+      t.teardown(patch(JobListings.prototype, { validate: validateLater }));
+      t.matchStrict(await a.run('KEYS', 'p:*'), /"p:lease"/);
+      t.strictSame([results, lease.signal.aborted], [[false, true], false]);
+    },
+  );
+
+await t.test('a new epoch repeats a listing without a claim', async (t) => {
+  const { cluster, a } = await start();
+  await a.run('SET', 'p:1', '1');
+  const { addStamps } = ListedRange.prototype;
+  let pages = 0;
+  t.teardown(
+    patch(ListedRange.prototype, {
+      addStamps(page) {
+        if (!cluster.machine('a').parts!.transactions.claims.isEmpty) t.fail('a claim');
+        return addStamps.call(this, { ...page, epoch: Math.min(++pages, 100) });
+      },
+    }),
+  );
+  t.equal(await a.run('KEYS', 'p:*'), '["p:1"]');
+  t.ok(pages >= 100);
+});
+
+await t.test('KEYS ends with its client', async (t) => {
+  const { cluster, a } = await start();
+  let validations = 0;
+  async function validateNever(this: JobListings) {
+    validations++;
+    await new Promise<void>((resolve) => cluster.clock.setTimer(500, resolve));
+    return false;
+  }
+  t.teardown(patch(JobListings.prototype, { validate: validateNever }));
+  void a.ask('KEYS', '*');
+  await cluster.eventually(() => validations > 0);
+  a.close();
+  await cluster.run(10_000);
+  t.ok(validations < 5, `${validations} validations`);
+});
+
+await t.test('claims of patterns that follow each other defer tombstone GC for a bounded time', async (t) => {
+  const { cluster } = await start();
+  const { claims } = cluster.machine('a').parts!.transactions;
+  const defers: boolean[] = [];
+  for (let i = 0; i < 20; i++) {
+    claims.add('claim', [], [[0, Buffer.from('*')]]);
+    defers.push(claims.defersCollection);
+    await cluster.run(20_000);
+  }
+  t.strictSame([defers[0], defers.at(-1)], [true, false]);
+});
 
 await t.test('a listing finishes beside writers of every kind, and they go on', async (t) => {
   const { cluster, connect, a } = await start();

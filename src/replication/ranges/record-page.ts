@@ -9,6 +9,7 @@ import {
   isTombstone,
   needsExpiry,
   recordExpiryMs,
+  recordKeptVersion,
   recordVersion,
   typedValue,
 } from '../../version/record.ts';
@@ -19,6 +20,8 @@ import type { RangeMember, VotingRun } from './run-quorum.ts';
 export interface SettledRecord {
   /** That of the record itself, and not its kept version. */
   readonly version: Version;
+  /** A renewal or a rewrite keeps it, and the key exists throughout. */
+  readonly keptVersion?: Version | undefined;
   /** Undefined for a tombstone. */
   readonly type: ValueType | undefined;
   readonly expiryMs: number;
@@ -60,6 +63,7 @@ export function unanimousRecord(
   if (isProvisional(bytes, start) || needsExpiry(bytes, start, nowMs)) return 'unsettled';
   return {
     version: recordVersion(bytes, start),
+    keptVersion: recordKeptVersion(bytes, start),
     type: isTombstone(bytes, start) ? undefined : typeOf(typedValue(bytes, start, length)),
     expiryMs: recordExpiryMs(bytes, start),
     hasFieldTtls: hasFieldTtls(bytes, start),

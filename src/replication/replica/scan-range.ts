@@ -9,7 +9,7 @@ import { type Deadline, LATE, NO_DEADLINE } from '../../scheduling/deadline.ts';
 import { ChunkSize } from '../../storage/chunks.ts';
 import { after, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/keyspace.ts';
 import type { RecordStore } from '../../storage/records/record-store.ts';
-import { typedHeaderOf } from '../../version/record.ts';
+import { summaryOf } from '../../version/record.ts';
 import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.ts';
 import { TargetIndex } from '../watch/target-index.ts';
 import { type REPLICA_SCAN, RUN_RECORDS_MAX } from './scan-rpc.ts';
@@ -161,7 +161,7 @@ class Run {
       this.#bytes += key.length;
       return this.#bytes > request.bytesMax ? after(key) : undefined;
     }
-    const returned = request.values ? record : typedHeaderOf(record);
+    const returned = request.values ? record : summaryOf(record);
     this.#bytes += key.length + returned.length;
     // One record may be as large as a frame, and is then returned alone.
     if (this.#bytes > request.bytesMax && this.entries.length > 0) return key;

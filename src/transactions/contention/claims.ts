@@ -11,6 +11,7 @@ import type { RoundTrips } from '../../replication/round-trips.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import type { RequestTerms } from '../../scheduling/request-terms.ts';
 import { Deadline } from '../deadline.ts';
+import { Deferral } from './deferral.ts';
 import type { HolderWaits } from './holder-waits.ts';
 import { LargeClaims } from './large-claims.ts';
 import { matcherOf, type Pattern } from './patterns.ts';
@@ -39,6 +40,7 @@ export class Claims {
   readonly #byHash = new Map<number, Set<Claim>>();
   /** The claims that have patterns. */
   readonly #matchers = new Map<Claim, (key: Uint8Array) => boolean>();
+  readonly #deferral = new Deferral();
   #heldBytes = 0;
 
   constructor({ clock, roundTrips }: { clock: Clock; roundTrips: RoundTrips }, waits: HolderWaits) {
@@ -59,7 +61,10 @@ export class Claims {
 
   /** Whether tombstone GC should wait. It would make the validation of a listing fail. */
   get defersCollection(): boolean {
-    return this.large.defersCollection || this.#matchers.size > 0;
+    return (
+      this.large.defersCollection ||
+      (this.#matchers.size > 0 && this.#deferral.extend(this.#clock.monotonicMs()))
+    );
   }
 
   /** Resolves when a present claim whose patterns match the key has ended. Undefined if there is none. */
@@ -68,12 +73,14 @@ export class Claims {
     return undefined;
   }
 
-  /** Whether a write of this size must wait for {@link released}. */
-  holdsWrite(key: KeyRef, bytes: number): boolean {
+  /**
+   * Whether a write of this size must wait for {@link released}.
+   * @param isRenewal it changes no listing, and a long one would cost its holder the lease.
+   */
+  holdsWrite(key: KeyRef, bytes: number, isRenewal = false): boolean {
     if (this.isEmpty || this.#heldBytes + bytes >= HELD_BYTES_MAX) return false;
-    return (
-      this.#byHash.has(key.hashLo >>> 0) || (this.large.endOf(key) ?? this.patternEndOf(key)) !== undefined
-    );
+    if (this.#byHash.has(key.hashLo >>> 0) || this.large.endOf(key) !== undefined) return true;
+    return !isRenewal && this.patternEndOf(key) !== undefined;
   }
 
   /** The ends of the key's present claims. */

@@ -6,15 +6,13 @@ import { u64At } from '../../base/bytes.ts';
 import { CLAIMED_KEYS_MAX } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
 import { type KeyRef, keyNumber } from '../../ring/key-ref.ts';
+import { Deferral } from './deferral.ts';
 import { KeyNumbers } from './key-numbers.ts';
 
 export const KEY_NUMBER_BYTES = 8;
 /** Further keys of a claim are ignored. */
 const KEYS_MAX = 2 ** 22;
-/** Tombstone GC waits for claims at most this long, until there has been none for a while. */
-const DEFERRAL_MS_MAX = 300_000;
-const DEFERRAL_GAP_MS = 30_000;
-/** It also waits this long after a lease has run out, because a busy owner will send its claim again. */
+/** Tombstone GC also waits this long after a lease has run out, because a busy owner will send its claim again. */
 const LAPSE_MS = 10_000;
 
 /** One request of a claim's owner. It renews the lease. */
@@ -41,7 +39,7 @@ export class LargeClaims {
   readonly #clock: Clock;
   /** By member, which runs one large attempt at a time. */
   readonly #claims = new Map<string, Claim>();
-  #deferral = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
+  readonly #deferral = new Deferral();
   #lapsedMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -56,9 +54,7 @@ export class LargeClaims {
   get defersCollection(): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#lapsedMs >= LAPSE_MS && ![...this.#claims.values()].some(hasManyKeys)) return false;
-    const { firstMs, lastMs } = this.#deferral;
-    this.#deferral = { firstMs: nowMs - lastMs > DEFERRAL_GAP_MS ? nowMs : firstMs, lastMs: nowMs };
-    return nowMs - this.#deferral.firstMs < DEFERRAL_MS_MAX;
+    return this.#deferral.extend(nowMs);
   }
 
   /** Resolves when a present claim on the key has ended. Undefined if there is none. */

@@ -7,11 +7,12 @@ import { spend } from '../../base/work-meter.ts';
 import type { RecordPage, SettledRecord } from '../../replication/ranges/record-page.ts';
 import { slotAt } from '../../ring/scan-position.ts';
 import type { WorkBudget } from '../../scheduling/work-budget.ts';
-import { EXPIRED_BIT, NO_VERSION } from '../../version/version.ts';
+import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.ts';
 import type { Listing, ListingQuery, Span } from './listing.ts';
 
 /** For a key's string, its entries here, and a run's copy of them. */
 const RECORD_BYTES = 128;
+const KEPT_VERSION_BYTES = 96;
 /** A Map holds no more. */
 const RECORDS_MAX = 2 ** 24 - 1;
 const SORT_STEPS = 100;
@@ -31,6 +32,8 @@ export interface OwnKeys {
 export class ListedRange {
   readonly query: ListingQuery;
   bytes = 0;
+  /** Whether all pages so far are from one epoch. */
+  hasOneEpoch = true;
   /** The hashes whose fields have TTLs. */
   readonly timedHashes: string[] = [];
   /** By stored key in Latin-1, its index in the arrays below. Objects would take twice the memory. */
@@ -40,6 +43,8 @@ export class ListedRange {
   readonly #times: number[] = [];
   readonly #nodes: number[] = [];
   readonly #expiries: number[] = [];
+  /** By index, for the values that have one. */
+  readonly #keptVersions = new Map<number, Version>();
   readonly #stamps = new Map<string, string>();
   #epoch: number | undefined;
   #hasSameStamps = true;
@@ -66,7 +71,8 @@ export class ListedRange {
    */
   addStamps({ epoch, stamps }: Omit<RecordPage, 'records'>): boolean {
     this.#epoch ??= epoch;
-    this.#hasSameStamps &&= this.#epoch === epoch;
+    this.hasOneEpoch &&= this.#epoch === epoch;
+    this.#hasSameStamps &&= this.hasOneEpoch;
     for (const [member, stamp] of stamps) {
       this.#hasSameStamps &&= (this.#stamps.get(member) ?? stamp) === stamp;
       this.#stamps.set(member, stamp);
@@ -79,7 +85,8 @@ export class ListedRange {
     const index = this.#names.length;
     if (index === RECORDS_MAX)
       throw definite('TOO_LARGE', `a transaction may list at most ${RECORDS_MAX} keys`);
-    const { version, type, expiryMs, hasFieldTtls } = record === 'unreadable' ? UNREADABLE : record;
+    const { version, keptVersion, type, expiryMs, hasFieldTtls } =
+      record === 'unreadable' ? UNREADABLE : record;
     const isShown = (type !== undefined || record === 'unreadable') && (this.query.type ?? type) === type;
     this.#indexes.set(name, index);
     this.#names.push(name);
@@ -88,6 +95,10 @@ export class ListedRange {
     this.#nodes.push(version.node);
     this.#expiries.push(isShown ? expiryMs : HIDDEN);
     this.bytes += RECORD_BYTES + name.length;
+    if (type !== undefined && keptVersion !== undefined) {
+      this.#keptVersions.set(index, keptVersion);
+      this.bytes += KEPT_VERSION_BYTES;
+    }
     if (hasFieldTtls) this.timedHashes.push(name);
     if (!isShown) return;
     this.#shown.push(index);
@@ -146,11 +157,14 @@ export class ListedRange {
     return {
       /** Call it for each key that is not the transaction's own. @returns false if its record is new. */
       accepts: (name: string, record: KnownRecord): boolean => {
-        const { version, type } = record === 'unreadable' ? UNREADABLE : record;
+        const { version, keptVersion, type } = record === 'unreadable' ? UNREADABLE : record;
         const index = this.#indexes.get(name);
-        if (index === undefined || version.time !== this.#times[index]) return false;
-        const node = this.#nodes[index]!;
-        if (version.node !== node) return type === undefined && version.node === (node | EXPIRED_BIT) >>> 0;
+        if (index === undefined) return false;
+        if (type === undefined || !this.#isKept(index, keptVersion)) {
+          if (version.time !== this.#times[index]) return false;
+          const node = this.#nodes[index]!;
+          if (version.node !== node) return type === undefined && version.node === (node | EXPIRED_BIT) >>> 0;
+        }
         isFound[index] = 1;
         // An expiry that a run has seen must be committed.
         return this.#expiries[index] === HIDDEN || this.#isShown(index);
@@ -162,6 +176,16 @@ export class ListedRange {
           return isFound[index] === 1 || (expiryMs > 0 && expiryMs <= wallMs) || own.has(this.#names[index]!);
         }),
     };
+  }
+
+  /** Whether this is the version that clients saw at the first pass. */
+  #isKept(index: number, kept: Version | undefined): boolean {
+    if (kept === undefined) return false;
+    const { time, node } = this.#keptVersions.get(index) ?? {
+      time: this.#times[index],
+      node: this.#nodes[index],
+    };
+    return kept.time === time && kept.node === node;
   }
 
   #isShown(index: number | undefined): boolean {

@@ -128,10 +128,16 @@ export class RangePasses {
 }
 
 function recordOf(found: FoundKey, version: Version): SettledRecord | Holder | 'none' {
-  const { value, expiryMs } = found;
+  const { value, expiryMs, keptVersion } = found;
   if (version.time === 0) return 'none';
   return (
-    holderOf(found) ?? { version, type: value && typeOf(value), expiryMs, hasFieldTtls: isTimedHash(value) }
+    holderOf(found) ?? {
+      version,
+      keptVersion,
+      type: value && typeOf(value),
+      expiryMs,
+      hasFieldTtls: isTimedHash(value),
+    }
   );
 }
 
