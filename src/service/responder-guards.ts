@@ -25,12 +25,51 @@ export class ResponderGuards {
   }
 }
 
+/** The plain writes of one session that have no result yet. Their guards form the list, so adding one allocates nothing. */
+export class OpenWrites {
+  #newest: Guard | undefined;
+
+  add(guard: Guard, key: KeyRef): void {
+    guard.list = this;
+    guard.hashLo = key.hashLo | 0;
+    guard.older = this.#newest;
+    if (this.#newest !== undefined) this.#newest.newer = guard;
+    this.#newest = guard;
+  }
+
+  remove(guard: Guard): void {
+    const { older, newer, ended } = guard;
+    if (older !== undefined) older.newer = newer;
+    if (newer !== undefined) newer.older = older;
+    else this.#newest = older;
+    guard.list = guard.older = guard.newer = guard.ended = undefined;
+    ended?.resolve();
+  }
+
+  /** Resolves when the present writes to the key have ended. Undefined if there are none. */
+  endOf(key: KeyRef): Promise<unknown> | undefined {
+    const ends: Promise<void>[] = [];
+    for (let guard = this.#newest; guard !== undefined; guard = guard.older) {
+      if (guard.hashLo !== (key.hashLo | 0)) continue;
+      guard.ended ??= Promise.withResolvers();
+      ends.push(guard.ended.promise);
+    }
+    return ends.length === 0 ? undefined : Promise.all(ends);
+  }
+}
+
 export class Guard implements Responder {
   terms: RequestTerms = NODE_TERMS;
   /** How long the service has held the request back, in whole milliseconds. */
   heldMs = 0;
   responder: Responder | undefined;
   faults: FaultBoundary | undefined;
+  // For {@link OpenWrites}.
+  list: OpenWrites | undefined;
+  older: Guard | undefined;
+  newer: Guard | undefined;
+  hashLo = 0;
+  ended: PromiseWithResolvers<void> | undefined;
   readonly #pool: Guard[];
 
   constructor(pool: Guard[]) {
@@ -77,6 +116,7 @@ export class Guard implements Responder {
   }
 
   #release(): void {
+    this.list?.remove(this);
     this.responder = undefined;
     this.faults = undefined;
     this.terms = NODE_TERMS;

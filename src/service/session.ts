@@ -57,7 +57,7 @@ import { listPage, listPages } from './listing/session-listing.ts';
 import type { ClientLabel } from './load/load-table.ts';
 import { labelOf } from './load/sender.ts';
 import type { ProgramNode } from './program-node.ts';
-import type { Guard, ResponderGuards } from './responder-guards.ts';
+import { type Guard, OpenWrites, type ResponderGuards } from './responder-guards.ts';
 import { repeatWhileHeld } from './scan/held-pages.ts';
 import { KeyLister } from './scan/key-lister.ts';
 import type { PageValues } from './scan/page-values.ts';
@@ -131,6 +131,7 @@ export class ServiceSession extends ClusterSession {
   readonly #coordinator: Coordinator;
   readonly #claims: Claims;
   readonly #gate: WaiterGate;
+  readonly #openWrites = new OpenWrites();
   readonly #checks: KeyChecks;
   /** The reply to a plain write has its version and whether the key existed, except in the Redis protocol. */
   readonly #wantsVersions: boolean;
@@ -224,6 +225,7 @@ export class ServiceSession extends ClusterSession {
     const key = this.#storedRef(given, unguarded.database ?? this.database);
     const w = this.observer === undefined ? givenW : this.#observe(responder, key, givenW, 'writeQuorum');
     const permission = value === undefined ? permissions.DEL : permissions.SET;
+    this.#openWrites.add(responder, key);
     const problem = this.#checks.problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
     else if (!this.#claims.holdsWrite(key, length) && !this.#gate.holdsWrite(key))
@@ -358,9 +360,10 @@ export class ServiceSession extends ClusterSession {
       responder.onElapsed(0, 'delete', key);
       responder.onError(token, error.code, error.message, error.definite);
     };
-    this.#gate.delete(key, timeoutMs, () =>
-      this.#dispatch(key.key(), { op: 'delete' }, 0, execution).then(onDone, onFailed),
-    );
+    const start = () => this.#dispatch(key.key(), { op: 'delete' }, 0, execution).then(onDone, onFailed);
+    // A plain write may take its version a round later, as while a replica is down.
+    const written = this.#openWrites.endOf(key);
+    this.#gate.delete(key, timeoutMs, () => written?.then(start) ?? start());
   }
 
   /** {@link delete} as a promise. @returns whether the key existed. */

@@ -68,6 +68,17 @@ t.test("a client's later calls on a key follow its delete, also if it does not a
   t.strictSame([first, second, sum], [true, true, 2]);
 });
 
+t.test("a delete follows the client's earlier set while a replica is down", async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.crash('c');
+  await cluster.run(10_000);
+  const kv = await connected(cluster);
+  for (let round = 0; round < 3; round++) {
+    const [, existed] = await cluster.until(Promise.all([set(kv), remove(kv)]));
+    t.strictSame([existed, await cluster.until(kv.get('k'))], [true, null]);
+  }
+});
+
 t.test('a delete removes a key that is corrupt on all replicas', async (t) => {
   const cluster = await Cluster.formed();
   const kv = await connected(cluster);
