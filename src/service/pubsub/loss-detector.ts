@@ -83,7 +83,10 @@ export class LossDetector<Topic> {
       if (outage === undefined) continue;
       const mayBeRunning = isAlive(name) || (isCutOff && outage.wasSilent);
       outage.unreachedMs = mayBeRunning ? outage.unreachedMs + HEARTBEAT_INTERVAL_MS : 0;
-      if (outage.unreachedMs === UNREACHED_MS_MAX) onMissed('all', topics());
+      if (outage.unreachedMs < UNREACHED_MS_MAX) continue;
+      // A subscriber that reconnects to this node misses the peer's messages too.
+      outage.unreachedMs = 0;
+      onMissed('all', topics());
     }
   }
 

@@ -95,6 +95,9 @@ t.test('a subscriber does not wait for the end of a partition', async (t) => {
     cut();
     await cluster.run(10_000);
     t.strictSame([client.isClosed, other.isClosed], [true, false]);
+    const reconnected = await subscriber(cluster, 'b', 'SUBSCRIBE news');
+    await cluster.run(4000);
+    t.ok(reconnected.isClosed, 'nor does one that reconnects to the same node');
     await recover(cluster);
   }
 });
