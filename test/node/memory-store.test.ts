@@ -1,5 +1,6 @@
 /** A node with `--storage memory`: its files, with their garbage, count against its memory limit. */
 import t from 'tap';
+import type { DiskRoom } from '../../src/ports/storage-engine.ts';
 import { CacheCluster, MIB, named } from '../service/eviction/cache-cluster.ts';
 
 /** It leaves 10 MiB after the reserve. */
@@ -69,6 +70,25 @@ t.test('without a limit, the data counts against the heap limit', async (t) => {
   memory.heapLimitBytes = MIB;
   await write(named('k:', 150), 3000);
   t.matchStrict(await node.send([['SET', 'new', 'v']]), [/^-OOM/]);
+});
+
+t.test('without a limit, writes wait for merges once most of the store is garbage', async (t) => {
+  const { node } = await start(0);
+  const { engine } = node.cluster.machine('a').parts!.storage;
+  let room: DiskRoom | undefined;
+  engine.onRoom = (latest) => (room = latest);
+  const hasRoom = async (liveBytes: number, diskBytes: number) => {
+    Object.defineProperty(engine, 'use', {
+      value: { ...engine.use, liveBytes, diskBytes },
+      configurable: true,
+    });
+    await node.cluster.run(1000);
+    return room === undefined || room.freeBytes > room.mergeBytes;
+  };
+  t.strictSame(
+    [await hasRoom(MIB, 100 * MIB), await hasRoom(MIB, 300 * MIB), await hasRoom(500 * MIB, 1000 * MIB)],
+    [true, false, true],
+  );
 });
 
 t.test('the status names no disk and no capacity', async (t) => {

@@ -9,7 +9,7 @@ import type { StorageEngine } from '../../ports/storage-engine.ts';
 import type { MemoryUse, ProcessMemory } from '../../ports/usage.ts';
 import type { Commits } from '../commit/group-committer.ts';
 import { CacheSizer, type CacheSizerOptions } from '../records/cache-sizer.ts';
-import { storeReserveOf, storeRoomOf } from './memory-store-budget.ts';
+import { storeReserveOf, storeRoomOf, unlimitedStoreRoomOf } from './memory-store-budget.ts';
 import { type Space, type SpaceLevel, spaceAdvice } from './space.ts';
 
 /** Shares of the capacity. */
@@ -164,8 +164,12 @@ export class MemoryMonitor {
   #boundStoreGarbage({ usedBytes }: MemoryUse): number {
     const [{ engine }, limitBytes] = [this.#options, this.#limitBytes];
     const lowBytes = this.#budgetBytes * MEMORY.low;
-    engine.onRoom(limitBytes === 0 ? undefined : storeRoomOf(limitBytes, usedBytes, lowBytes));
     const { diskBytes = 0, liveBytes = 0 } = engine.use ?? {};
+    engine.onRoom(
+      limitBytes === 0
+        ? unlimitedStoreRoomOf(diskBytes, liveBytes)
+        : storeRoomOf(limitBytes, usedBytes, lowBytes),
+    );
     return diskBytes - liveBytes;
   }
 

@@ -17,6 +17,8 @@ const RESERVE = { bytes: 16 * MIB, share: 0.075 };
 const MERGE = 2 / 3;
 /** The size of a file, as a share of the limit. A merge of small entries takes about five times as much. */
 const FILE = 1 / 128;
+/** Without a limit, the garbage may take this much more than the live data. */
+const UNLIMITED_GARBAGE_BYTES = 256 * MIB;
 
 /** The part of the limit that live data must leave free. */
 export function storeReserveOf(limitBytes: number): number {
@@ -32,4 +34,11 @@ export function storeRoomOf(limitBytes: number, usedBytes: number, lowBytes: num
   // Unlike a disk, the limit can be exceeded. Merges must go on then, or overwrites would take ever more memory.
   const freeBytes = Math.max(limitBytes - usedBytes, mergeBytes / 2);
   return { freeBytes, wantedBytes: limitBytes - lowBytes, mergeBytes, fileBytes: limitBytes * FILE };
+}
+
+/** Without a limit, large overwrites could still outrun the merges. */
+export function unlimitedStoreRoomOf(storeBytes: number, liveBytes: number): DiskRoom {
+  const limitBytes = 2 * liveBytes + UNLIMITED_GARBAGE_BYTES;
+  const room = storeRoomOf(limitBytes, storeBytes, limitBytes - storeReserveOf(limitBytes));
+  return { ...room, fileBytes: Infinity };
 }
