@@ -35,6 +35,10 @@ export const CONSOLE_BUILD = {
 export function writeConsole({ outputFiles, metafile }: Bundle): void {
   if (outputFiles.some(({ text }) => text.includes(NODE_ONLY)))
     throw new Error('the console uses Buffer or process, which browsers lack: check what it imports');
+  if (outputFiles.some(({ text }) => /\.(toBase64|fromBase64|getOrInsert\w*)\(/.test(text)))
+    throw new Error(
+      'the console uses a method of ES2026, which its oldest browsers lack: check what it imports',
+    );
   mkdirSync(CONSOLE_FOLDER, { recursive: true });
   for (const { path, text } of outputFiles) write(basename(path), text);
   for (const name of ['index.html', 'icon.svg']) write(name, readFileSync(join(SOURCE, name)));

@@ -1,4 +1,5 @@
 /** Redis commands over the HTTP API. Arguments and replies travel in base64, so they can have any bytes. */
+import { fromBase64, toBase64 } from '../format.ts';
 import { redisError } from './api-error.ts';
 import { type RequestOptions, requestJson, requestJsonUpTo } from './client.ts';
 
@@ -51,7 +52,7 @@ export function pairsOf<T>(items: readonly T[]): [T, T][] {
 }
 
 function encode(command: Command): string[] {
-  return command.map((word) => (word instanceof Uint8Array ? word : encoder.encode(String(word))).toBase64());
+  return command.map((word) => toBase64(word instanceof Uint8Array ? word : encoder.encode(String(word))));
 }
 
 function replyOf<T>({ result, error }: Result): T {
@@ -61,6 +62,6 @@ function replyOf<T>({ result, error }: Result): T {
 
 function decode(result: unknown): unknown {
   if (result === 'OK') return encoder.encode(result);
-  if (typeof result === 'string') return Uint8Array.fromBase64(result);
+  if (typeof result === 'string') return fromBase64(result);
   return Array.isArray(result) ? result.map(decode) : result;
 }

@@ -6,6 +6,7 @@ import type { Identity } from '../../../src/base/identity.ts';
 import { ApiError, unreachableError } from '../api/api-error.ts';
 import { authorization, lastFailure, requestJson } from '../api/client.ts';
 import { poll } from '../api/poll.ts';
+import { toBase64 } from '../format.ts';
 import { readSetting, writeSetting } from '../storage.ts';
 import { Store, useStore } from '../store.ts';
 import { clearAnnouncements } from '../ui/announce.tsx';
@@ -53,7 +54,7 @@ export function useDenial(ability: Ability): string | undefined {
  * @throws ApiError
  */
 export async function signIn(user: string, password: string): Promise<void> {
-  const token = new TextEncoder().encode(`${user}:${password}`).toBase64();
+  const token = toBase64(new TextEncoder().encode(`${user}:${password}`));
   const header = user === '' && password === '' ? undefined : `Basic ${token}`;
   const identity = await fetchIdentity(header === undefined ? {} : { Authorization: header });
   authorization.set(header);

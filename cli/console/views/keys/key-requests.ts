@@ -3,6 +3,7 @@
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../../src/base/limits.ts';
 import { hasCode, unreachableError } from '../../api/api-error.ts';
 import { request, requestJson } from '../../api/client.ts';
+import { fromBase64, toBase64 } from '../../format.ts';
 import { hexByte } from './escapes.ts';
 import { currentDatabase } from './place.ts';
 import type { ExpiryQuery } from './ttl-choice.ts';
@@ -47,7 +48,7 @@ export const PAGE_ELEMENTS = 50;
 /** Empty if the fields have no key. */
 export function keyOf({ key, keyBase64 = '' }: KeyFields): Uint8Array {
   if (key !== undefined) return new TextEncoder().encode(key);
-  return Uint8Array.fromBase64(keyBase64);
+  return fromBase64(keyBase64);
 }
 
 export async function countKeys(prefix: Uint8Array, signal: AbortSignal): Promise<number> {
@@ -115,7 +116,7 @@ export function deleteKey(key: Uint8Array, seen: Entry): Promise<boolean> {
 
 /** The longest timeout, since a user would rather wait than get an indeterminate outcome. */
 function queryOf(key: Uint8Array) {
-  return { ...databaseQuery(), keyBase64: key.toBase64(), timeout: `${REQUEST_TIMEOUT_MS_MAX}ms` };
+  return { ...databaseQuery(), keyBase64: toBase64(key), timeout: `${REQUEST_TIMEOUT_MS_MAX}ms` };
 }
 
 function databaseQuery(): { db: number | undefined } {

@@ -3,6 +3,7 @@ import { definite } from '../../../../src/base/errors.ts';
 import { keyLengthProblem } from '../../../../src/base/limits.ts';
 import { requestJson } from '../../api/client.ts';
 import { type Resource, useResource } from '../../api/use-resource.ts';
+import { toBase64 } from '../../format.ts';
 import { parseEscaped } from '../keys/escapes.ts';
 
 const TYPING_PAUSE_MS = 150;
@@ -20,6 +21,6 @@ async function slotOfKey(key: string, signal: AbortSignal): Promise<number> {
   if (problem !== undefined) throw problem;
   await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
   // In the path, the browser would normalize a key such as `..`.
-  const query = { keyBase64: bytes.toBase64() };
+  const query = { keyBase64: toBase64(bytes) };
   return (await requestJson<{ slot: number }>('v1/owners/', { query, signal })).slot;
 }

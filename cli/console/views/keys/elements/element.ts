@@ -1,6 +1,7 @@
 /** An element of a collection, in one form for all types, and a page of them. */
 import { compareBytes } from '../../../../../src/base/bytes.ts';
 import { textOf } from '../../../../../src/base/text-bytes.ts';
+import { fromBase64 } from '../../../format.ts';
 
 export interface Element {
   /** The field of a hash, the member of a set or sorted set, or the id of a stream's entry. */
@@ -28,7 +29,7 @@ export function elementsOfSlice(json: Uint8Array, offset: number): Element[] {
   const { type, value, valueBase64, fieldExpiresAt = {} } = JSON.parse(textOf(json)!);
   const contents = value ?? valueBase64;
   const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
-  const bytes = value === undefined ? (text: string) => Uint8Array.fromBase64(text) : utf8;
+  const bytes = value === undefined ? fromBase64 : utf8;
   if (type === 'set') return (contents as string[]).map((name) => ({ name: bytes(name) }));
   if (type === 'list')
     return (contents as string[]).map((item, i) => ({ rank: offset + i, value: bytes(item) }));

@@ -2,6 +2,7 @@
 import { equalBytes } from '../../../../../src/base/bytes.ts';
 import { textOf } from '../../../../../src/base/text-bytes.ts';
 import { type Command, pairsOf, type Redis } from '../../../api/redis.ts';
+import { toBase64 } from '../../../format.ts';
 import { PAGE_ELEMENTS, readKey } from '../key-requests.ts';
 import { type Element, type ElementPage, elementsOfSlice } from './element.ts';
 
@@ -169,7 +170,7 @@ async function deadlinesOf(redis: Redis, key: Uint8Array, fields: readonly Eleme
 
 /** The textual cursor of `src/ops/collections/scanning.ts` that starts at a name. */
 function cursorAt(name: Uint8Array): string {
-  return `@${name.toBase64({ alphabet: 'base64url', omitPadding: true })}`;
+  return `@${toBase64(name).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')}`;
 }
 
 function namedValues(reply: readonly Uint8Array[]): Element[] {
