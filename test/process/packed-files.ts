@@ -29,7 +29,7 @@ export function missingFiles(home: string, otherEntries: readonly string[] = [])
     if (!existsSync(join(home, path))) continue;
     for (const [, specifier] of readFileSync(join(home, path), 'utf8').matchAll(RELATIVE_IMPORT)) {
       const target = join(dirname(path), specifier!);
-      needed.add(path.endsWith('.d.ts') ? target.replace(/\.js$/, '.d.ts') : target);
+      needed.add(path.endsWith('.d.ts') ? target.replace(/\.ts$/, '.d.ts') : target);
     }
   }
   return [...needed].filter((path) => !existsSync(join(home, path)));
