@@ -23,7 +23,11 @@ export class DiskIndex {
       this.entries.push([key, value]);
       return value;
     };
-    const engine = { getSync, getMany: async (keys: readonly Uint8Array[]) => keys.map(getSync) };
+    const engine = {
+      getSync,
+      borrow: () => 'declined',
+      getMany: async (keys: readonly Uint8Array[]) => keys.map(getSync),
+    };
     const clock = { defer: (callback: () => void) => callback() };
     try {
       const index = await StoredIndex.load({ engine, clock } as IndexStorage);
