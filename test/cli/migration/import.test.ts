@@ -230,10 +230,9 @@ await longTest(
     const unlisted = await kvcli(target, ['import', `redis://narrow:pw@${source}`]);
     t.matchStrict(unlisted.notes, /cannot list the databases of the source.*redis:\/\/HOST\/0/);
     const narrow = await kvcli(target, ['import', `redis://narrow:pw@${source}/0`, '--json']);
-    t.strictSame(
-      [narrow.exitCode, narrow.json().reasons, await keysIn(target)],
-      [2, { source: 6 }, ['0/text']],
-    );
+    // Without INFO, the source may be a node, whose SCAN omits such keys in silence.
+    t.strictSame([narrow.exitCode, await keysIn(target)], [2, []]);
+    t.matchStrict(narrow.notes + narrow.text, /may not read keys outside its key patterns/);
     const run = await kvcli(target, ['import', `redis://reader:${encodeURIComponent('p@ss:/%')}@${source}`]);
     t.strictSame([run.exitCode, differingKeys(await dump(primary), await dump(target))], [0, []], run.notes);
   },
