@@ -89,7 +89,8 @@ const JSON_PIECES = [
 /** Each script with its ARGV in Latin-1. */
 const PROPERTIES: [script: string, argv: fc.Arbitrary<string[]>][] = [
   [
-    `return {redis.call('echo', tonumber(ARGV[1])), cjson.encode(ARGV[1] + 0), cmsgpack.pack(ARGV[1] + 0)}`,
+    // Redis 7.0 passes a number to a command with more digits than later versions, so only its value is compared.
+    `return {tostring(tonumber(redis.call('echo', ARGV[1] + 0)) == ARGV[1] + 0), cjson.encode(ARGV[1] + 0), cmsgpack.pack(ARGV[1] + 0)}`,
     fc.tuple(numberText),
   ],
   [

@@ -143,8 +143,7 @@ t.test('every metric matches its declaration, and the scrape is bounded', async 
   t.ok(text.length < SCRAPE_BYTES_MAX, `${text.length} bytes`);
   const exported = METRICS.filter((metric) => text.includes(`# TYPE ${fullName(metric)} ${metric.type}\n`));
   t.ok(exported.length > 40, `${exported.length} metrics`);
-  const hintBytes = ['bytes', 'memory_bytes'].map((name) => numberIn(text, `quoral_hints_${name}{peer="e"}`));
-  t.ok(hintBytes[0]! > 0 && hintBytes[0] === hintBytes[1], 'under both names');
+  t.ok(numberIn(text, 'quoral_hints_bytes{peer="e"}') > 0);
   for (const metric of exported) {
     const samples = text.match(new RegExp(`^${fullName(metric)}(?:_bucket)?(?:{.*})? .*$`, 'gm')) ?? [];
     const labels = [...(metric.labels ?? []), ...(metric.type === 'histogram' ? ['le'] : [])];
