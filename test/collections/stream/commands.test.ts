@@ -43,7 +43,8 @@ t.test('a tree replies like a flat stream, and both stay valid', async (t) => {
         untried.delete(words[0]!);
       if (random.below(5) > 0) continue;
       for (const runner of [flat, paged]) {
-        for (const value of runner.values.values()) parseCollection(loading(() => value!.encode()));
+        for (const value of runner.values.values())
+          parseCollection(loading(() => value!.exported(true).encode()));
         runner.flush();
       }
     }

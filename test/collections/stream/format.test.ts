@@ -122,7 +122,7 @@ t.test('a mutated stream is refused, or stays valid under every command', async 
       for (const { command, args } of examples) {
         runner.values.set('k', stream);
         assert.doesNotMatch(runner.run([command.name, ...args]), /malformed/);
-        parseCollection(runner.values.get('k')!.encode());
+        parseCollection(runner.values.get('k')!.exported(true).encode());
       }
     }),
   );

@@ -82,6 +82,8 @@ longTest('a healthy cluster', async (t) => {
       await cluster.run(1500);
       t.strictSame(takePayloads(client), ['k']);
       for (const peer of ['b', 'c']) cluster.network.setDelay('a', peer, undefined);
+      // A write to replicas that count as slow first asks for their versions, and so would fail without effect.
+      await cluster.run(15_000);
       cluster.isolate('a');
       t.matchStrict(await pipeline(cluster, publisher, ['SET k 2', 'PUBLISH written k']), [
         /may have happened$/,

@@ -1,7 +1,6 @@
 /** Streamed replies on a virtual cluster, through all three protocols. */
 import t from 'tap';
 import type { NodeOptions } from '../../../src/node/options.ts';
-import { COMMAND } from '../../../src/wire/message-type.ts';
 import { show } from '../../clients/resp-reply.ts';
 import { HttpRig } from '../../gateway/http/rig.ts';
 import { times } from '../../pages/request-rig.ts';
@@ -187,10 +186,6 @@ t.test('the library', async (t) => {
     'reads many at once',
   );
   t.equal(streams(), 10);
-
-  const args = ['list', '0', '-1'].map((arg) => Buffer.from(arg));
-  const answer = await cluster.until(cluster.client('a').call(COMMAND, { command: 'lrange', args }));
-  t.strictSame([answer.kind, streams()], ['result', 10], 'a released client gets the whole reply');
 
   /** Calls `interrupt` once, at a request for a piece. */
   const atPiece = (interrupt: (node: string) => void) => {

@@ -25,7 +25,7 @@ export class DiskIndex {
     };
     const engine = {
       getSync,
-      borrow: () => 'declined',
+      borrow: () => 'declined' as const,
       getMany: async (keys: readonly Uint8Array[]) => keys.map(getSync),
     };
     const clock = { defer: (callback: () => void) => callback() };
