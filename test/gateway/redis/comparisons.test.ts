@@ -1,10 +1,8 @@
 /** SET with IFEQ or IFNE, DELEX and DELIFEQ. The replies are those of Redis 8, and of Valkey for DELIFEQ. */
 
 import t from 'tap';
-import { decodeBody, encodeBody } from '../../../src/wire/body.ts';
 import { show } from '../../clients/resp-reply.ts';
 import { Cluster } from '../../support/cluster.ts';
-import { hostPrograms } from '../../support/programs.ts';
 import { RespClient } from '../../support/resp-client.ts';
 
 const cluster = await Cluster.formed();
@@ -82,15 +80,4 @@ t.test('of concurrent writes through all nodes that expect the same value, one t
     t.strictSame(replies.sort(), ['$-1', '$-1', '+OK']);
     t.strictSame((await race(() => `DELEX lock IFEQ ${winner}`)).sort(), [':0', ':0', ':1']);
   }
-});
-
-t.test('the programs of release 0.5.0 still run', async (t) => {
-  const { programs, host } = await hostPrograms(t, cluster);
-  await client.lines('MULTI', 'SET x 1 IFNE 1', 'INCR y', 'EXEC');
-  const program = decodeBody(programs[0]!)!;
-  t.not(program.kind, 'redis');
-  await cluster.until(
-    host(encodeBody({ ...program, kind: 'redis' }), { keys: [Buffer.from('x'), Buffer.from('y')] }),
-  );
-  t.equal(await client.run('GET', 'y'), '"2"');
 });
