@@ -25,12 +25,12 @@ export class DiskIndex {
     };
     const engine = {
       getSync,
-      borrow: () => 'declined' as const,
+      borrow: () => 'declined',
       getMany: async (keys: readonly Uint8Array[]) => keys.map(getSync),
     };
     const clock = { defer: (callback: () => void) => callback() };
     try {
-      const index = await StoredIndex.load({ engine, clock } as IndexStorage);
+      const index = await StoredIndex.load({ engine, clock } as unknown as IndexStorage);
       return index && statesOf(index);
     } catch (error) {
       if (error instanceof UnreadableIndex) return error;
