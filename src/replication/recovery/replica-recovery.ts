@@ -81,6 +81,7 @@ export class ReplicaRecovery {
   #round: Promise<void> = Promise.resolve();
   #total = 0;
   #startedMs = 0;
+  #hasBegun = false;
   #lastProblem = '';
 
   constructor(options: ReplicaRecoveryOptions) {
@@ -215,12 +216,20 @@ export class ReplicaRecovery {
     if (this.#slots.left === 0 || this.#isBusy || this.#isStopped || nowMs < this.#notBeforeMs) return;
     const { votes, storage } = this.#options;
     if (this.#backoff.mustWait || !votes.isConfirmed || storage.generation.hasEnded) return;
+    if (this.#awaitsDistances()) return;
     this.#isBusy = true;
     this.#round = this.#recoveryRound()
       .catch((error) => this.#onError(error))
       .finally(() => {
         this.#isBusy = false;
       });
+  }
+
+  /** A peer whose round trip is unknown would pass for the nearest. Its first heartbeat gets one tick to arrive. */
+  #awaitsDistances(): boolean {
+    if (this.#hasBegun) return false;
+    this.#hasBegun = true;
+    return [...this.#options.peers()].some(({ isLive, roundTripMs }) => isLive && roundTripMs === 0);
   }
 
   stop(): Promise<void> {
