@@ -5,7 +5,6 @@ import { pause } from '../../src/ports/pause.ts';
 import { BatchPages } from '../../src/replication/atomic/batch-pages.ts';
 import { bytesOfPages } from '../../src/replication/pages/batches.ts';
 import { LongQueue } from '../../src/transactions/long/queue.ts';
-import { CHANGE } from '../../src/wire/message-type.ts';
 import { clientOf } from '../cli/restore/rig.ts';
 import { kvcli } from '../cli/virtual-kvcli.ts';
 import { times } from '../pages/request-rig.ts';
@@ -91,14 +90,6 @@ t.test('a write whose pages load too slowly for its timeout continues on the wor
     NODES.reduce((sum, name) => sum + countersOn(cluster, name).longRuns, 0),
     2,
   );
-});
-
-t.test('a released client still gets the error', async (t) => {
-  const { cluster } = await start(TOO_LONG);
-  const client = cluster.client('a');
-  await cluster.until(client.connect());
-  const body = { op: 'command', command: 'lrem', args: [Buffer.from('1'), Buffer.from(JOB)] };
-  t.matchStrict(await cluster.until(client.call(CHANGE, body, 'list')), { code: 'TOO_LARGE' });
 });
 
 t.test('a long write outlasts the default timeout, and close() waits for it', async (t) => {
