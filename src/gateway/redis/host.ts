@@ -12,8 +12,9 @@ import type { LatencyMonitor } from './statistics/latency-monitor.ts';
 import type { Statistics } from './statistics/statistics.ts';
 
 export interface RedisHost extends GatewayHost {
-  /** The modes that a connection starts in. */
-  readonly pipelineMode: PipelineMode;
+  /** The mode of a connection that has chosen none. It may change with the feature level. */
+  readonly pipelineMode: () => PipelineMode;
+  /** The mode that a connection starts in. */
   readonly multiKeyMode: MultiKeyMode;
   /** The `server` field of HELLO's reply. */
   readonly helloServer: string;

@@ -180,7 +180,7 @@ export class Inbound {
         routing: service.routing,
         peer: (peer) => parts.peers.get(peer),
       }),
-      pipelineMode: options.redisPipeline,
+      pipelineMode: () => options.redisPipeline,
       multiKeyMode: options.redisMultikey,
       clients,
       clusterClients: new ClusterClients({ clock, clients, address, peers: () => parts.peers.links() }),

@@ -91,30 +91,13 @@ for (const redisPipeline of PIPELINE_MODES)
       });
     });
 
-    t.test('interleaved keys are batched only in fenced mode', async (t) => {
+    t.test('interleaved keys are batched', async (t) => {
       const { replies, atomics } = await run(times(60, (i) => `INCR turn${i % 3}`));
       t.strictSame(
         replies,
         times(60, (i) => `:${Math.floor(i / 3) + 1}`),
       );
-      if (redisPipeline === 'fenced') checkAtMost(t, atomics, 6, 'atomic operations');
-      else t.equal(atomics, 60);
-    });
-
-    t.test('after the first of eight SETs of one key, the others are one atomic operation', async (t) => {
-      const sets = (count: number) => times(count, (i) => `SET run ${i}`);
-      t.matchStrict(await run([...sets(8), 'GET run']), {
-        replies: [...times(8, () => '+OK'), '"7"'],
-        writes: 1,
-        atomics: 1,
-      });
-      t.matchStrict(await run(sets(7)), { writes: 7, atomics: 0 }, 'seven are too few');
-      const alternating = times(16, (i) => `SET run${i % 2} v`);
-      t.matchStrict(await run(alternating), { writes: 16, atomics: 0 }, 'alternating keys');
-      const reads = ['SET run 1', 'SET run 2', ...times(8, () => 'GET run')];
-      t.matchStrict(await run(reads), { writes: 2, atomics: 0 }, 'reads do not count');
-      const toOne = ['QUORAL LEVEL 1 1', ...sets(8), 'QUORAL LEVEL 0 0'];
-      t.matchStrict(await run(toOne), { writes: 8, atomics: 0 }, 'W = 1');
+      checkAtMost(t, atomics, redisPipeline === 'fenced' ? 6 : 12, 'atomic operations');
     });
 
     t.test('a few plain writes and reads start no batch, and an explicit quorum joins none', async (t) => {
@@ -133,13 +116,6 @@ for (const redisPipeline of PIPELINE_MODES)
         atomics: 1,
         writes: 1,
         reads: 1,
-      });
-    });
-
-    t.test('a fence ends a batch', async (t) => {
-      t.matchStrict(await run(['INCR f', 'INCR f', 'DEL f', 'INCR f', 'INCR f', 'SETNX f 0', 'INCR f']), {
-        replies: [':1', ':2', ':1', ':1', ':2', ':0', ':3'],
-        atomics: 5,
       });
     });
 
@@ -185,16 +161,39 @@ for (const redisPipeline of PIPELINE_MODES)
       await cluster.linked();
       t.matchStrict((await run(['GET log', 'GET lock'])).replies, [/^"x{100}(ab)?"$/, '"mine"']);
     });
+  });
 
-    t.test('commands held behind an indeterminate plain write are aborted', async (t) => {
-      for (const name of ['b', 'c']) cluster.pause(name);
-      t.matchStrict((await run(['SET lock 1', 'INCR lock', 'INCR lock'])).replies, [
-        UNKNOWN,
-        ABORTED,
-        ABORTED,
-      ]);
+t.test('only in fenced mode', async (t) => {
+  const { cluster, run } = await formed({ redisPipeline: 'fenced' });
+
+  t.test('after the first of eight SETs of one key, the others are one atomic operation', async (t) => {
+    const sets = (count: number) => times(count, (i) => `SET run ${i}`);
+    t.matchStrict(await run([...sets(8), 'GET run']), {
+      replies: [...times(8, () => '+OK'), '"7"'],
+      writes: 1,
+      atomics: 1,
+    });
+    t.matchStrict(await run(sets(7)), { writes: 7, atomics: 0 }, 'seven are too few');
+    const alternating = times(16, (i) => `SET run${i % 2} v`);
+    t.matchStrict(await run(alternating), { writes: 16, atomics: 0 }, 'alternating keys');
+    const reads = ['SET run 1', 'SET run 2', ...times(8, () => 'GET run')];
+    t.matchStrict(await run(reads), { writes: 2, atomics: 0 }, 'reads do not count');
+    const toOne = ['QUORAL LEVEL 1 1', ...sets(8), 'QUORAL LEVEL 0 0'];
+    t.matchStrict(await run(toOne), { writes: 8, atomics: 0 }, 'W = 1');
+  });
+
+  t.test('a fence ends a batch', async (t) => {
+    t.matchStrict(await run(['INCR f', 'INCR f', 'DEL f', 'INCR f', 'INCR f', 'SETNX f 0', 'INCR f']), {
+      replies: [':1', ':2', ':1', ':1', ':2', ':0', ':3'],
+      atomics: 5,
     });
   });
+
+  t.test('commands held behind an indeterminate plain write are aborted', async (t) => {
+    for (const name of ['b', 'c']) cluster.pause(name);
+    t.matchStrict((await run(['SET lock 1', 'INCR lock', 'INCR lock'])).replies, [UNKNOWN, ABORTED, ABORTED]);
+  });
+});
 
 t.test('after a definite failure of a batch, each command has the outcome that it has alone', async (t) => {
   const { cluster, run } = await formed();

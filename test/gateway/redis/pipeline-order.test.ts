@@ -1,10 +1,10 @@
-/** The ordering decision, without a node: which commands of a pipeline start together, and which are aborted. */
+/** The ordering decision of `fenced` mode, without a node: which commands of a pipeline start together, and which are aborted. */
 import t from 'tap';
 import { takesArguments } from '../../../src/gateway/redis/catalog/command.ts';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
 import { type OrderedStep, PipelineOrder } from '../../../src/gateway/redis/pipeline/pipeline-order.ts';
 import { roleOf } from '../../../src/gateway/redis/pipeline/pipeline-rule.ts';
-import type { PipelineMode } from '../../../src/options/redis-modes.ts';
+import { UnknownOutcomes } from '../../../src/gateway/redis/pipeline/unknown-outcomes.ts';
 import { RequestArguments } from '../../../src/wire/resp/request-parser.ts';
 
 interface TestStep extends OrderedStep {
@@ -48,11 +48,12 @@ function stepOf(text: string, index: number, receivedOffset: number): TestStep {
  *   ask to enter the chain of their key.
  * @returns the same commands with `|` between rounds, `=` before a shared read, `>` before one in a chain, and `!` before an aborted command.
  */
-function run(mode: PipelineMode, schedule: string): string {
+function run(schedule: string): string {
   const texts = schedule.replace(/[=!>]/g, '').split(/; | \| /);
   const late = texts.findIndex((text) => text.startsWith('~'));
   const steps = texts.map((text, i) => stepOf(text.replace('~', ''), i, i < late ? late : texts.length));
-  const order = new PipelineOrder<TestStep>(mode, {
+  const unknown = new UnknownOutcomes();
+  const order = new PipelineOrder<TestStep>(unknown, {
     isRepeated: ({ endOffset, receivedOffset, command, role }, count) =>
       endOffset + count <= receivedOffset &&
       steps
@@ -74,7 +75,7 @@ function run(mode: PipelineMode, schedule: string): string {
     }
     if (shown.length === 0) throw new Error(`nothing can start in ${schedule}`);
     for (const step of started) {
-      if (step.text.endsWith('?')) order.onUnknownOutcome(step).untilOffset = step.receivedOffset;
+      if (step.text.endsWith('?')) unknown.begin(step).untilOffset = step.receivedOffset;
       order.onEnd(step);
     }
     rounds.push(shown.join('; '));
@@ -156,43 +157,24 @@ const FENCED: Record<string, readonly string[]> = {
   'a command that arrives after the error runs': ['SET n 1? | !DEL l; ~DEL l; GET n', 'SETNX l 1? | ~GET n'],
 };
 
-const STRICT: Record<string, readonly string[]> = {
-  'only consecutive reads run together': [
-    'SET a 1 | SET b 1 | GET a; GET b; TTL a | INCR c | PING | GET a | MGET a b',
-    'GET a | QUORAL GET b R 1 | GET c',
-  ],
-  'only consecutive commands on one key form a chain': [
-    'INCR a; >+GET a; >+INCR a | +INCR b | +INCR a | PING | +INCR a',
-    'INCR a; >+GET a | +GET b | +INCR b',
-  ],
-  'a long run stays in order': [each('DEL _', 'abcdefghi').replaceAll(';', ' |')],
-  'an unknown outcome aborts all that has arrived': ['SET a 1? | !SET b 1; !GET c; PING | !GET d; ~SET b 1'],
-};
-
-for (const [mode, table] of [
-  ['fenced', FENCED],
-  ['strict', STRICT],
-] as const) {
-  for (const [name, schedules] of Object.entries(table)) {
-    t.test(`${mode}: ${name}`, async (t) => {
-      for (const schedule of schedules) t.equal(run(mode, schedule), schedule);
-    });
-  }
+for (const [name, schedules] of Object.entries(FENCED)) {
+  t.test(name, async (t) => {
+    for (const schedule of schedules) t.equal(run(schedule), schedule);
+  });
 }
 
-for (const mode of ['fenced', 'strict'] as const)
-  t.test(`${mode}: a key stays in flight until its whole chain has ended, in any order`, async (t) => {
-    for (const endings of ['012', '021', '102', '120', '201', '210']) {
-      const order = new PipelineOrder<TestStep>(mode, {
-        isRepeated: () => false,
-        shouldFollow: ({ text }) => text.includes('+'),
-      });
-      const steps = ['INCR a', '+GET a', '+INCR a', 'SET a 1'].map((text, i) => stepOf(text, i, 4));
-      const decisions = steps.slice(0, 3).map((step) => order.admit(step));
-      for (const i of endings) {
-        order.onEnd(steps[Number(i)]!);
-        decisions.push(order.admit(steps[3]!));
-      }
-      t.strictSame(decisions, ['start', 'follow', 'follow', 'wait', 'wait', 'start'], endings);
+t.test('a key stays in flight until its whole chain has ended, in any order', async (t) => {
+  for (const endings of ['012', '021', '102', '120', '201', '210']) {
+    const order = new PipelineOrder<TestStep>(new UnknownOutcomes(), {
+      isRepeated: () => false,
+      shouldFollow: ({ text }) => text.includes('+'),
+    });
+    const steps = ['INCR a', '+GET a', '+INCR a', 'SET a 1'].map((text, i) => stepOf(text, i, 4));
+    const decisions = steps.slice(0, 3).map((step) => order.admit(step));
+    for (const i of endings) {
+      order.onEnd(steps[Number(i)]!);
+      decisions.push(order.admit(steps[3]!));
     }
-  });
+    t.strictSame(decisions, ['start', 'follow', 'follow', 'wait', 'wait', 'start'], endings);
+  }
+});

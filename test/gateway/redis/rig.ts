@@ -189,7 +189,7 @@ export class Rig {
       sentinelName: 'mymaster',
       clusterClients: {} as never,
       commonMaster: {} as never,
-      pipelineMode: 'fenced',
+      pipelineMode: () => 'strict',
       multiKeyMode: 'independent',
       clock: this.clock,
       random: { u32: () => 0 } as unknown as RedisHost['random'],

@@ -88,7 +88,10 @@ for (const mode of PIPELINE_MODES)
         await admin.run('QUORAL', 'PIPELINE', mode);
         const seen = record(t);
         t.strictSame(await run(times(41, (i) => (i === 20 ? ['INCR', 'n'] : one))), upTo(41));
-        t.strictSame(seen.keyCounts, [keys.length, keys.length]);
+        t.strictSame(
+          seen.keyCounts,
+          times(mode === 'fenced' ? 2 : 1, () => keys.length),
+        );
       },
     );
 
@@ -103,7 +106,7 @@ for (const mode of PIPELINE_MODES)
           await cluster.run(10);
         }
         await cluster.eventually(() => admin.replies.length === 5);
-        t.strictSame([admin.replies, seen.keyCounts.length], [upTo(5), 3]);
+        t.strictSame([admin.replies, seen.keyCounts.length], [upTo(5), mode === 'fenced' ? 3 : 2]);
       },
     );
   }

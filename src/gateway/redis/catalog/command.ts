@@ -170,6 +170,8 @@ export interface KnownCommand<Context = never>
    * a batch that is waiting anyway. A `script` that may write shares a batch only with others.
    */
   readonly batching: 'leads' | 'joins' | 'script' | 'never';
+  /** It neither blocks nor changes its connection, so in `strict` mode it may be held behind others, and others behind it. */
+  readonly sharesLine: boolean;
   /** Reads or writes keys, directly or through a transaction, or publishes a message that may announce a write. */
   readonly usesData: boolean;
   /** How it is counted. That of an EXEC follows from the queued commands. */

@@ -46,6 +46,11 @@ function compile<Context>(command: Definition<Context>, container?: Definition):
     abort,
     isPlainRead: isRead && command.hasOwnQuorum !== true && !needsView,
     batching: batchingOf(command),
+    sharesLine:
+      (keys !== undefined || order === 'publish') &&
+      !flags.includes('blocking') &&
+      group !== 'quoral' &&
+      group !== 'transactions',
     usesData: isRead || isWrite || keys !== undefined || order === 'publish' || abort !== undefined,
     kind: kindOf(command, keys !== undefined),
     table,

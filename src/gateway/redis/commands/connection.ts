@@ -110,7 +110,7 @@ function reset(session: Session): void {
   session.store.database = 0;
   session.store.r = 0;
   session.store.w = 0;
-  session.pipelineMode = session.host.pipelineMode;
+  session.chosenPipelineMode = undefined;
   session.multiKeyMode = session.host.multiKeyMode;
   session.protocol = 2;
   session.name = '';

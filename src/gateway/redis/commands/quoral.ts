@@ -44,7 +44,7 @@ export const QUORAL_COMMANDS: readonly Command[] = [
         order: 'alone',
         begin: (context, args) =>
           modeCommand(context, args, PIPELINE_MODES, context.session.pipelineMode, (mode) => {
-            context.session.pipelineMode = mode;
+            context.session.chosenPipelineMode = mode;
           }),
       },
       {

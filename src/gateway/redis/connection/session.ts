@@ -42,6 +42,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   readonly messageOrder = new MessageOrder();
   readonly scriptLookups = new ScriptLookups();
   runStatistics: RunStatistics | undefined;
+  chosenPipelineMode: PipelineMode | undefined;
   multiKeyMode: MultiKeyMode;
   /** Whether the node has received bytes that it has not passed to {@link onData} yet. */
   hasHeldInput: () => boolean = () => false;
@@ -79,11 +80,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   }
 
   get pipelineMode(): PipelineMode {
-    return this.#pipeline.order.mode;
-  }
-
-  set pipelineMode(mode: PipelineMode) {
-    this.#pipeline.order.mode = mode;
+    return this.chosenPipelineMode ?? this.host.pipelineMode();
   }
 
   get pendingBytes(): number {

@@ -40,7 +40,9 @@ export interface Session extends Client {
   holdMessages?(): void;
   /** Set while one of its transactions runs on its view. */
   runStatistics: RunStatistics | undefined;
-  pipelineMode: PipelineMode;
+  readonly pipelineMode: PipelineMode;
+  /** Set by QUORAL PIPELINE. */
+  chosenPipelineMode?: PipelineMode | undefined;
   multiKeyMode: MultiKeyMode;
 }
 

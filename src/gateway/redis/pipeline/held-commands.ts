@@ -1,8 +1,8 @@
 /**
  * The commands of one connection that wait for a batch. A *held* command is in flight, but has not begun, and does not block the parser.
  *
- * A rule (`key-batches.ts` or `script-batches.ts`) admits commands, puts them in a line, and commits their batches. A held command begins only
- * when it is the first of its line, or together with the first, so nothing in a line overtakes anything else. A command that a batch has
+ * A rule (`strict-ordering.ts`, or `key-batches.ts` and `script-batches.ts` in `fenced` mode) puts commands in a line, and selects their batches.
+ * A held command begins only when it is the first of its line, or together with the first, so nothing in a line overtakes anything else. A command that a batch has
  * definitely not run is held again, and later begins anew from its arguments.
  */
 import { equalBytes } from '../../../base/bytes.ts';
@@ -14,9 +14,18 @@ import type { Runner } from '../execution/runner.ts';
 import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.ts';
 import { PIPELINE_DEPTH_MAX } from './pipeline-rule.ts';
 import type { ReplyOrder } from './reply-order.ts';
+import type { UnknownOutcomes } from './unknown-outcomes.ts';
 
 /** The most request bytes that one connection keeps for batches, and so the most in one batch. Further commands stay in the parser. */
 const REQUEST_BYTES_MAX = 1024 * 1024;
+
+/** What the ordering of either mode works with. */
+export interface OrderingParts {
+  readonly session: Session;
+  readonly held: HeldCommands;
+  /** They outlast a change of the mode. */
+  readonly unknown: UnknownOutcomes;
+}
 
 export class HeldCommands {
   readonly #session: Session;
@@ -79,7 +88,7 @@ export class HeldCommands {
     this.offer(members[0]?.entry);
   }
 
-  /** Call for every command, once it has left its chain. @param next its successor there. */
+  /** Call for every command, once it has left its line. @param next the command that may be the first of that line now. */
   onEnd(entry: PipelineEntry, next: PipelineEntry | undefined): void {
     if (entry.member !== undefined) {
       this.bytes -= requestBytesOf(entry);
@@ -138,13 +147,13 @@ export class HeldCommands {
 
   #start(first: BatchMember): void {
     const { host, faults } = this.#session;
-    const batch = first.rule.select(heldFrom(first));
+    const { members: batch, committer } = first.rule.select(heldFrom(first));
     for (const member of batch) {
       this.#setHeld(member, false);
       member.entry.startMs = host.clock.monotonicMs();
     }
     if (batch.length === 1) this.begin(first, undefined);
-    else if (batch.length > 1) first.rule.commit(batch).catch(faults.onFault);
+    else if (batch.length > 1) committer.commit(batch).catch(faults.onFault);
   }
 }
 

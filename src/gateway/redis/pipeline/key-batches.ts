@@ -1,6 +1,6 @@
 /**
  * The rule for held commands (`held-commands.ts`) on one key. Their line is the key's chain in `pipeline-order.ts`. A batch is one atomic
- * operation (`execution/key-sequence.ts`), so its commands share a consensus round and a record.
+ * operation (`execution/key-sequence.ts`), so its commands share a consensus round and a record. `strict-batches.ts` uses the same batches.
  */
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import type { Session } from '../execution/command-context.ts';
@@ -8,15 +8,15 @@ import { KeySequence } from '../execution/key-sequence.ts';
 import { OperationRunner } from '../execution/operation-runner.ts';
 import { isRefusal } from '../execution/refusal.ts';
 import { type HeldCommands, windowAfter } from './held-commands.ts';
-import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.ts';
+import type { Batch, BatchMember, BatchRule, Committer, PipelineEntry } from './pipeline-entry.ts';
 import { mayBeBatched } from './pipeline-rule.ts';
 
 /** A batch ends before its results exceed this. The largest value fits. */
 const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
 /** A batch competes with the key's plain writes from other connections, so it replaces only a run of at least this many. */
-const SETS_MIN = 7;
+export const SETS_MIN = 7;
 
-export class KeyBatches implements BatchRule {
+export class KeyBatches implements BatchRule, Committer {
   readonly #session: Session;
   readonly #held: HeldCommands;
 
@@ -56,8 +56,8 @@ export class KeyBatches implements BatchRule {
     return entry.laterOnKey;
   }
 
-  select(held: readonly BatchMember[]): readonly BatchMember[] {
-    return held;
+  select(held: readonly BatchMember[]): Batch {
+    return { members: held, committer: this };
   }
 
   async commit(batch: readonly BatchMember[]): Promise<void> {

@@ -1,6 +1,7 @@
 /** Where one request stands in its pipeline. Entries are pooled, so GET and SET allocate nothing here. */
 
 import type { CollectionCommand } from '../../../ops/collections/command.ts';
+import type { PipelineMode } from '../../../options/redis-modes.ts';
 import { KeyRef } from '../../../ring/key-ref.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
 import type { RequestTrace } from '../../../service/load/request-trace.ts';
@@ -12,7 +13,7 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import type { RunnableCommand, Session } from '../execution/command-context.ts';
 import { Invocation } from '../execution/invocation.ts';
 import { DirectRunner, type OrderedExchange } from './direct-runner.ts';
-import type { OrderedStep, PipelineOrder } from './pipeline-order.ts';
+import type { Decision, OrderedStep } from './pipeline-order.ts';
 import type { Role } from './pipeline-rule.ts';
 import type { StrictReads } from './strict-reads.ts';
 import type { UnknownOutcome } from './unknown-outcomes.ts';
@@ -37,15 +38,39 @@ export interface BatchRule {
   isFirst(entry: PipelineEntry): boolean;
   /** The command behind this one in its line. */
   next(entry: PipelineEntry): PipelineEntry | undefined;
-  /** The leading commands that begin now. If there are none, the rule offers the first again later. */
-  select(held: readonly BatchMember[]): readonly BatchMember[];
+  select(held: readonly BatchMember[]): Batch;
+}
+
+/** The leading commands of a line, which begin now. If there are none, the rule offers the first again later. One runs as if it had never been held. */
+export interface Batch {
+  readonly members: readonly BatchMember[];
+  readonly committer: Committer;
+}
+
+export interface Committer {
   /** Runs two or more commands together. Each of them ends, or is held again. */
   commit(batch: readonly BatchMember[]): Promise<void>;
 }
 
+/** Decides when the commands of a connection begin, in one mode. */
+export interface Ordering {
+  /** No request can start, so the next need not be examined. */
+  readonly isExclusive: boolean;
+  /** Unless it must wait, the command is in flight from now until {@link onEnd}. */
+  admit(entry: PipelineEntry, args: RequestArguments): Decision;
+  /** Begins or holds an admitted command that uses data, and is not aborted. */
+  begin(entry: PipelineEntry, args: RequestArguments, decision: Decision): void;
+  onEnd(entry: PipelineEntry): void;
+  /** The command can still take effect at any time, so the held ones that must follow it fail. */
+  abortBehind(entry: PipelineEntry): void;
+}
+
 export interface EntryOwner {
-  readonly order: PipelineOrder<PipelineEntry>;
+  /** Of the commands in flight. */
+  readonly mode: PipelineMode;
   readonly strictReads: StrictReads;
+  /** See `PipelineOrder.handOver`. */
+  handOver(leader: PipelineEntry, sharer: PipelineEntry): void;
   block(entry: PipelineEntry, command: CollectionCommand, args: readonly Uint8Array[]): boolean;
   beginReply(entry: PipelineEntry): ReplyWriter;
   stream(entry: PipelineEntry, stream: ReplyStream): void;
@@ -70,6 +95,9 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
   keyIndex = -1;
   earlierOnKey: this | undefined;
   laterOnKey: this | undefined;
+  /** Its neighbors among the commands in flight of a `strict` connection. */
+  earlier: PipelineEntry | undefined;
+  later: PipelineEntry | undefined;
   /** Set if it was admitted for a batch. */
   member: BatchMember | undefined;
   /** The earlier read whose result it shares. */
@@ -143,18 +171,18 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
   }
 
   readInOrder(responder: Responder): void {
-    const { store, pipelineMode } = this.#session;
+    const { store } = this.#session;
     this.#lastSharer = undefined;
     if (this.leader !== undefined) {
       this.leader.#read.share(responder);
       this.leader.#lastSharer = this;
-    } else if (pipelineMode === 'strict') this.#owner.strictReads.add(this.key, responder);
+    } else if (this.#owner.mode === 'strict') this.#owner.strictReads.add(this.key, responder);
     else store.get(this.key, store.r, 0, this.#read.start(responder), 0);
   }
 
   holdKey(): (responder: Responder) => void {
     const { store } = this.#session;
-    if (this.#lastSharer !== undefined) this.#owner.order.handOver(this, this.#lastSharer);
+    if (this.#lastSharer !== undefined) this.#owner.handOver(this, this.#lastSharer);
     this.retainKey();
     const key = this.key.copy();
     return (responder) => store.get(key, store.r, 0, responder, 0);

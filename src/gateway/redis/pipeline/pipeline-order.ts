@@ -1,20 +1,18 @@
 /**
- * Decides when the next command of a connection starts, by the rule in `pipeline-rule.ts`. Commands start in request
+ * Decides when the next command of a `fenced` connection starts, by the rule in `pipeline-rule.ts`. Commands start in request
  * order, so a waiting command blocks all later ones. Nothing is allocated unless an outcome is indeterminate.
  *
- * In four cases, a command starts although it must follow a command in flight:
+ * In three cases, a command starts although it must follow a command in flight:
  *
- * - In `fenced` mode, a read shares the result of a read of its key that started after this request had arrived, and after
+ * - A read shares the result of a read of its key that started after this request had arrived, and after
  *   the last acquire. That is rule 1 of `service/reads/shared-read.ts`.
- * - In `fenced` mode, a fence in a long run of one command skips the other fences of the run, unless it is the last.
- * - In `strict` mode, a read joins the reads in flight, which `strict-reads.ts` keeps in order.
+ * - A fence in a long run of one command skips the other fences of the run, unless it is the last.
  * - A message joins the messages in flight, because every receiver gets them in the order in which they started.
  *
  * A command that need only follow commands on its key may also be admitted to the end of that key's *chain*, where it does not block later
  * requests. It counts as in flight, and `held-commands.ts` begins it in its turn. The same holds for a script behind other scripts.
  */
 
-import type { PipelineMode } from '../../../options/redis-modes.ts';
 import {
   followsAll,
   isFence,
@@ -23,7 +21,7 @@ import {
   precedesAll,
   type Step,
 } from './pipeline-rule.ts';
-import { type UnknownOutcome, UnknownOutcomes } from './unknown-outcomes.ts';
+import type { UnknownOutcomes } from './unknown-outcomes.ts';
 
 /** Shorter runs stay in order, so that `DEL data; DEL lock1; DEL lock2` releases neither lock early. */
 export const LONG_RUN_MIN = 8;
@@ -57,15 +55,12 @@ export interface LookAhead<S> {
 export type Decision = 'start' | 'share' | 'follow' | 'wait' | 'abort';
 
 export class PipelineOrder<S extends OrderedStep> {
-  /** May change only while no other command is in flight. */
-  mode: PipelineMode;
   /** After a `share` decision, the read whose result is shared. */
   leader: S | undefined;
   readonly #ahead: LookAhead<S>;
-  readonly #unknown = new UnknownOutcomes();
-  /** Commands in flight: all of them, the reads, the messages, those that precede all others, and those that run alone. */
+  readonly #unknown: UnknownOutcomes;
+  /** Commands in flight: all of them, the messages, those that precede all others, and those that run alone. */
   #running = 0;
-  #reads = 0;
   #messages = 0;
   #blocking = 0;
   #alone = 0;
@@ -82,8 +77,8 @@ export class PipelineOrder<S extends OrderedStep> {
   #runLength = 0;
   #runReceivedOffset = 0;
 
-  constructor(mode: PipelineMode, ahead: LookAhead<S>) {
-    this.mode = mode;
+  constructor(unknown: UnknownOutcomes, ahead: LookAhead<S>) {
+    this.#unknown = unknown;
     this.#ahead = ahead;
   }
 
@@ -99,11 +94,8 @@ export class PipelineOrder<S extends OrderedStep> {
 
   /** Unless it must wait, the step is in flight from now until {@link onEnd}. At most {@link PIPELINE_DEPTH_MAX} may be. */
   admit(step: S): Decision {
-    const isAfterAll = followsAll(this.mode, step.role);
+    const isAfterAll = followsAll(step.role);
     const cause = step.role === 'immediate' ? undefined : this.#unknown.before(step, isAfterAll);
-    // In `strict` mode, a chain holds all commands in flight.
-    if (this.mode === 'strict' && this.#keyCount > 0)
-      return cause === undefined ? this.#follow(this.#keySteps[0]!, step) : 'wait';
     const isBlocked = this.#isBlocked(step, isAfterAll);
     if (!isBlocked && cause === undefined) return this.#admitOnKey(step);
     if (this.#isInsideLongRun(step) && this.#unknown.onKeyOf(step) === undefined)
@@ -117,7 +109,7 @@ export class PipelineOrder<S extends OrderedStep> {
   /** {@link admit} for a step that the caller keeps behind all steps in flight. Until it ends, the caller admits no step in another way. */
   admitBehindAll(step: S): 'follow' | 'wait' {
     if (this.#unknown.before(step, true) !== undefined) return 'wait';
-    this.#enter(step, this.mode === 'strict' ? 0 : this.#positionInRun(step));
+    this.#enter(step, this.#positionInRun(step));
     return 'follow';
   }
 
@@ -150,16 +142,9 @@ export class PipelineOrder<S extends OrderedStep> {
     this.#setLast(index, last);
   }
 
-  /** Call before {@link onEnd}. The caller sets `untilOffset` of the result when it sends the error. */
-  onUnknownOutcome(step: S): UnknownOutcome {
-    const outcome = { startOffset: step.startOffset, untilOffset: Number.POSITIVE_INFINITY };
-    this.#unknown.add(step, outcome);
-    return outcome;
-  }
-
   #isBlocked({ role }: S, isAfterAll: boolean): boolean {
     if (!isAfterAll) return this.#blocking > 0;
-    return this.#running > (role === 'read' ? this.#reads : role === 'publish' ? this.#messages : 0);
+    return this.#running > (role === 'publish' ? this.#messages : 0);
   }
 
   /** A request whose successor has not arrived may be the last of its run. */
@@ -179,14 +164,13 @@ export class PipelineOrder<S extends OrderedStep> {
   }
 
   #admitOnKey(step: S): Decision {
-    const isStrict = this.mode === 'strict';
-    if (!step.hasKey || (isStrict && step.role === 'read')) {
+    if (!step.hasKey) {
       this.#enter(step, 0);
       return 'start';
     }
     const earlier = this.#inFlightOn(step);
     if (earlier === undefined) {
-      this.#enter(step, isStrict ? 0 : this.#positionInRun(step));
+      this.#enter(step, this.#positionInRun(step));
       this.#setLast(this.#keyCount++, step);
       this.#keyHashes[step.keyIndex] = step.key.hashLo;
       return 'start';
@@ -245,8 +229,7 @@ export class PipelineOrder<S extends OrderedStep> {
 
   #count({ role }: S, change: number): void {
     this.#running += change;
-    if (role === 'read') this.#reads += change;
-    else if (role === 'publish') this.#messages += change;
+    if (role === 'publish') this.#messages += change;
     else if (precedesAll(role)) this.#blocking += change;
     if (role === 'alone') this.#alone += change;
   }

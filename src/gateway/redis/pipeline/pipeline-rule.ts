@@ -1,9 +1,8 @@
 /**
- * Defines which earlier commands of its connection a command must follow. `cli/docs/pipelines.md` states the same rule for
- * users. Both waiting (`pipeline-order.ts`) and aborting (`unknown-outcomes.ts`) derive from it.
+ * The role of a request in its pipeline. In `strict` mode, every command follows all earlier ones, and the role only says which may be in
+ * flight together. In `fenced` mode, it defines which earlier commands a command must follow, and so which an indeterminate outcome aborts.
  */
 
-import type { PipelineMode } from '../../../options/redis-modes.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { hasOneKey, ignoresKey, type KnownCommand } from '../catalog/command.ts';
 
@@ -31,12 +30,12 @@ export function roleOf(command: KnownCommand, args: RequestArguments): Role {
   return (typeof fence === 'function' ? fence(args) : fence) ?? 'keyed';
 }
 
-/** Whether it follows every earlier command. If not, it follows those on its key, and those for which {@link precedesAll} holds. */
-export function followsAll(mode: PipelineMode, role: Role): boolean {
-  return mode === 'strict' || role === 'release' || role === 'both' || role === 'publish' || role === 'alone';
+/** Whether it follows every earlier command in `fenced` mode. If not, it follows those on its key, and those for which {@link precedesAll} holds. */
+export function followsAll(role: Role): boolean {
+  return role === 'release' || role === 'both' || role === 'publish' || role === 'alone';
 }
 
-/** Whether every later command follows it, in either mode. */
+/** Whether every later command follows it, in `fenced` mode too. */
 export function precedesAll(role: Role): boolean {
   return role === 'acquire' || role === 'both' || role === 'alone';
 }

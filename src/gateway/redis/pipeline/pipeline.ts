@@ -1,29 +1,30 @@
-/** The commands of one connection that are in flight. Starts each when `pipeline-order.ts` allows, and replies in request order. */
+/** The commands of one connection that are in flight. Starts each when the ordering of its mode allows, and replies in request order. */
 
 import type { KvError } from '../../../base/errors.ts';
 import { keyLengthProblem } from '../../../base/limits.ts';
 import type { CollectionCommand } from '../../../ops/collections/command.ts';
+import type { PipelineMode } from '../../../options/redis-modes.ts';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.ts';
 import type { ReplyStream } from '../../../service/reads/reply-stream.ts';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.ts';
-import { takesArguments } from '../catalog/command.ts';
 import { ABORTED } from '../errors.ts';
 import type { CommandContext, RunnableCommand, Session } from '../execution/command-context.ts';
 import { KeylessWork } from '../execution/keyless-work.ts';
 import { BlockedCommand, type BlockedInput } from './blocked-command.ts';
 import { recordCommand } from './command-timing.ts';
 import { traceCommand } from './command-trace.ts';
+import { FencedOrdering } from './fenced-ordering.ts';
 import { HeldCommands } from './held-commands.ts';
-import { KeyBatches } from './key-batches.ts';
 import { feedCommand } from './monitored.ts';
-import { type EntryOwner, PipelineEntry } from './pipeline-entry.ts';
-import { type Decision, type LookAhead, PipelineOrder } from './pipeline-order.ts';
+import { type EntryOwner, type Ordering, PipelineEntry } from './pipeline-entry.ts';
+import type { Decision } from './pipeline-order.ts';
 import { roleOf } from './pipeline-rule.ts';
 import { ReplyOrder } from './reply-order.ts';
-import { ScriptBatches } from './script-batches.ts';
 import { StreamedReply } from './streamed-reply.ts';
+import { StrictOrdering } from './strict-ordering.ts';
 import { StrictReads } from './strict-reads.ts';
+import { UnknownOutcomes } from './unknown-outcomes.ts';
 
 const ENTRY_POOL_MAX = 32;
 
@@ -42,16 +43,16 @@ export interface PipelineInput extends BlockedInput {
   receiveBacklog(onReceived: () => void): void;
 }
 
-export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
-  readonly order: PipelineOrder<PipelineEntry>;
+export class Pipeline implements EntryOwner {
+  mode: PipelineMode;
   readonly replies: ReplyOrder;
   readonly strictReads: StrictReads;
   readonly streamed: StreamedReply;
   readonly #session: PipelineSession;
   readonly #input: PipelineInput;
   readonly #held: HeldCommands;
-  readonly #batches: KeyBatches;
-  readonly #scripts: ScriptBatches;
+  readonly #unknown = new UnknownOutcomes();
+  #ordering: Ordering;
   readonly #keyless: KeylessWork;
   readonly #reply = new ReplyWriter();
   readonly #pool: PipelineEntry[] = [];
@@ -74,10 +75,9 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     this.#session = session;
     this.#input = input;
     this.replies = new ReplyOrder(session.outbox, session.memory.account);
-    this.order = new PipelineOrder(host.pipelineMode, this);
     this.#held = new HeldCommands(session, input.parser, this.replies);
-    this.#batches = new KeyBatches(session, this.#held);
-    this.#scripts = new ScriptBatches(session, this.#held, this.order);
+    this.mode = session.pipelineMode;
+    this.#ordering = this.#newOrdering();
     this.#keyless = new KeylessWork(host.service.work, () => faults.run(() => session.resumeRequests()));
     this.streamed = new StreamedReply(session, input);
     this.strictReads = new StrictReads(session.store, host.clock);
@@ -90,7 +90,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
 
   /** No request can start, so the next need not be examined. */
   get isExclusive(): boolean {
-    return this.order.isExclusive && this.#scripts.line.length === 0;
+    return this.#ordering.isExclusive;
   }
 
   /** The connection has used up its share of the work budget. */
@@ -102,12 +102,11 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   start(command: RunnableCommand, args: RequestArguments): boolean | KvError {
     const entry = this.#pool.pop() ?? new PipelineEntry(this.#session, this);
     const problem = this.#describe(entry, command, args);
-    const decision = problem === undefined ? this.#admit(entry) : undefined;
+    const decision = problem === undefined ? this.#admit(entry, args) : undefined;
     if (decision === undefined || decision === 'wait') {
       this.#pool.push(entry);
       return problem ?? false;
     }
-    entry.leader = decision === 'share' ? this.order.leader : undefined;
     this.#session.lastCommand = command.fullName;
     if (entry.role === 'alone' || command.needsView) entry.trace = traceCommand(this.#session, command, args);
     if (this.#session.host.service.feed.isActive) feedCommand(this.#session, command, args);
@@ -118,18 +117,27 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     const argumentBytes = host.service.memory.ledger.argumentBytes(args.count + transaction.extraArguments);
     const requestBytes = entry.endOffset - entry.startOffset + argumentBytes + transaction.bytes;
     if (requestBytes > UNRESERVED_BYTES_MAX) this.#beginLargeRequest(entry, requestBytes);
-    if (command.batching === 'script' && decision !== 'abort') this.#scripts.add(entry, args, decision);
-    else if (decision === 'follow' || (decision === 'start' && this.#batches.shouldLead(entry, args)))
-      this.#held.hold(entry, args, this.#batches);
-    else if (decision !== 'abort' && !command.usesData) this.#beginKeyless(entry, args);
-    else if (decision !== 'abort') entry.invocation.begin(args);
+    if (!command.usesData) this.#beginKeyless(entry, args);
+    else if (decision !== 'abort') this.#ordering.begin(entry, args, decision);
     else if (command.abort === undefined) entry.invocation.fail(ABORTED);
     else command.abort(entry.invocation, args, ABORTED);
     return true;
   }
 
-  #admit(entry: PipelineEntry): Decision {
-    return this.#scripts.line.length === 0 ? this.order.admit(entry) : this.#scripts.admit(entry);
+  /** The connection's mode applies once the commands of the previous one have ended. */
+  #admit(entry: PipelineEntry, args: RequestArguments): Decision {
+    const { pipelineMode } = this.#session;
+    if (pipelineMode !== this.mode) {
+      if (this.replies.running > 0) return 'wait';
+      this.mode = pipelineMode;
+      this.#ordering = this.#newOrdering();
+    }
+    return this.#ordering.admit(entry, args);
+  }
+
+  #newOrdering(): Ordering {
+    const parts = { session: this.#session, held: this.#held, unknown: this.#unknown };
+    return this.mode === 'strict' ? new StrictOrdering(parts) : new FencedOrdering(parts, this.#input.parser);
   }
 
   #beginKeyless(entry: PipelineEntry, args: RequestArguments): void {
@@ -145,7 +153,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     const role = roleOf(command, args);
     entry.command = command;
     entry.role = role;
-    entry.variant = this.#variantOf(command, args);
+    entry.leader = undefined;
     entry.usesData = command.usesData;
     entry.startOffset = this.#input.parser.startOffset;
     entry.endOffset = this.#input.parser.endOffset;
@@ -162,29 +170,8 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
     return undefined;
   }
 
-  #variantOf({ variantAt }: RunnableCommand, args: RequestArguments): number {
-    if (variantAt === undefined) return 0;
-    const { hasher } = this.#session.host;
-    hasher.hashRange(args.bytes, args.start(variantAt), args.length(variantAt));
-    // Small enough for V8 to store it without allocating.
-    return hasher.lo >> 1;
-  }
-
-  isRepeated({ command, variant, role }: PipelineEntry, count: number): boolean {
-    return this.#input.parser.isFollowedBy(count, (args) => {
-      const next = this.#session.commands.find(args.bytes, args.start(0), args.length(0));
-      return (
-        next !== undefined &&
-        next === command &&
-        takesArguments(next, args.count) &&
-        roleOf(next, args) === role &&
-        this.#variantOf(next, args) === variant
-      );
-    });
-  }
-
-  shouldFollow(entry: PipelineEntry, last: PipelineEntry): boolean {
-    return this.#batches.shouldFollow(entry, last);
+  handOver(leader: PipelineEntry, sharer: PipelineEntry): void {
+    (this.#ordering as FencedOrdering).order.handOver(leader, sharer);
   }
 
   /** For a request that is answered without running a command. */
@@ -232,10 +219,7 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
   endReply(entry: PipelineEntry, failed: boolean): void {
     if (entry.command !== undefined) {
       recordCommand(this.#session, entry, failed);
-      const next = entry.laterOnKey;
-      this.order.onEnd(entry);
-      this.#held.onEnd(entry, next);
-      if (entry.command.batching === 'script') this.#scripts.onEnd(entry);
+      this.#ordering.onEnd(entry);
     }
     if (entry.requestBytes > 0) this.#endLargeRequest(entry);
     this.replies.end(entry, this.#onDequeued);
@@ -255,10 +239,9 @@ export class Pipeline implements EntryOwner, LookAhead<PipelineEntry> {
 
   /** The requests that the client has already sent are received first, so that they count as pipelined behind the command. */
   onUnknownOutcome(entry: PipelineEntry, sendError: () => void): void {
-    entry.unknownOutcome = this.order.onUnknownOutcome(entry);
+    entry.unknownOutcome = this.#unknown.begin(entry);
     this.#input.beginBacklog();
-    this.#held.abortBehind(entry, this.#batches);
-    this.#scripts.onUnknownOutcome(entry);
+    this.#ordering.abortBehind(entry);
     this.#input.receiveBacklog(sendError);
   }
 }

@@ -23,6 +23,13 @@ export class UnknownOutcomes {
   #forAll: UnknownOutcome | undefined;
   readonly #byKey = new Map<string, UnknownOutcome>();
 
+  /** Notes that the outcome of `step` is indeterminate. The caller sets `untilOffset` of the result when it sends the error. */
+  begin(step: Step): UnknownOutcome {
+    const outcome = { startOffset: step.startOffset, untilOffset: Number.POSITIVE_INFINITY };
+    this.add(step, outcome);
+    return outcome;
+  }
+
   /** Commands that must follow `step` are affected by `cause`: its own outcome, or the one for which it was aborted. */
   add(step: Step, cause: UnknownOutcome): void {
     this.#latest = later(this.#latest, cause);
