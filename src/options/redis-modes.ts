@@ -3,6 +3,8 @@
 /** How pipelined commands are ordered (`gateway/redis/pipeline/pipeline-rule.ts`). */
 export const PIPELINE_MODES = ['fenced', 'strict'] as const;
 export type PipelineMode = (typeof PIPELINE_MODES)[number];
+/** `auto` is `strict`, except during an unfinished upgrade from 0.8.0, whose nodes cannot make it fast. */
+export const INITIAL_PIPELINE_MODES = ['auto', ...PIPELINE_MODES] as const;
 
 /** Whether MSET, DEL and UNLINK on several keys are a transaction of their own, outside MULTI and scripts. */
 export const MULTI_KEY_MODES = ['independent', 'atomic'] as const;

@@ -14,7 +14,7 @@ import {
 import { REPLICAS_MAX, WEIGHT_MAX } from '../membership/config/cluster-config.ts';
 import { FOUNDERS_MAX } from '../membership/startup/founders.ts';
 import { LOG_LEVELS } from '../ports/log.ts';
-import { INITIAL_MULTI_KEY_MODES, PIPELINE_MODES } from './redis-modes.ts';
+import { INITIAL_MULTI_KEY_MODES, INITIAL_PIPELINE_MODES } from './redis-modes.ts';
 import {
   ADDRESS,
   ADDRESSES,
@@ -175,10 +175,10 @@ const TABLE = {
     fallback: false,
     help: 'keep the cluster at its current feature level, so that an upgrade can be rolled back',
   }),
-  /** The mode that Redis connections start in. */
-  redisPipeline: option(oneOf('mode', PIPELINE_MODES), {
-    fallback: 'fenced',
-    help: 'order of pipelined Redis commands: fenced (per key, and around locks) or strict (as sent)',
+  /** The mode of the Redis connections that choose none. */
+  redisPipeline: option(oneOf('mode', INITIAL_PIPELINE_MODES), {
+    fallback: 'auto',
+    help: 'order of pipelined Redis commands: strict (as sent), fenced (per key, and around locks) or auto (strict from feature level 12 on)',
   }),
   /** Whether MSET, DEL and UNLINK on several keys are atomic on new Redis connections. */
   redisMultikey: option(oneOf('mode', INITIAL_MULTI_KEY_MODES), {

@@ -43,7 +43,7 @@ test('defaults', async (t) => {
     sentinelListen: '',
     sentinelAdvertise: '',
     disconnectWhenCutOff: false,
-    redisPipeline: 'fenced',
+    redisPipeline: 'auto',
     redisMultikey: 'atomic-deletes',
     clusterSecretFile: '',
     passwordFile: '',

@@ -17,6 +17,8 @@ export const ZERO_FILLED_LOGS_LEVEL = 12;
 export const FIELD_ORDER_LEVEL = 12;
 /** A message may have an id, so that the sender of a forwarded transaction can repeat it. An older release would refuse it. */
 export const MESSAGE_IDS_LEVEL = 12;
+/** Redis connections are `strict` by default. Below this level, that mode has no groups, and is too slow. */
+export const STRICT_PIPELINES_LEVEL = 12;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = FULL_VOTE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

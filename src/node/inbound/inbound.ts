@@ -12,6 +12,7 @@ import type { Scripts } from '../../gateway/redis/scripts/scripts.ts';
 import { LatencyMonitor } from '../../gateway/redis/statistics/latency-monitor.ts';
 import { Statistics } from '../../gateway/redis/statistics/statistics.ts';
 import { StallGuard } from '../../gateway/stall-guard.ts';
+import { STRICT_PIPELINES_LEVEL } from '../../membership/config/feature-level.ts';
 import type { Connection, ConnectionHandler } from '../../ports/network.ts';
 import { pause } from '../../ports/pause.ts';
 import { randomId } from '../../ports/random-id.ts';
@@ -180,7 +181,10 @@ export class Inbound {
         routing: service.routing,
         peer: (peer) => parts.peers.get(peer),
       }),
-      pipelineMode: () => options.redisPipeline,
+      pipelineMode: () => {
+        if (options.redisPipeline !== 'auto') return options.redisPipeline;
+        return parts.coordinator.placement.featureLevel >= STRICT_PIPELINES_LEVEL ? 'strict' : 'fenced';
+      },
       multiKeyMode: options.redisMultikey,
       clients,
       clusterClients: new ClusterClients({ clock, clients, address, peers: () => parts.peers.links() }),

@@ -248,7 +248,7 @@ t.test('batches are not refused because of their own load', async (t) => {
 });
 
 t.test('held commands do not run once their connection is killed', async (t) => {
-  const { cluster, client } = await formed();
+  const { cluster, client } = await formed({ redisPipeline: 'fenced' });
   const admin = await RespClient.connect(cluster, 'a');
   const id = (await client.run('CLIENT', 'ID')).slice(1);
   client.replies.length = 0;
@@ -262,7 +262,7 @@ t.test('held commands do not run once their connection is killed', async (t) => 
 });
 
 t.test('under overload, a batch waits for the commands that its connection has running', async (t) => {
-  const { cluster, client, take } = await formed();
+  const { cluster, client, take } = await formed({ redisPipeline: 'fenced' });
   const commits = t.capture(KeyBatches.prototype, 'commit', KeyBatches.prototype.commit);
   // The overload begins once the parser has delivered the pipeline, and lasts.
   const holds = t.capture(HeldCommands.prototype, 'hold', HeldCommands.prototype.hold);
@@ -276,7 +276,7 @@ t.test('under overload, a batch waits for the commands that its connection has r
 });
 
 t.test('a client that half-closes gets every reply, also after an indeterminate outcome', async (t) => {
-  const { cluster, client, take } = await formed();
+  const { cluster, client, take } = await formed({ redisPipeline: 'fenced' });
   for (const name of ['b', 'c']) cluster.pause(name);
   send(client, ['SET k 1', 'INCR k', 'DEL lock', 'PING', 'PING']);
   client.end();

@@ -222,8 +222,8 @@ t.test('fenced: 100 deletes or conditional sets take the rounds of two', async (
 t.test('QUORAL PIPELINE sets the mode of one connection until RESET', async (t) => {
   const cluster = await Cluster.formed({ nodes: ['a'] });
   const [client, other] = [await RespClient.connect(cluster, 'a'), await RespClient.connect(cluster, 'a')];
-  t.strictSame(await client.lines('QUORAL PIPELINE', 'quoral pipeline Strict'), ['"fenced"', '+OK']);
-  t.equal(await other.run('QUORAL', 'PIPELINE'), '"fenced"');
+  t.strictSame(await client.lines('QUORAL PIPELINE', 'quoral pipeline Fenced'), ['"strict"', '+OK']);
+  t.equal(await other.run('QUORAL', 'PIPELINE'), '"strict"');
   t.strictSame(
     await client.lines(
       'QUORAL PIPELINE x',
@@ -232,7 +232,7 @@ t.test('QUORAL PIPELINE sets the mode of one connection until RESET', async (t) 
       'RESET',
       'QUORAL PIPELINE',
     ),
-    ['-ERR syntax error', '-ERR syntax error', '"strict"', '+RESET', '"fenced"'],
+    ['-ERR syntax error', '-ERR syntax error', '"fenced"', '+RESET', '"strict"'],
   );
 });
 
