@@ -112,6 +112,8 @@ const flushes: Checker = { name: 'flushes', check: ({ wrongFlushes }) => [...wro
 
 const messages: Checker = { name: 'messages', check: ({ wrongMessages }) => [...wrongMessages] };
 
+const pipelines: Checker = { name: 'pipelines', check: ({ wrongPipelines }) => [...wrongPipelines] };
+
 const outages: Checker = { name: 'outages', check: ({ wrongOutages }) => [...wrongOutages] };
 
 const backups: Checker = {
@@ -198,6 +200,7 @@ export const ALL_CHECKERS: readonly Checker[] = [
   fields,
   flushes,
   messages,
+  pipelines,
   outages,
   replicas,
   repairs,

@@ -23,6 +23,8 @@ export const USAGE = `npm run sim -- [options]
   --queues                with blocking pops and streams, for 30 virtual seconds by default; --pages makes their pages tiny
   --fields                with TTLs on hash fields, for 30 virtual seconds by default; --pages makes their pages tiny
   --pubsub                with transactions that publish, and subscribers
+  --pipelines             with Redis pipelines, whose order is checked, for 30 virtual seconds by default
+  --alone                 with --pipelines: only those, on three or five nodes, at a fraction of the cost
   --large                 with thresholds so low that most transactions are large or long; alone, it implies --transactions
   --outages               with members that stay away until tombstones are collected without them
   --colliding             with four keys that have the same hash
@@ -86,6 +88,8 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       queues: { type: 'boolean', default: false },
       fields: { type: 'boolean', default: false },
       pubsub: { type: 'boolean', default: false },
+      pipelines: { type: 'boolean', default: false },
+      alone: { type: 'boolean', default: false },
       outages: { type: 'boolean', default: false },
       colliding: { type: 'boolean', default: false },
       latency: { type: 'string' },
@@ -114,17 +118,23 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     ...(virtualSeconds === undefined ? {} : { virtualSeconds }),
     ...(values.faults === undefined ? {} : { faults: faultsOf(values.faults) }),
     ...Object.fromEntries(WORKLOADS.filter((name) => values[name]).map((name) => [name, true])),
+    ...(values.alone && { isAlone: true }),
     ...(values.latency === undefined ? {} : { latencyMs: parseLatencyMs(values.latency) }),
   };
   const { scenario, explore, name, list, messages } = values;
   if (values.runs !== undefined && !explore) throw new Error('--runs is for --explore');
-  for (const mode of ['queues', 'fields', 'pubsub', 'outages', 'mix'] as const)
+  for (const mode of ['queues', 'fields', 'pubsub', 'pipelines', 'outages', 'mix'] as const)
     if (values[mode] && explore) throw new Error(`--${mode} does not combine with --explore`);
   const hasOthers = Object.keys(given).some((option) => option !== 'nodes');
   if (beyond && (hasOthers || explore || messages))
     throw new Error('--beyond takes only --nodes and --trace');
   if (values.aimed && (Object.keys(given).length > 0 || beyond || explore || messages))
     throw new Error('--aimed takes only --cell, --list and --trace');
+  if (
+    values.alone &&
+    (values.mix !== undefined || WORKLOADS.filter((name) => values[name]).join() !== 'pipelines')
+  )
+    throw new Error('--alone is for --pipelines, without a mix or another workload');
   if (values.cell !== undefined && !values.aimed) throw new Error('--cell is for --aimed');
   if (name !== undefined && !values.planted) throw new Error('--name is for --planted');
   const planted = values.planted ? (name ?? '') : undefined;
@@ -154,6 +164,7 @@ export function commandOf(seed: number, given: GivenOptions): string {
     `npm run sim -- --seed ${seed}`,
     ...(mix === undefined ? [] : [`--mix ${mix}`]),
     ...WORKLOADS.filter((name) => given[name]).map((name) => `--${name}`),
+    ...(given.isAlone ? ['--alone'] : []),
     ...(latencyMs === undefined ? [] : [`--latency ${latencyMs}ms`]),
     ...(nodes === undefined ? [] : [`--nodes ${nodes}`]),
     ...(clients === undefined ? [] : [`--clients ${clients}`]),

@@ -236,6 +236,13 @@ export const FAULTS: readonly Fault[] = [...BASIC_FAULTS, ...DISK_FAULTS, NEW_AD
 export const BASIC_FAULT_NAMES: readonly string[] = BASIC_FAULTS.map(({ name }) => name);
 export const FAULT_NAMES: readonly string[] = FAULTS.map(({ name }) => name);
 
+export interface Strike {
+  readonly fault: string;
+  readonly atMs: number;
+  /** Infinite while it lasts. */
+  endMs: number;
+}
+
 /** Strikes at random moments until it is told to stop, and then takes everything back. */
 export class Nemesis {
   readonly #stage: Stage;
@@ -248,7 +255,7 @@ export class Nemesis {
   /** How often each fault has struck. */
   readonly struck = new Map<string, number>();
   /** Which did when. */
-  readonly strikes: { readonly fault: string; readonly atMs: number }[] = [];
+  readonly strikes: Strike[] = [];
   /** The share of the faults that last long enough to span a recovery. */
   longShare = 0;
   #number = 0;
@@ -301,7 +308,8 @@ export class Nemesis {
     const durationMs = share < 1 - this.longShare ? share * 2 * this.#forMs : LONG_MS;
     if (struck === undefined) return;
     this.struck.set(fault.name, (this.struck.get(fault.name) ?? 0) + 1);
-    this.strikes.push({ fault: fault.name, atMs: cluster.clock.monotonicMs() });
+    const atMs = cluster.clock.monotonicMs();
+    this.strikes.push({ fault: fault.name, atMs, endMs: struck.end === undefined ? atMs : Infinity });
     const number = this.#number++;
     const lasts = struck.end === undefined ? '' : `, for ${Math.round(durationMs)} ms`;
     this.#stage.tell(`#${number} ${struck.what}${lasts}`);
@@ -314,6 +322,7 @@ export class Nemesis {
     const struck = this.#active.get(number);
     if (!this.#active.delete(number)) return;
     this.#stage.tell(`#${number} is over: ${struck!.what}`);
+    this.strikes[number]!.endMs = this.#stage.cluster.clock.monotonicMs();
     struck!.end!();
   }
 

@@ -78,6 +78,8 @@ export interface FinishedRun extends Circumstances {
   readonly wrongFlushes: readonly string[];
   /** Messages that were repeated, invented, lost or out of order, a sentence each. */
   readonly wrongMessages: readonly string[];
+  /** Rounds of pipelines whose history is wrong, a sentence each. */
+  readonly wrongPipelines: readonly string[];
   /** Absence marks that stayed, or outages that tested nothing, a sentence each. */
   readonly wrongOutages: readonly string[];
   /** Backups that were read completely. */

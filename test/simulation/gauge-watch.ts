@@ -11,6 +11,7 @@ import type { Keys } from './keys.ts';
 import { LIST_CLIENTS } from './list-client.ts';
 import { LISTING_CLIENTS } from './listings/workload.ts';
 import type { SimulationOptions } from './options.ts';
+import { PIPELINE_CLIENTS } from './pipelines/workload.ts';
 import { PUBSUB_CLIENTS } from './publishers.ts';
 import { QUEUE_CLIENTS } from './queues/workload.ts';
 import { RETIRING_CLIENTS } from './retirements.ts';
@@ -106,6 +107,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
     (options.queues ? QUEUE_CLIENTS : 0) +
     (options.pubsub ? PUBSUB_CLIENTS : 0) +
+    (options.pipelines ? PIPELINE_CLIENTS : 0) +
     (options.fields ? FIELD_CLIENTS : 0) +
     (options.ordered ? LISTING_CLIENTS : 0) +
     (options.watch ? WATCHERS + LIST_CLIENTS : 0);

@@ -44,6 +44,7 @@ export const WORKLOADS = [
   'large',
   'outages',
   'colliding',
+  'pipelines',
 ] as const;
 
 const MIB = 1024 * 1024;
@@ -73,7 +74,9 @@ export function drawMix(seed: number, mix: Mix): GivenOptions {
   const random = randomStream(seed, 'mix');
   const chance = (share: number): boolean => random.next() < share;
   const share = mix === 'dense' ? 0.04 : 0.25;
-  const workloads = WORKLOADS.filter(() => chance(share));
+  const workloads = WORKLOADS.filter((name) =>
+    name === 'pipelines' ? randomStream(seed, 'mixed pipelines').next() < share : chance(share),
+  );
   const isBusy = workloads.some((name) => name !== 'colliding');
   const shape = mix === 'dense' ? drawDense(random, isBusy) : drawBroad(random);
   const given: GivenOptions = {

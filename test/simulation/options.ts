@@ -76,6 +76,12 @@ export interface SimulationOptions {
   readonly fields?: true;
   /** Adds the clients of `publishers.ts`. */
   readonly pubsub?: true;
+  /** Adds the Redis pipelines of `pipelines/`. Without a mix, they start most faults themselves. */
+  readonly pipelines?: true;
+  /** With `pipelines`: leaves out everything else (`pipelines/alone.ts`). */
+  readonly isAlone?: true;
+  /** The mode that those connections ask for. */
+  readonly pipelineMode?: 'fenced';
   /** Tiny pages (`pages/`), and collections in the keys of transactions. Without `queues` or `fields`, it implies `transactions`. */
   readonly pages?: true;
   /** Tiny thresholds (`transactions/large.ts`). Without `queues` or `fields`, it implies `transactions`. */
@@ -160,6 +166,8 @@ const TRANSACTIONAL = {
   largeKeys: 0,
   virtualSeconds: 30,
 } as const;
+/** A prefix of a pipeline must remain only after a single failure, so faults are short, and random ones are rare. */
+const PIPELINED = { ...TRANSACTIONAL, clients: 1, faultEveryMs: 20_000, faultForMs: 800 } as const;
 const DELAYS_MS = [
   [0.1, 1],
   [0.1, 10],
@@ -225,6 +233,7 @@ export function drawOptions(seed: number, asked: GivenOptions = {}): SimulationO
     ...drawn,
     ...(isContended ? CONTENDED : {}),
     ...(hasTransactions || hasCollections ? TRANSACTIONAL : {}),
+    ...(given.pipelines && PIPELINED),
     ...(hasTransactions && { transactions: hasTransactions }),
     ...(given.pages || given.large ? { backupEveryMs: drawn.backupEveryMs || 5000 } : {}),
     ...(given.ordered ? { upgrade: seed % 4 === 0 } : {}),

@@ -43,6 +43,8 @@ import {
 } from './options.ts';
 import { OutageWorkload } from './outages/workload.ts';
 import { PageWatch } from './pages/page-watch.ts';
+import { simulatePipelines } from './pipelines/alone.ts';
+import { PipelineWorkload } from './pipelines/workload.ts';
 import { Publishers } from './publishers.ts';
 import { QueueWorkload } from './queues/workload.ts';
 import type { SimulationResult } from './result.ts';
@@ -108,6 +110,7 @@ export async function simulate(
   given: GivenOptions = {},
   hooks: SimulationHooks = {},
 ): Promise<SimulationResult> {
+  if (given.isAlone) return simulatePipelines(seed, given, hooks);
   const simulation = new Simulation(drawOptions(seed, given), hooks);
   return simulation.run();
 }
@@ -245,6 +248,7 @@ class Simulation {
     const fields = this.#options.fields && new FieldWorkload(context, this.#values);
     const flushes = this.#options.flushes ? new Flushes(context, this.#values) : undefined;
     const publishers = this.#options.pubsub && new Publishers(context);
+    const pipelines = this.#options.pipelines && new PipelineWorkload(context, () => this.#nemesis!);
     const evictions = this.#options.evictions ? new Evictions(context) : undefined;
     const retirements = this.#keys.retired.length > 0 ? new Retirements(context, this.#values) : undefined;
     await this.#trouble(
@@ -258,6 +262,7 @@ class Simulation {
         fields,
         flushes,
         publishers,
+        pipelines,
         evictions,
         retirements,
         ...lists,
@@ -296,6 +301,8 @@ class Simulation {
     const wrongFlushes = flushes === undefined ? [] : await cluster.until(flushes.finish());
     const wrongMessages =
       publishers === undefined ? [] : await cluster.until(publishers.finish(), RECOVERY_MS * 10);
+    const wrongPipelines =
+      pipelines === undefined ? [] : await cluster.until(pipelines.finish(), RECOVERY_MS * 10);
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
@@ -343,6 +350,7 @@ class Simulation {
       opaqueKeys: this.#keys.opaque,
       wrongFlushes,
       wrongMessages,
+      wrongPipelines,
       wrongOutages,
       backups: backups.taken,
       watches: watches?.recorded ?? [],
@@ -396,10 +404,13 @@ class Simulation {
       countsFailedWrites: options.mix !== undefined,
       owners: (key) => this.#owners.get(key)!,
       replicas: (key) => this.#configs.replicasOf(slotOfEngineKey(cluster.engineKey(key))),
-      // A transaction record or the list may be on any node.
+      // A transaction record, the list or a pipeline's key may be on any node.
       isAnyoneAlone:
         options.replicas === 1 &&
-        (options.changeEveryMs > 0 || options.watch === true || this.#keys.lockable.length > 0),
+        (options.changeEveryMs > 0 ||
+          options.watch === true ||
+          options.pipelines === true ||
+          this.#keys.lockable.length > 0),
       lost: this.#lost,
       off: new Set(),
       nameless: new Set(),

@@ -104,6 +104,7 @@ export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator-dense', 30, 20, '--mix', 'dense'),
   simulator('simulator-aimed', 6, 20, '--aimed'),
   simulator('simulator-broad', 12, 8, '--mix', 'broad'),
+  simulator('simulator-pipelines', 6, 30, '--pipelines', '--alone'),
   simulator('explorer', 3, 60, '--explore'),
   simulator('simulator-beyond', 4, 20, '--beyond'),
   simulator('explorer-transactions', 2, 40, '--explore', '--transactions'),

@@ -72,10 +72,14 @@ export class RespClient {
   /** As {@link ask}, for several commands in one write. */
   pipeline(commands: readonly (readonly string[])[]): Promise<(Reply | undefined)[]> {
     if (this.isClosed) return Promise.resolve(commands.map(() => undefined));
+    return Promise.all(this.sendAll(commands));
+  }
+
+  /** As {@link pipeline}, with a promise for each reply. */
+  sendAll(commands: readonly (readonly string[])[]): Promise<Reply | undefined>[] {
+    if (this.isClosed) return commands.map(() => Promise.resolve(undefined));
     this.send(Buffer.concat(commands.map((words) => encodeCommand(words))));
-    return Promise.all(
-      commands.map(() => new Promise<Reply | undefined>((resolve) => this.#waiting.push(resolve))),
-    );
+    return commands.map(() => new Promise<Reply | undefined>((resolve) => this.#waiting.push(resolve)));
   }
 
   /** Runs one command, given as its words, and returns its reply. */

@@ -1,11 +1,12 @@
 /**
  * The best-first search for a serial order of transactions (Wing and Gong 1993), with the memo of Lowe (2017).
- * A transaction is *available* when no unplaced one returned before its call. Four rules keep the search small:
+ * A transaction is *available* when no unplaced one returned before its call. In a sequence, it must also wait for its predecessor.
+ * Four rules keep the search small:
  *
  * 1. An available read-only transaction that matches the store is placed without a choice, unless that closes an expiry window.
  * 2. Indeterminate transactions are tried late, and of identical ones only the earliest. One that is used without need
  *    may be missed much later, and the search would have to go all the way back.
- * 3. A position is skipped if it was reached before with a subset of its indeterminate transactions.
+ * 3. A position is skipped if it was reached before with a subset of its indeterminate transactions, and the same ones in sequences.
  * 4. A write is taken back at once if it makes one of the key's next reads impossible for the unplaced transactions.
  *
  * A value expires only when a transaction accesses it, because an earlier expiry looks the same. Each transaction is
@@ -38,6 +39,8 @@ interface Entry {
   readonly byKey: Map<number, Access[]>;
   /** Of an indeterminate transaction: the previous one with the same accesses. */
   twin: Entry | undefined;
+  /** The previous one in its sequence. */
+  readonly predecessor: Entry | undefined;
 }
 
 /** A read of the content that an acknowledged transaction found. */
@@ -93,6 +96,8 @@ export class SerializabilitySearch {
   readonly #visited = new Map<string, bigint[]>();
   /** What is left to try, by score. */
   readonly #tasks = new Map<number, (() => void)[]>();
+  /** The indeterminate transactions that are in a sequence, one bit each. */
+  #sequenced = 0n;
   #bestScore = 0;
   #stepsLeft: number;
   /** For the report: the deepest position, its available transactions, and the reads that rule 4 found in their way. */
@@ -111,8 +116,9 @@ export class SerializabilitySearch {
     }));
     const indexes = new Map(this.#keyNames.map((key, i) => [key, i]));
     const twins = new Map<string, Entry>();
+    const lastOfSequence = new Map<number | undefined, Entry>();
     for (const transaction of transactions.toSorted((a, b) => a.calledAt - b.calledAt)) {
-      const { accesses, outcome, calledAt, returnedAt } = transaction;
+      const { accesses, outcome, calledAt, returnedAt, sequence } = transaction;
       assert(outcome !== 'ok' || calledAt <= returnedAt, 'a transaction returned before its call');
       const list = outcome === 'ok' ? this.#acknowledged : this.#indeterminate;
       const byKey = new Map<number, Access[]>();
@@ -127,10 +133,13 @@ export class SerializabilitySearch {
         isReadOnly,
         byKey,
         twin: undefined,
+        predecessor: lastOfSequence.get(sequence),
       };
       list.push(entry);
       this.#index(entry);
-      if (outcome === 'ok') continue;
+      if (sequence !== undefined) lastOfSequence.set(sequence, entry);
+      if (sequence !== undefined && outcome !== 'ok') this.#sequenced |= bitOf(entry);
+      if (sequence !== undefined || outcome === 'ok') continue;
       const text = JSON.stringify(accesses);
       entry.twin = twins.get(text);
       twins.set(text, entry);
@@ -182,9 +191,10 @@ export class SerializabilitySearch {
 
   /** Schedules each transaction that may be next. Of equal scores, the task that was scheduled last runs first. */
   #expand(position: Position): void {
-    const { available, store, time, score } = position;
+    const { store, time, score } = position;
+    const available = position.available.filter((entry) => isInTurn(entry, position));
     if (this.#furthest === undefined || depthOf(position) > depthOf(this.#furthest.position))
-      this.#furthest = { position, suspects: new Set(available) };
+      this.#furthest = { position, suspects: new Set(available.length > 0 ? available : position.available) };
     const deadline = this.#nextDeadline(time);
     const free = available.find(
       (entry) => entry.isReadOnly && entry.transaction.calledAt <= deadline && matches(entry, position),
@@ -201,8 +211,11 @@ export class SerializabilitySearch {
     this.#schedule(score - INDETERMINATE_COST, () => {
       for (const entry of this.#indeterminate) {
         if (entry.transaction.calledAt > position.horizon) break;
-        if (!isPlaced(entry, position) && (entry.twin === undefined || isPlaced(entry.twin, position)))
-          this.#place(entry, position, momentsAfter(entry, position));
+        if (isPlaced(entry, position) || !isInTurn(entry, position)) continue;
+        if (entry.twin !== undefined && !isPlaced(entry.twin, position)) continue;
+        const moments = momentsAfter(entry, position);
+        const isPassed = moments.length === 0 && entry.transaction.sequence !== undefined;
+        this.#place(entry, position, isPassed ? [{ store, time }] : moments);
       }
     });
   }
@@ -248,7 +261,7 @@ export class SerializabilitySearch {
       const id = 2 * this.#valueIds.get(value)! + Number(mayExpire);
       return window === undefined ? id : `${id}:${window.from}:${window.to}`;
     });
-    const name = `${available.map(({ id }) => id)} ${contents} ${this.#nextDeadline(time)}`;
+    const name = `${available.map(({ id }) => id)} ${contents} ${this.#nextDeadline(time)} ${used & this.#sequenced}`;
     const earlier = this.#visited.get(name) ?? [];
     if (earlier.some((other) => (other & used) === other)) return false;
     this.#visited.set(name, [...earlier.filter((other) => (other & used) !== used), used]);
@@ -303,6 +316,10 @@ function depthOf({ next, available }: Position): number {
 function isPlaced(entry: Entry, { next, available, used }: Position): boolean {
   if (entry.transaction.outcome !== 'ok') return (used & bitOf(entry)) !== 0n;
   return entry.id < next && !available.includes(entry);
+}
+
+function isInTurn({ predecessor }: Entry, position: Position): boolean {
+  return predecessor === undefined || isPlaced(predecessor, position);
 }
 
 function bitOf({ id }: Entry): bigint {

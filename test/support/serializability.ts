@@ -48,7 +48,7 @@ function mayMatter({ outcome, accesses }: Transaction): boolean {
   return outcome === 'ok' ? accesses.length > 0 : outcome === 'unknown' && accesses.some(isWriting);
 }
 
-/** Linearizability is local (Herlihy and Wing 1990), so keys that no transaction connects are checked apart. */
+/** Linearizability is local (Herlihy and Wing 1990), so keys that no transaction or sequence connects are checked apart. */
 function independentGroups(history: readonly Transaction[]): Transaction[][] {
   const parents = new Map<string, string>();
   const rootOf = (key: string): string => {
@@ -57,9 +57,12 @@ function independentGroups(history: readonly Transaction[]): Transaction[][] {
     if (root !== key) parents.set(key, root);
     return root;
   };
-  for (const { accesses } of history)
+  for (const { accesses, sequence } of history)
     for (const { key } of accesses) {
-      const [first, other] = [rootOf(accesses[0]!.key), rootOf(key)];
+      const [first, other] = [
+        rootOf(sequence === undefined ? accesses[0]!.key : `sequence ${sequence}`),
+        rootOf(key),
+      ];
       if (first !== other) parents.set(other, first);
     }
   const groups = new Map<string, Transaction[]>();
@@ -88,7 +91,10 @@ function withoutUnobserved(group: readonly Transaction[]): Transaction[] {
     if (access.kind === 'write' && access.mayExpire === true) return true;
     return [...(readValues.get(access.key) ?? [])].some((value) => value.includes(access.value));
   };
-  return group.filter(({ outcome, accesses }) => outcome === 'ok' || accesses.some(mayBeObserved));
+  return group.filter(
+    ({ outcome, accesses, sequence }) =>
+      outcome === 'ok' || sequence !== undefined || accesses.some(mayBeObserved),
+  );
 }
 
 /** An indeterminate transaction without which a read cannot be explained took effect before that read returned. */

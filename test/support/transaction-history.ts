@@ -33,6 +33,11 @@ export interface Transaction {
   readonly calledAt: number;
   /** Ignored unless the outcome is `ok`. */
   readonly returnedAt: number;
+  /**
+   * The transactions of one sequence take effect in the history's order, each only after all earlier ones that did not fail. An
+   * indeterminate one whose condition does not hold counts as having taken effect. Their calls and returns must be in that order too.
+   */
+  readonly sequence?: number;
   /** The client, for reports. */
   readonly by?: string;
 }

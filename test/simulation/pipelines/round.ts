@@ -1,0 +1,213 @@
+/** One round of `--pipelines`: writers, observers and a blind writer use a few fresh keys at once, each through a random node. */
+import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { pause } from '../../../src/ports/pause.ts';
+import { findDisorder, type Remainder } from '../../support/pipelines/check.ts';
+import { type Command, CommandSource, RoundKeys } from '../../support/pipelines/commands.ts';
+import { describeTransaction, type Transaction } from '../../support/transaction-history.ts';
+import { pick } from '../fault.ts';
+import { roundTripMs } from '../options.ts';
+import { isFailure, recordOf, type Step, type TransactionPort } from '../transactions/port.ts';
+import { type Context, type Ending, type Exchange, PipelineConnection } from './connection.ts';
+import type { Failures } from './failures.ts';
+
+export const WRITERS_MAX = 3;
+export const OBSERVERS = 2;
+const PIPELINES_MAX = 3;
+/** Of each observer. The search grows with the history. */
+const OBSERVATIONS_MAX = 6;
+const ENDINGS: readonly Ending[] = ['read', 'read', 'read', 'read', 'half-close', 'close'];
+/** Over slower links, a command of a healthy cluster may take the second after which the node drops a closed connection's rest. */
+const FAST_ROUND_TRIP_MS = 20;
+
+export class Round {
+  readonly name: string;
+  readonly startMs: number;
+  /** When all keys had been read after the last pipeline. */
+  settledMs = Infinity;
+  /** The node of each writer. */
+  readonly coordinators: readonly string[];
+  readonly #context: Context;
+  readonly #random: SeededRandom;
+  readonly #keys: RoundKeys;
+  readonly #exchanges: Exchange[] = [];
+  /** Those that may have met a definite error which their client did not see. */
+  #mayHaveGaps = new Set<Exchange>();
+  readonly #others: Transaction[] = [];
+  /** The pipelines that have been sent, the latest last. */
+  readonly #sent: Command[][] = [];
+  readonly #firstSent = Promise.withResolvers<void>();
+  #isWriting = true;
+  #lastReadMs = Infinity;
+
+  constructor(name: string, context: Context, random: SeededRandom) {
+    this.name = name;
+    this.#context = context;
+    this.#random = random;
+    this.startMs = this.#now;
+    this.coordinators = Array.from({ length: 1 + random.below(WRITERS_MAX) }, () => this.#anyNode());
+    this.#keys = new RoundKeys(name, this.coordinators.length);
+  }
+
+  /** About as long as a replicated write takes. */
+  get stepMs(): number {
+    return roundTripMs(this.#context.options) / 2 + 1;
+  }
+
+  async play(library: TransactionPort): Promise<void> {
+    const restoreLinks = this.#skewLinks();
+    const observers = Array.from({ length: OBSERVERS }, (_, i) => this.#observe(`o${i}`));
+    const blindWriter = this.#writeBlindly(library);
+    await Promise.all(this.coordinators.map((node, i) => this.#write(i, node)));
+    this.#isWriting = false;
+    this.#firstSent.resolve();
+    await Promise.all([...observers, blindWriter]);
+    restoreLinks();
+  }
+
+  /** Reads every key that may have been written. @param quorum 0 for the default. @returns whether that succeeded. */
+  async readAll(quorum: number): Promise<boolean> {
+    const writes = [
+      ...this.#sent.flat().flatMap(({ attempted }) => attempted),
+      ...this.#others.flatMap(({ accesses }) => accesses),
+    ];
+    const connection = await this.#open('last', this.#anyNode(), quorum);
+    if (connection === undefined) return false;
+    this.#lastReadMs = this.#now;
+    const exchange = await connection.send(this.#keys.readsOf(writes));
+    connection.close();
+    this.#exchanges.push(exchange);
+    const isRead = exchange.pipeline.records.every(({ outcome }) => outcome === 'ok');
+    if (isRead) this.settledMs = Math.min(this.settledMs, this.#now);
+    return isRead;
+  }
+
+  /** Call it once no pipeline of the round can still be running. */
+  noteErrors(): void {
+    this.#mayHaveGaps = new Set(
+      this.#exchanges.filter((each) => !each.pipeline.isAnswered && each.errorsSince() > 0),
+    );
+  }
+
+  check(failures: Failures): string | undefined {
+    return findDisorder({
+      pipelines: this.#exchanges.map((exchange) => ({
+        commands: exchange.pipeline.records,
+        remainder: this.#remainderOf(exchange, failures),
+      })),
+      others: this.#others,
+      hasExactDeletes: failures === 'none',
+      endedAt: this.#lastReadMs - 1,
+    });
+  }
+
+  #remainderOf(exchange: Exchange, failures: Failures): Remainder {
+    // A definite error does not stop a pipeline.
+    if (failures === 'several' || this.#mayHaveGaps.has(exchange)) return 'any';
+    const isFast = roundTripMs(this.#context.options) <= FAST_ROUND_TRIP_MS;
+    const { ending, pipeline } = exchange;
+    const hasErrors = pipeline.records.some(({ error }) => error !== undefined);
+    return CHECKS_CLOSE && failures === 'none' && isFast && ending !== 'read' && !hasErrors
+      ? 'all'
+      : 'prefix';
+  }
+
+  /** Makes one direction of a writer's links several times slower, so that replicas disagree for longer than a read takes. */
+  #skewLinks(): () => void {
+    const { cluster, options } = this.#context;
+    const from = pick(this.coordinators, this.#random);
+    const isFast = roundTripMs(options) <= FAST_ROUND_TRIP_MS;
+    const slow = cluster.names.filter((name) => isFast && name !== from && this.#random.below(3) === 0);
+    for (const to of slow)
+      cluster.network.setDelayOneWay(from, to, [options.delayMs[1], 4 * options.delayMs[1]]);
+    return () => {
+      for (const to of slow) cluster.network.setDelayOneWay(from, to, undefined);
+    };
+  }
+
+  async #write(index: number, node: string): Promise<void> {
+    const random = this.#random;
+    const source = new CommandSource(this.#keys, index, random);
+    const connection = await this.#open(`w${index}`, node);
+    if (connection === undefined) return;
+    for (let left = 1 + random.below(PIPELINES_MAX); left > 0 && !connection.isClosed; left--) {
+      await this.#think();
+      const commands = source.pipeline();
+      this.#sent.push(commands);
+      this.#firstSent.resolve();
+      this.#exchanges.push(await connection.send(commands, left === 1 ? pick(ENDINGS, random) : 'read'));
+    }
+    connection.close();
+  }
+
+  async #observe(name: string): Promise<void> {
+    const source = new CommandSource(this.#keys, 0, this.#random);
+    const connection = await this.#open(name, this.#anyNode());
+    if (connection === undefined) return;
+    await this.#firstSent.promise;
+    for (let count = 0; this.#goesOn(count) && !connection.isClosed; count++) {
+      await this.#think();
+      const pipeline = pick(this.#sent.slice(-this.coordinators.length), this.#random) ?? [];
+      this.#exchanges.push(await connection.send(source.observation(pipeline)));
+    }
+    connection.close();
+  }
+
+  /** Through the native protocol. A write that hides a pipeline's later command must not be followed by a read that misses an earlier one. */
+  async #writeBlindly(port: TransactionPort): Promise<void> {
+    const [keys, random] = [this.#keys, this.#random];
+    const writeShare = pick([0, 0.3, 0.6], random);
+    await this.#firstSent.promise;
+    for (let count = 0; this.#goesOn(count); count++) {
+      await this.#think();
+      if (random.next() < writeShare) await this.#runAlone(port, this.#blindWrite());
+      await this.#runAlone(port, { kind: 'get', key: pick([...keys.strings, keys.counter], random) });
+    }
+  }
+
+  #blindWrite(): Step {
+    const [keys, random] = [this.#keys, this.#random];
+    const choice = random.below(6);
+    if (choice === 0) return { kind: 'increment', key: keys.counter, by: 2 + random.below(1_000_000) };
+    const key = pick(keys.shared, random);
+    return choice === 1 ? { kind: 'delete', key } : { kind: 'set', key, value: keys.uniqueValue(), ttlMs: 0 };
+  }
+
+  async #runAlone(port: TransactionPort, step: Step): Promise<void> {
+    const { history, transcript } = this.#context;
+    const [by, calledAt] = [`blind@${port.where}`, this.#now];
+    const outcome = await port.runAlone(step);
+    const record = recordOf([step], outcome, { isAtomic: true, calledAt, returnedAt: this.#now, by });
+    this.#others.push(record);
+    history.count(
+      `${step.kind} beside pipelines`,
+      isFailure(outcome) ? outcome : { kind: 'absent' },
+      this.#now,
+    );
+    const text = describeTransaction({ ...record, by: '' });
+    transcript.tell(by, isFailure(outcome) ? `${text}: ${outcome.code} ${outcome.message}` : text);
+  }
+
+  /** A closed connection's commands run on, so the observers do not stop at once. */
+  #goesOn(count: number): boolean {
+    return count < (this.#isWriting ? OBSERVATIONS_MAX : OBSERVATIONS_MAX / 2);
+  }
+
+  #open(name: string, node: string, quorum = 0): Promise<PipelineConnection | undefined> {
+    return PipelineConnection.open(`${this.name}${name}`, { node, quorum }, this.#context, this.#random);
+  }
+
+  #think(): Promise<void> {
+    return pause(this.#context.cluster.clock, this.#random.next() ** 2 * this.stepMs);
+  }
+
+  #anyNode(): string {
+    return pick(this.#context.cluster.names, this.#random);
+  }
+
+  get #now(): number {
+    return this.#context.cluster.clock.monotonicMs();
+  }
+}
+
+/** Not before a node runs the commands of a closed connection. */
+const CHECKS_CLOSE = false;
