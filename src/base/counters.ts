@@ -179,7 +179,7 @@ export const CLIENT_MEMORY_COUNTERS = {
   ),
   abandoned: counter(
     'requests_abandoned_total',
-    'Requests that waited for another transaction or read a large value, and were dropped because their client had disconnected.',
+    'Requests that were dropped because their client had disconnected, and they or earlier ones took long.',
   ),
   disconnects: counter('client_memory_disconnects_total', 'Clients that were disconnected to free memory.'),
   streams: counter(

@@ -175,6 +175,7 @@ export class InboundConnection implements ConnectionHandler {
     const caller = host.service.newCaller(FROM_REDIS, this.#connection.remote);
     this.#redis = new RedisSession(this.#connection, flusher, host, caller, this.#faults);
     if (sentinelAddress !== undefined) this.#redis.restrictToSentinel(sentinelAddress);
+    this.#redis.onEnded = () => this.#onEnded();
     this.#redis.hasHeldInput = () => this.#held.length > 0;
     this.onData(bytes);
   }
@@ -244,7 +245,12 @@ export class InboundConnection implements ConnectionHandler {
     this.#guard(() => this.#frames?.onClose(error));
     // A link may have taken the connection over from a session that had watches.
     if (!this.#isClient()) this.#guard(() => this.#client?.onClosed());
-    this.#guard(() => this.#redis?.onClose());
+    if (this.#redis === undefined) this.#onEnded();
+    else this.#guard(() => this.#redis!.onClose());
+  }
+
+  /** A Redis session may end after its connection. Until then it counts against the limit, and a shutdown waits for it. */
+  #onEnded(): void {
     this.#options.host.connectionLimit.leave();
     this.#options.onEnded(this);
   }

@@ -56,6 +56,11 @@ export interface Connection extends Refusals {
   /** Stops `onData` until {@link resume}, which applies backpressure to the sender. */
   pause(): void;
   resume(): void;
+  /**
+   * From now on, a reset loses no input that has arrived: like a half-close, `onClose` follows the last byte, and waits for {@link resume}.
+   * @param onBroken called at most once, if the reset is noticed earlier. From then on, writes are discarded.
+   */
+  readToEnd?(onBroken: () => void): void;
   /** Closes the connection after flushing pending writes. */
   end(): void;
   /** Closes the connection immediately. `onClose` still follows. */

@@ -1,12 +1,14 @@
 /**
- * Whether a client is still connected, for its requests that wait long. They are dropped when it leaves, so that its resends do
- * not pile up. A half-close cannot be told from a close, so a request that waits only briefly must ignore this.
+ * Whether a client is still connected, for its requests that take long. A client that has left may have timed out and resent them, so
+ * they would pile up, take effect twice, or overtake its later writes.
+ *
+ * A half-close cannot be told from a close, and a client may close without waiting for its replies. So each request has a *grace* of a
+ * second from its start. Once one has outlasted it, all the client's requests are dropped, except those whose commit has begun.
  */
 import { definite, type KvError } from '../base/errors.ts';
 import type { Clock, Timer } from '../ports/clock.ts';
 
-/** A client that has only closed its side still gets the reply to a request that waits less than this. */
-const GRACE_MS = 1000;
+export const GRACE_MS = 1000;
 
 export interface PresenceOptions {
   readonly onDropped: () => void;
@@ -19,12 +21,16 @@ export interface PresenceOptions {
 export class Presence {
   /** Tells the gateway when the first long wait begins, and when the last one ends. */
   onWaiting: ((isWaiting: boolean) => void) | undefined;
+  /** Tells the gateway that the client has left. */
+  onLeft: (() => void) | undefined;
   readonly #options: PresenceOptions;
   #waits: Set<{ readonly onLeft: () => void }> | undefined;
   #hasLeft = false;
   #hasDropped = false;
   /** While the client has closed only its side: when it did so or last took a reply, and what it had read by then. */
   #heard: { readonly atMs: number; readonly sentBytes: number | undefined } | undefined;
+  /** When it was last seen to take a reply after it had left. */
+  #tookReplyMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: PresenceOptions) {
     this.#options = options;
@@ -34,7 +40,7 @@ export class Presence {
     return this.#hasLeft;
   }
 
-  /** A request was dropped after its grace, so the client's further ones get none. */
+  /** A request has outlasted its grace, so the client's further ones get none. */
   get hasDropped(): boolean {
     return this.#hasDropped;
   }
@@ -51,15 +57,31 @@ export class Presence {
     this.#endWaits();
   }
 
+  /** The node itself has closed the connection, so no request has a grace. */
+  dropAll(): void {
+    this.#hasDropped = true;
+    this.close();
+  }
+
   #hear(): void {
     const { nowMs, output } = this.#options;
     this.#heard = { atMs: nowMs(), sentBytes: output?.measureSent() };
+  }
+
+  /** A reply would reset a closed connection, so a client that takes replies has only half-closed. */
+  #noteTakenReplies(): void {
+    const { output } = this.#options;
+    if (this.#heard === undefined) return;
+    if (output?.measureSent() === this.#heard.sentBytes && output?.isCaughtUp !== false) return;
+    this.#hear();
+    this.#tookReplyMs = this.#heard.atMs;
   }
 
   #endWaits(): void {
     if (this.#hasLeft) return;
     this.#hasLeft = true;
     for (const { onLeft } of [...(this.#waits ?? [])]) onLeft();
+    this.onLeft?.();
   }
 
   /** Counts a request as dropped. @returns its error. */
@@ -67,7 +89,7 @@ export class Presence {
     this.#options.onDropped();
     return definite(
       'CONNECTION_LOST',
-      'the request had to wait, and was dropped because its client has closed the connection',
+      'the request was dropped, because its client has closed the connection, and it or an earlier one took long',
     );
   }
 
@@ -99,7 +121,7 @@ export class Presence {
         drop(this.drop());
       };
       const leftMs = graceEndMs - clock.monotonicMs();
-      if (leftMs > 0) timer = clock.setTimer(leftMs, dropNow);
+      if (leftMs > 0 && !this.#hasDropped) timer = clock.setTimer(leftMs, dropNow);
       else dropNow();
     });
     return () => {
@@ -108,30 +130,46 @@ export class Presence {
     };
   }
 
-  /** For a request that has reached the head of a queue. @returns the error with which to drop it, if any. */
-  problemAfter(waitedMs: number): KvError | undefined {
-    return this.#hasLeft && waitedMs >= GRACE_MS ? this.drop() : undefined;
+  /** Whether a request of this age must not begin its commit. */
+  isOverdue(ageMs: number): boolean {
+    return this.#hasLeft && (this.#hasDropped || ageMs >= GRACE_MS);
+  }
+
+  /** For a request that has had no effect so far. @returns the error with which to drop it, if any. */
+  problemAfter(ageMs: number): KvError | undefined {
+    if (!this.isOverdue(ageMs)) return undefined;
+    this.#hasDropped = true;
+    return this.drop();
   }
 
   /**
-   * For a read that works long before it sends anything. A reply would reset a closed connection, so a client that takes replies has only
-   * half-closed, and each one renews its grace.
+   * For the oldest request of a client that has left, and whose requests have an order. It may be unable to stop, but those behind it can.
+   * A read may be waiting for the client to take earlier replies, and each of those renews its grace.
+   * @returns what is left of its grace. If that is 0, {@link hasDropped} is set.
+   */
+  graceLeftMs(ageMs: number, isRead: boolean): number {
+    this.#noteTakenReplies();
+    const usedMs = isRead ? Math.min(ageMs, this.#options.nowMs() - this.#tookReplyMs) : ageMs;
+    this.#hasDropped = this.isOverdue(usedMs);
+    return this.#hasDropped ? 0 : GRACE_MS - usedMs;
+  }
+
+  /**
+   * For a read that works long before it sends anything. Each reply that a half-closed client takes renews its grace.
    * @returns the error with which to drop the read, if any.
    */
   problemOfRead(): KvError | undefined {
     if (!this.#hasLeft) return undefined;
-    const { nowMs, output } = this.#options;
-    const heard = this.#heard;
-    if (heard === undefined || this.#hasDropped) return this.drop();
-    if (output?.measureSent() !== heard.sentBytes || output?.isCaughtUp === false) return void this.#hear();
-    this.#hasDropped = nowMs() - heard.atMs >= GRACE_MS;
-    return this.#hasDropped ? this.drop() : undefined;
+    this.#noteTakenReplies();
+    // Nobody can receive its result. The requests behind it keep their grace.
+    if (this.#heard === undefined) return this.drop();
+    return this.problemAfter(this.#options.nowMs() - this.#heard.atMs);
   }
 
-  /** Settles like the promise. @throws KvError, definite, if the client leaves first. */
-  wait<T>(pending: Promise<T>): Promise<T> {
+  /** Settles like the promise. @throws KvError, definite, if the request is dropped first. */
+  wait<T>(clock: Clock, ageMs: number, pending: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const end = this.beginWait(() => reject(this.drop()));
+      const end = this.continueWait(clock, ageMs, reject);
       pending.then(resolve, reject).finally(end);
     });
   }

@@ -4,12 +4,14 @@
  */
 import type { TransactionCounters } from '../base/counters.ts';
 import { assert, definite } from '../base/errors.ts';
+import type { Clock } from '../ports/clock.ts';
 import type { Job } from './job.ts';
 import { LimitError } from './limits.ts';
 
 const NOT_ADMITTED = 'the transaction timed out behind other large transactions, and had no effect';
 
 export class LargeAdmission {
+  readonly #clock: Clock;
   readonly #counters: TransactionCounters;
   /** The admitted transaction, and those that wait. */
   #count = 0;
@@ -17,7 +19,8 @@ export class LargeAdmission {
   /** Resolves when all of them have left. */
   #allLeft: Promise<unknown> = Promise.resolve();
 
-  constructor(counters: TransactionCounters) {
+  constructor(clock: Clock, counters: TransactionCounters) {
+    this.#clock = clock;
     this.#counters = counters;
   }
 
@@ -34,7 +37,7 @@ export class LargeAdmission {
     });
     this.#allLeft = ahead?.then(() => left) ?? left;
     job.memory?.free();
-    // Its client learns that the reply may take long. Only the wait for admission ends when the client leaves.
+    // Its client learns that the reply may take long.
     const endWait = job.memory?.presence.beginWait(() => {});
     try {
       if (ahead !== undefined) await this.#wait(job, ahead);
@@ -67,6 +70,6 @@ export class LargeAdmission {
     const waiting = job.terms.counts('long work')
       ? job.deadline.wait(ahead).catch(() => Promise.reject(definite('QUORUM_TIMEOUT', NOT_ADMITTED)))
       : ahead;
-    return job.memory?.presence.wait(waiting) ?? waiting;
+    return job.memory?.presence.wait(this.#clock, job.deadline.elapsedMs, waiting) ?? waiting;
   }
 }

@@ -237,6 +237,9 @@ export class JobLoop {
     const updating = (job.settles ? this.#parts.settled : registers).update<RunEnd>(
       key,
       (found, nowMs) => {
+        // A blocked command checks its client itself, and a failure would enter its receipt.
+        const dropped = job.settles ? undefined : job.problemOfClient();
+        if (dropped !== undefined) throw dropped;
         if (watch !== undefined && !isUnchanged(found, watch)) return { result: WATCH_CHANGED };
         const end = job.runner.runUnlocked(new Map([[name, found]]), nowMs);
         if (job.mustYield(end, () => found)) return { result: OVERTAKES_WAITERS };

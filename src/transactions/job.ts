@@ -1,7 +1,7 @@
 /** One transaction across all its runs and attempts. Only its own methods change its state, which `job-state.ts` describes. */
 
 import { latin1, latin1Bytes } from '../base/bytes.ts';
-import { assert } from '../base/errors.ts';
+import { assert, type KvError } from '../base/errors.ts';
 import type { EventOnKey, PublicationId } from '../ops/key-events.ts';
 import { isUnchanged, type Watch } from '../ops/sequence.ts';
 import type { RequestTerms } from '../scheduling/request-terms.ts';
@@ -88,6 +88,7 @@ export class Job<R> implements JobState {
   #hasAwaitedPattern = false;
   #alwaysLocks: boolean;
   #hasPublished = false;
+  #dropped: KvError | undefined;
   #delivered: Promise<unknown> | undefined;
 
   constructor(
@@ -262,6 +263,13 @@ export class Job<R> implements JobState {
   /** A forwarded job leaves for its sender's worker. */
   get mayLeaveEventLoop(): boolean {
     return this.hasProgram || this.isForwarded;
+  }
+
+  /** Ask it only while no commit of the job has begun. @returns the error with which it must end, if its client has left and it is overdue. */
+  problemOfClient(): KvError | undefined {
+    const presence = this.memory?.presence;
+    if (presence?.hasLeft === true) this.#dropped ??= presence.problemAfter(this.deadline.elapsedMs);
+    return this.#dropped;
   }
 
   listingSource(): JobListings {

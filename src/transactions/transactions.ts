@@ -166,7 +166,7 @@ export class Transactions {
       settled,
       limits: this.limits,
       writer: this.#writer,
-      admission: new LargeAdmission(counters),
+      admission: new LargeAdmission(clock, counters),
     });
   }
 

@@ -102,7 +102,6 @@ export class Writer {
         job,
         hashes,
         job.conflicts >= CLAIM_AFTER && job.attemptKind !== 'large' ? claimant : undefined,
-        this.#parts.clock.monotonicMs(),
       );
       this.#batches.add(participant);
       const result = await participant.result;

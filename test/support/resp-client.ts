@@ -3,6 +3,7 @@ import type { Connection } from '../../src/ports/network.ts';
 import { encodeCommand } from '../clients/resp-command.ts';
 import { parseReplies, type Reply, show } from '../clients/resp-reply.ts';
 import type { Cluster } from './cluster.ts';
+import type { VirtualSocket } from './virtual-network.ts';
 
 export { encodeCommand };
 
@@ -110,6 +111,13 @@ export class RespClient {
     this.#connection.end();
   }
 
+  /** Closes the socket as a program does. Unlike with {@link close}, all that it has sent arrives. */
+  hangUp(): void {
+    (this.#connection as VirtualSocket).close();
+    this.#onClosed();
+  }
+
+  /** Resets the connection. */
   close(): void {
     this.#connection.destroy();
     this.#onClosed();

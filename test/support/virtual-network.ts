@@ -292,6 +292,11 @@ export class VirtualSocket implements Connection {
   #isOpen = false;
   /** The other side sends nothing more. */
   #isPeerDone = false;
+  /** Set by {@link readToEnd}. */
+  #onBroken: (() => void) | undefined;
+  #isBroken = false;
+  /** Set while a close waits for {@link resume}. */
+  #lateClose: (() => void) | undefined;
 
   constructor(network: VirtualNetwork, host: string, peerHost: string, remote: Address) {
     this.#network = network;
@@ -334,7 +339,7 @@ export class VirtualSocket implements Connection {
   }
 
   write(bytes: Uint8Array): boolean {
-    if (this.isClosed || this.#isEnding) return true;
+    if (this.isClosed || this.#isEnding || this.#isBroken) return true;
     this.#network.onWrite?.(this, bytes);
     return this.outgoing.write(bytes);
   }
@@ -346,9 +351,21 @@ export class VirtualSocket implements Connection {
   resume(): void {
     this.isPaused = false;
     this.#peer?.outgoing.wake();
+    this.#lateClose?.();
+  }
+
+  readToEnd(onBroken: () => void): void {
+    this.#onBroken = onBroken;
+  }
+
+  /** As a program closes its socket: what it has written still arrives, and whatever it then receives resets the connection. */
+  close(): void {
+    this.outgoing.finish('end');
+    this.#close(undefined);
   }
 
   end(): void {
+    if (this.#isBroken) return this.destroy();
     if (this.#isEnding || this.isClosed) return;
     this.#isEnding = true;
     this.outgoing.finish('end');
@@ -356,7 +373,8 @@ export class VirtualSocket implements Connection {
   }
 
   destroy(): void {
-    if (this.isClosed) return;
+    this.#onBroken = undefined;
+    if (this.isClosed) return this.#lateClose?.();
     this.outgoing.finish('reset');
     this.#close(undefined);
   }
@@ -379,13 +397,13 @@ export class VirtualSocket implements Connection {
 
   onArrived(bytes: Uint8Array): void {
     if (!this.isClosed) this.handler?.onData(bytes);
-    else this.#peer?.onReset();
+    else if (this.#peer !== undefined) this.#peer.#onRefused();
   }
 
   onEnd(): void {
     if (this.isClosed) return;
     this.#isPeerDone = true;
-    if (this.#isEnding) return this.#close(undefined);
+    if (this.#isEnding || this.#isBroken) return this.#close(undefined);
     const { handler } = this;
     // Without an owner who wants it otherwise, what is still to be written goes out, and this side is closed too.
     if (handler?.onEnd === undefined) this.end();
@@ -396,9 +414,33 @@ export class VirtualSocket implements Connection {
     if (!this.isClosed) this.breakOff(new Error('the connection was reset by the other side'));
   }
 
+  /** Its bytes have met a closed socket. */
+  #onRefused(): void {
+    if (this.#readsOn) this.#break();
+    else this.onReset();
+  }
+
+  get #readsOn(): boolean {
+    return this.#onBroken !== undefined && !this.#isPeerDone && !this.#isEnding;
+  }
+
+  #break(): void {
+    if (this.#isBroken) return;
+    this.#isBroken = true;
+    this.outgoing.drop();
+    this.#network.call(this.host, () => this.handler && this.#onBroken?.());
+  }
+
   #close(error: Error | undefined): void {
     this.isClosed = true;
     this.#network.forget(this);
+    if (!this.#readsOn || !this.isPaused) return this.#reportClose(error);
+    this.#lateClose = () => this.#reportClose(error);
+    this.#break();
+  }
+
+  #reportClose(error: Error | undefined): void {
+    this.#lateClose = undefined;
     this.#network.call(this.host, () => {
       const { handler } = this;
       this.handler = undefined;

@@ -156,7 +156,7 @@ t.test('large transactions run one at a time, in order, and small ones pass them
     );
   const leaving = sessionOn(cluster, 'a');
   leaving.terms = leaving.terms.with({ account: cluster.machine('a').node!.host!.service.memory.open({}) });
-  const first = send('slow', leaving);
+  const first = send('slow');
   const rest = [send('b'), send('gone', leaving), send('hasty', session, 500), send('c')];
   await cluster.until(transfer(session, 'b0', 'c0'));
   leaving.account.presence.leave();
@@ -165,8 +165,8 @@ t.test('large transactions run one at a time, in order, and small ones pass them
   t.equal(admitted(), 1, 'the next one waits for the releases');
   await cluster.until(Promise.all(rest));
   t.strictSame(ended, [
-    'gone CONNECTION_LOST',
     'hasty QUORUM_TIMEOUT',
+    'gone CONNECTION_LOST',
     'slow committed',
     'b committed',
     'c committed',

@@ -274,6 +274,7 @@ class AtomicStep implements AtomicOperation {
   #hasChanged: boolean | undefined;
   #missedBytes = 0;
   #isLoadingMuch = false;
+  #dropped: KvError | undefined;
 
   constructor(operation: Operation, execution: Execution, callbacks: StepCallbacks) {
     this.wantsVersion = execution.wantsVersion === true;
@@ -297,6 +298,7 @@ class AtomicStep implements AtomicOperation {
     try {
       if (ordering?.place.isBlocked) throw BLOCKED;
       ordering?.place.leaveLine();
+      this.#requireClient();
       const { next, result, events } = evaluate(
         this.#operation,
         found,
@@ -317,6 +319,14 @@ class AtomicStep implements AtomicOperation {
       this.#callbacks.log?.error('an operation failed with an internal error', fields);
       throw definite('INTERNAL', fields.error, error);
     }
+  }
+
+  /** A write with a request id is never dropped, because its resend cannot take effect twice. @throws KvError */
+  #requireClient(): void {
+    const presence = this.terms.account?.presence;
+    if (presence?.hasDropped !== true || this.request !== undefined) return;
+    this.#dropped ??= presence.drop();
+    throw this.#dropped;
   }
 
   /** Each load repeats the run, so the second half of a timeout gets less far than the first. @throws {@link GAVE_UP} */

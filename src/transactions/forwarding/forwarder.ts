@@ -107,10 +107,10 @@ export class Forwarder {
     return { ...withPublication(run, job.publisher), publication: undefined };
   }
 
-  /** @returns false if the transaction was taken back, or its result does not fit in memory. */
+  /** @returns false if the transaction was taken back or dropped, or its result does not fit in memory. */
   onOffer(offer: Offer): boolean {
     const call = this.#calls.get(offer.call);
-    if (call === undefined) return false;
+    if (call === undefined || call.job.problemOfClient() !== undefined) return false;
     try {
       call.job.memory?.cover(offer.result.length);
     } catch (error) {

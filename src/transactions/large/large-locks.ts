@@ -222,6 +222,7 @@ export class LargeLocks extends Locks {
     for await (const slice of slicesOf(keys.keys(), this.#parts.clock)) {
       const fresh = slice.slice(Math.max(0, this.#claimedCount - position));
       position += slice.length;
+      this.batch.dropAbandoned();
       if (this.#participant.hasLeft) return;
       if (fresh.length === 0) continue;
       await this.#claimant.add(fresh.map(latin1Bytes));
@@ -240,6 +241,7 @@ export class LargeLocks extends Locks {
     const { deadline } = this.#job;
     const take = (name: string): Promise<void> =>
       this.window.run(name, async () => {
+        this.batch.dropAbandoned();
         if (this.#participant.hasLeft) return;
         if (this.#parts.isOutOfMemory()) throw new OutOfMemory();
         await step(name);
@@ -328,6 +330,7 @@ export class LargeLocks extends Locks {
       const rank = this.#claimant.rankOf(holder.coordinator);
       if (rank === 'younger') this.#job.deadline.onProgress();
       else if (rank === 'older' || ++waits === HOLDER_WAITS_MAX) return giveWay();
+      this.batch.dropAbandoned();
     }
   }
 

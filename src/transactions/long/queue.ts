@@ -38,7 +38,7 @@ interface Entry {
   readonly turn: Turn;
   readonly resolve: (report: unknown) => void;
   readonly reject: (error: unknown) => void;
-  endWait?: (() => void) | undefined;
+  onStart?: (() => void) | undefined;
   /** The last run that ended during its wait has exhausted its steps, or failed otherwise. */
   isBehindFailure?: boolean;
 }
@@ -72,14 +72,18 @@ export class LongQueue {
       entry = { job, turn, resolve, reject };
     });
     if (this.#entries.push(entry) === 1) void this.#serve();
-    // An admitted transaction has begun, and ends even if its client leaves.
-    else if (job.owner.attemptKind !== 'large')
-      entry.endWait = memory?.presence.beginWait(() => interrupt(memory.presence.drop()));
+    // A read that has the worker watches its client itself. A transaction may hold locks, so it ends on the worker too.
+    const isRead = job.owner.attemptKind === undefined;
+    const endWait =
+      isRead && this.#entries[0] === entry
+        ? undefined
+        : memory?.presence.continueWait(this.#clock, deadline.elapsedMs, interrupt);
+    if (isRead) entry.onStart = endWait;
     const cancel = deadline.whenPassed(() => interrupt(deadline.error));
     try {
       return await report;
     } finally {
-      entry.endWait?.();
+      endWait?.();
       cancel();
     }
   }
@@ -143,8 +147,8 @@ export class LongQueue {
     let timer = this.#clock.setTimer(0, tick);
     this.#memory.addKept(cacheBytes);
     for (; this.#entries.length > 0; this.#entries.shift()) {
-      const { turn, resolve, reject, endWait } = this.#entries[0]!;
-      endWait?.();
+      const { turn, resolve, reject, onStart } = this.#entries[0]!;
+      onStart?.();
       const onReport = (report: unknown): void => {
         // Its owner calls `onProgress` if that is wrong.
         for (const entry of this.#entries) entry.isBehindFailure = true;

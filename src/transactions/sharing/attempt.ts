@@ -108,6 +108,7 @@ export class Attempt {
         if (!locks.hasObservedKeys) batch.admit((job) => locks.covers(job));
       }
       locks.evict();
+      batch.dropAbandoned();
       const series = await this.runSeries();
       if (batch.participants().length === 0) return undefined;
       const isCovered = !series.lacksLocks && locks.mayWrite(series.writes);
@@ -159,6 +160,7 @@ export class Attempt {
       this.offer(series),
       this.validateListings(series),
     ]);
+    this.batch.dropAbandoned();
     if (isValid && series.isIntact) return true;
     // The next round may wait for keys whose holder needs this turn.
     this.#publishing?.end();

@@ -36,7 +36,7 @@ export class BatchRunner {
     try {
       await precedence.takeTurn([...batch.keys.values()], 'node');
       batch.hasTurn = true;
-      this.#dropAbandoned(batch);
+      batch.dropAbandoned();
       await Promise.all(
         batch
           .participants()
@@ -52,15 +52,6 @@ export class BatchRunner {
         each.leave({ kind: 'failed', error: asKvErrorOrCrash(this.#parts.clock, error) });
     } finally {
       precedence.end();
-    }
-  }
-
-  /** The participants may have waited long for their turn. */
-  #dropAbandoned(batch: Batch): void {
-    const nowMs = this.#parts.clock.monotonicMs();
-    for (const participant of batch.participants()) {
-      const error = participant.job.memory?.presence.problemAfter(nowMs - participant.sinceMs);
-      if (error !== undefined) participant.leave({ kind: 'failed', error });
     }
   }
 

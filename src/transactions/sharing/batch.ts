@@ -68,6 +68,14 @@ export class Batch {
     if (participant.job.attemptKind !== 'large') for (const [name, key] of keys) this.keys.set(name, key);
   }
 
+  /** The participants whose clients have left give up, once their grace is over. Call it only before the commit. */
+  dropAbandoned(): void {
+    for (const participant of this.#participants) {
+      const error = participant.hasLeft ? undefined : participant.job.problemOfClient();
+      if (error !== undefined) participant.leave({ kind: 'failed', error });
+    }
+  }
+
   /** Adds the followers that need no further lock. */
   admit(isLocked: (job: Job<unknown>) => boolean): void {
     const { followers } = this;

@@ -13,8 +13,6 @@ export class Participant {
   /** Set if it must claim its keys before the attempt. */
   readonly claimant: Precedence | undefined;
   readonly result: Promise<AttemptResult<unknown>>;
-  /** Monotonic. */
-  readonly sinceMs: number;
   hasLeft = false;
   /** The batches that it has waited for. */
   waits = 0;
@@ -27,8 +25,7 @@ export class Participant {
   #isBound = false;
   #isOverdue = false;
 
-  constructor(job: Job<unknown>, hashes: readonly number[], claimant: Precedence | undefined, nowMs: number) {
-    this.sinceMs = nowMs;
+  constructor(job: Job<unknown>, hashes: readonly number[], claimant: Precedence | undefined) {
     this.claimant = claimant;
     this.job = job;
     this.hashes = hashes;

@@ -74,7 +74,7 @@ export abstract class Client {
   waitRefusal: string | undefined;
   lastCommand = 'NULL';
   lastCommandMs: number;
-  /** Called when the connection has closed. */
+  /** Called once the connection has closed, and no further request will start. */
   onEnded: () => void = () => {};
 
   constructor(

@@ -192,8 +192,10 @@ async function flushAll(context: CommandContext): Promise<Reply> {
 
 /** @param database undefined for all. */
 async function deleteKeys(context: CommandContext, database: number | undefined): Promise<Reply> {
-  const { store } = context.session;
-  const onStoredKeys = { ...context.callContext(), database: 0 };
+  const { store, host } = context.session;
+  // A flush goes on after its client has left, so its deletes are the node's own.
+  const terms = context.callContext().terms.with({ account: host.service.memory.nodeAccount });
+  const onStoredKeys = { terms, database: 0 };
   // A plain delete needs no prepare round, and is allowed on a full disk.
   const remove = (key: Uint8Array): Promise<boolean> =>
     store.write(key, undefined, 0, onStoredKeys).then(() => true);

@@ -25,7 +25,7 @@ export class RequestInput implements PipelineInput {
   receivedOffset = 0;
   /** The connection is closing, and takes no more requests. */
   isStopped = false;
-  /** The client has half-closed the connection. It is closed once all requests are answered. */
+  /** No further input will arrive. The requests that have arrived still run. */
   hasEnded = false;
   /** A request waits in the parser. */
   isWaiting = false;

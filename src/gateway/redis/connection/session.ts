@@ -1,6 +1,8 @@
 /**
  * One Redis protocol connection: looks up and authorizes each request's command, and passes it to the pipeline or queues it for
  * EXEC. Requests wait while the pipeline is full, the node has no room, or the client leaves too many replies unread.
+ *
+ * The session outlasts its connection until it has started, or dropped, every request that has arrived (`overdue-check.ts`).
  */
 
 import { FROM_REDIS } from '../../../base/origin.ts';
@@ -28,6 +30,7 @@ import { Pipeline, type PipelineSession } from '../pipeline/pipeline.ts';
 import type { Reply } from '../replies.ts';
 import { ScriptLookups } from '../scripts/script-lookups.ts';
 import { cacheWeight } from './cache-weight.ts';
+import { type OldestRequest, OverdueCheck } from './overdue-check.ts';
 import { RequestInput } from './request-input.ts';
 import { StuckCheck } from './stuck-check.ts';
 
@@ -49,6 +52,11 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   readonly #input: RequestInput = new RequestInput(this);
   readonly #pipeline: Pipeline;
   readonly #stuckCheck = new StuckCheck();
+  readonly #overdueCheck: OverdueCheck;
+  /** Since when the next request has waited for admission. */
+  #queuedSinceMs: number | undefined;
+  /** `broken` takes no reply but may still deliver input, `closed` does neither, and an `ended` session has been released. */
+  #state: 'open' | 'broken' | 'closed' | 'ended' = 'open';
   #isRecheckScheduled = false;
   readonly #onTurn = (): void => this.faults.run(() => this.resumeRequests());
 
@@ -67,9 +75,8 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.#pipeline = new Pipeline(this, this.#input);
     this.id = host.clients.add(this);
     this.faults.addCleanup(() => this.kill());
-    // A close arrives behind the pipelined requests.
-    this.memory.account.presence.onWaiting = (isWaiting) =>
-      isWaiting ? this.#input.beginBacklog() : this.#input.endBacklog();
+    this.#overdueCheck = new OverdueCheck(this, this.#input);
+    connection.readToEnd?.(() => this.faults.run(() => this.#onUnreachable('broken')));
   }
 
   /**
@@ -91,6 +98,16 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     return this.outbox.pendingBytes + this.#pipeline.replies.heldBytes;
   }
 
+  /** Undefined while the session waits only for its client. */
+  get oldestRequest(): OldestRequest | undefined {
+    const entry = this.#pipeline.replies.oldest;
+    if (entry === undefined)
+      return this.#queuedSinceMs === undefined ? undefined : { startMs: this.#queuedSinceMs, isRead: false };
+    if (this.isStreaming || this.waiting !== undefined) return undefined;
+    if (this.#state === 'ended' && !entry.usesData) return undefined;
+    return { startMs: entry.startMs, isRead: entry.command?.flags.includes('readonly') === true };
+  }
+
   /** Call it before the first request. */
   restrictToSentinel(address: string): void {
     this.sentinelAddress = address;
@@ -107,7 +124,9 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.scriptLookups.onInput();
     this.#input.push(bytes);
     this.#limitBeforeLogin();
-    if (this.#input.isSocketPaused) this.#pipeline.streamed.wake();
+    if (!this.#input.isSocketPaused) return;
+    this.#pipeline.streamed.wake();
+    this.#overdueCheck.onPaused();
   }
 
   onDrain(): void {
@@ -131,9 +150,29 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   }
 
   onClose(): void {
-    this.faults.run(() => this.#stopRequests('gone'));
+    this.#input.hasEnded = true;
+    this.faults.run(() => this.#onUnreachable('closed'));
+    this.#releaseIfDone();
+  }
+
+  /** Replies are discarded from now on, so no request waits for the client. */
+  #onUnreachable(state: 'broken' | 'closed'): void {
+    if (this.#state === 'closed' || this.#state === 'ended') return;
+    this.#state = state;
     this.outbox.close();
+    if (this.waiting !== undefined) this.#stopRequests('gone');
+    this.memory.account.presence.close();
+    this.onDrain();
+    this.#endIfDone();
+  }
+
+  /** The commands in flight go on without it. */
+  #releaseIfDone(): void {
+    if (this.#state !== 'closed' || !(this.#input.isStopped || this.#input.isExhausted)) return;
+    this.#state = 'ended';
+    this.faults.run(() => this.#stopRequests('gone'));
     this.memory.close();
+    this.#overdueCheck.check();
     this.#pipeline.streamed.wake();
     this.faults.run(() => this.tracker?.close());
     this.host.clients.remove(this.id);
@@ -150,7 +189,13 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
       this.connection.destroy();
       return true;
     }
+    const { presence } = this.store.account;
+    if (presence.hasDropped && !this.outbox.isOpen) {
+      presence.drop();
+      return this.#skip();
+    }
     if (this.#pipeline.isExclusive || this.#pipeline.isPaused || this.#isFull()) return this.#wait();
+    if (presence.hasDropped) return this.#refuse(errorTextOf(presence.drop()));
     if (args.problem !== '') return this.#refuse(`ERR ${args.problem}`);
     const container = this.commands.find(args.bytes, args.start(0), args.length(0));
     if (container === undefined) return this.#refuse(unknownCommand(args, this.store.access.isLoggedIn));
@@ -193,23 +238,27 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   #endIfDone(): void {
     if (this.#input.isExhausted && !this.#input.isStopped && this.#pipeline.replies.count === 0)
       this.closeAfterReplies();
+    this.#releaseIfDone();
   }
 
   closeAfterReplies(): void {
     this.#stopRequests('closing');
     if (this.#pipeline.replies.count === 0) this.#endConnection();
+    this.#releaseIfDone();
   }
 
   kill(): void {
     this.faults.run(() => this.#stopRequests('gone'));
+    this.memory.account.presence.dropAll();
     this.memory.close();
     this.outbox.close();
     this.connection.destroy();
+    this.#releaseIfDone();
   }
 
   #stopRequests(cause: 'closing' | 'gone'): void {
     this.#input.stop();
-    this.host.service.admission.leave(this.#onTurn);
+    this.#leaveLine();
     this.waiting?.unblock(cause);
     this.subscriptions?.clear();
     this.monitor?.close();
@@ -238,6 +287,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     const refusal = refusalOf(access, command, args, database) ?? this.subscriptions?.refusalOf(name);
     if (refusal !== undefined) return this.#refuse(refusal, command);
     if (this.transaction.queues(name)) return this.#queue(command, args);
+    if (!this.outbox.isOpen && command.isPlainRead && command.order === 'keys') return this.#skip();
     const { admission } = this.host.service;
     const { cache } = admission;
     const weight = cache.isPaced
@@ -253,10 +303,25 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   /** @returns false after joining the line for admission. */
   #takeTurn({ kind }: RunnableCommand, weight: number): boolean {
     const { admission } = this.host.service;
-    if (admission.admits(kind, weight, this.#onTurn)) return true;
+    if (admission.admits(kind, weight, this.#onTurn)) {
+      this.#queuedSinceMs = undefined;
+      return true;
+    }
     admission.join(kind, weight, this.#onTurn);
+    this.#queuedSinceMs ??= this.clock.monotonicMs();
     this.#input.isWaiting = true;
     return false;
+  }
+
+  #leaveLine(): void {
+    this.host.service.admission.leave(this.#onTurn);
+    this.#queuedSinceMs = undefined;
+  }
+
+  /** The requests that wait can now be dropped. */
+  onOverdue(): void {
+    this.#leaveLine();
+    this.resumeRequests();
   }
 
   /** Queues the command for EXEC. */
@@ -270,9 +335,16 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     return true;
   }
 
+  /** For a request that has no effect, and whose reply nobody can receive. */
+  #skip(): true {
+    this.#queuedSinceMs = undefined;
+    return true;
+  }
+
   /** Rejects a request with an error, in reply order. */
   #refuse(text: string, command?: RunnableCommand): boolean {
     if (this.#pipeline.replies.isFull) return this.#wait();
+    this.#queuedSinceMs = undefined;
     const context = this.#pipeline.startWithoutCommand();
     const name = command?.fullName ?? '';
     this.host.service.load.totals[command?.kind ?? 'other'].count(FROM_REDIS, true);
@@ -312,7 +384,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
    * buffer, so otherwise check again after the flush.
    */
   #scheduleRecheck(): void {
-    if (this.connection.bufferedBytes > 0 || this.#isRecheckScheduled || !this.outbox.isOpen) return;
+    if ((this.outbox.isOpen && this.connection.bufferedBytes > 0) || this.#isRecheckScheduled) return;
     this.#isRecheckScheduled = true;
     this.clock.defer(() => {
       this.#isRecheckScheduled = false;
@@ -322,7 +394,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
 
   #endConnection(): void {
     this.outbox.flush();
-    this.connection.end();
+    if (this.#state === 'open' || this.#state === 'broken') this.connection.end();
     this.outbox.close();
   }
 }

@@ -22,3 +22,9 @@ export function isRefusal({ host, store }: Session, error: unknown): error is Kv
       return true;
   }
 }
+
+/** Whether a batch was dropped with its client. Its first command has been counted, and the others are when they try to begin again. */
+export function isDropped({ store }: Session, error: unknown): boolean {
+  const isLost = error instanceof KvError && error.definite && error.code === 'CONNECTION_LOST';
+  return isLost && store.account.presence.hasDropped;
+}

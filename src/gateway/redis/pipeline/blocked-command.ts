@@ -39,8 +39,9 @@ export class BlockedCommand implements Waiting {
   /** @returns false if these arguments never wait. @throws KvError */
   start(entry: PipelineEntry, command: CollectionCommand, args: readonly Uint8Array[]): boolean {
     const session = this.#session;
+    const hasLeft = this.#input.hasEnded || session.store.account.presence.hasLeft;
     const cannotWait =
-      session.waitRefusal !== undefined || this.#input.hasEnded || session.host.service.blocking.isStopping;
+      session.waitRefusal !== undefined || hasLeft || session.host.service.blocking.isStopping;
     if (cannotWait && command.wait!(args.map((arg) => latin1(arg))) !== undefined) {
       if (session.waitRefusal !== undefined) throw definite('BAD_REQUEST', session.waitRefusal);
       session.closeAfterReplies();

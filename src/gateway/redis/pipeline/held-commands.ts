@@ -8,7 +8,7 @@
 import { equalBytes } from '../../../base/bytes.ts';
 import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.ts';
 import { refusalOf } from '../catalog/authorization.ts';
-import { ABORTED, CLOSED } from '../errors.ts';
+import { ABORTED, errorTextOf } from '../errors.ts';
 import type { Session } from '../execution/command-context.ts';
 import type { Runner } from '../execution/runner.ts';
 import type { BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.ts';
@@ -114,11 +114,14 @@ export class HeldCommands {
     for (const member of held) member.entry.invocation.fail(ABORTED);
   }
 
-  /** As for a request in the parser, the user's present rules apply, and nothing begins on a closed connection. */
+  /** As for a request in the parser, the user's present rules apply, and nothing begins behind a dropped command. */
   isRefused(member: BatchMember): boolean {
-    const { store, outbox } = this.#session;
+    const { store } = this.#session;
+    const { presence } = store.account;
     const { entry, args } = member;
-    member.refusal ??= outbox.isOpen ? refusalOf(store.access, entry.command!, args, store.database) : CLOSED;
+    member.refusal ??= presence.hasDropped
+      ? errorTextOf(presence.drop())
+      : refusalOf(store.access, entry.command!, args, store.database);
     return member.refusal !== undefined;
   }
 

@@ -6,7 +6,7 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import type { Session } from '../execution/command-context.ts';
 import { KeySequence } from '../execution/key-sequence.ts';
 import { OperationRunner } from '../execution/operation-runner.ts';
-import { isRefusal } from '../execution/refusal.ts';
+import { isDropped, isRefusal } from '../execution/refusal.ts';
 import { type HeldCommands, windowAfter } from './held-commands.ts';
 import type { Batch, BatchMember, BatchRule, Committer, PipelineEntry } from './pipeline-entry.ts';
 import { mayBeBatched } from './pipeline-rule.ts';
@@ -101,6 +101,7 @@ export class KeyBatches implements BatchRule, Committer {
  * unless it has used up its time.
  */
 function failuresOf(session: Session, error: unknown, count: number): number {
+  if (isDropped(session, error)) return 1;
   if (!isRefusal(session, error)) return count;
   return error.code === 'QUORUM_TIMEOUT' ? 1 : 0;
 }

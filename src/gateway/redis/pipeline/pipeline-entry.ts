@@ -29,7 +29,7 @@ export interface BatchMember {
   isHeld: boolean;
   /** The most commands in a batch that begins with this one. */
   window: number;
-  /** Set once the user may no longer run it, or the connection has closed. */
+  /** Set once the user may no longer run it, or it has been dropped. */
   refusal: string | undefined;
 }
 

@@ -49,6 +49,11 @@ export class ReplyOrder {
     return this.#lastIndex;
   }
 
+  /** The earliest command that has no reply yet. */
+  get oldest(): PipelineEntry | undefined {
+    return this.#entries[this.#head];
+  }
+
   /** Commands that have no reply yet. */
   get running(): number {
     return this.#running;

@@ -44,7 +44,7 @@ export class StreamedReply {
     let hasBegun = false;
     this.#input.beginBacklog();
     try {
-      while (!stream.isComplete) {
+      while (!stream.isComplete && outbox.isOpen) {
         while (this.#isBackedUp()) await new Promise<void>((wake) => (this.#wake = wake));
         const piece = await stream.next(entry.terms).catch((error: unknown) => {
           if (hasBegun && requireKvError(error).code === 'BUSY') return NO_BYTES;
@@ -57,7 +57,7 @@ export class StreamedReply {
     } catch (error) {
       const failure = requireKvError(error);
       if (!hasBegun) return entry.invocation.failWith(failure);
-      if (!memory.account.isClosed) {
+      if (!memory.account.isClosed && outbox.isOpen) {
         // The protocol has no error within a reply.
         host.log.warn('disconnected a Redis client', { from: connection.remote, reason: failure.message });
         this.#session.kill();
@@ -78,7 +78,7 @@ export class StreamedReply {
   #isBackedUp(): boolean {
     const { account } = this.#session.memory;
     const { bufferedBytes } = this.#session.connection;
-    if (account.isClosed) return false;
+    if (account.isClosed || !this.#session.outbox.isOpen) return false;
     return this.#input.isSocketPaused ? account.isBackedUp(bufferedBytes) : bufferedBytes > UNSENT_BYTES_MAX;
   }
 }

@@ -10,7 +10,7 @@ import { PIPELINED_BYTES_MAX, runList } from '../execution/command-list.ts';
 import { transactCounted } from '../execution/counted-transaction.ts';
 import { listProgram } from '../execution/list-program.ts';
 import type { Prepared } from '../execution/preparation.ts';
-import { isRefusal } from '../execution/refusal.ts';
+import { isDropped, isRefusal } from '../execution/refusal.ts';
 import { type HeldCommands, requestBytesOf, windowAfter } from './held-commands.ts';
 import type { Batch, BatchMember, Committer } from './pipeline-entry.ts';
 
@@ -52,7 +52,9 @@ export class TransactionBatches implements Committer {
       window = windowAfter(replies.length);
     } catch (error) {
       if (!isRefusal(this.#session, error)) {
-        for (const { entry } of batch) entry.invocation.failWith(error);
+        const failed = isDropped(this.#session, error) ? batch.slice(0, 1) : batch;
+        this.#held.holdAgain(batch.slice(failed.length));
+        for (const { entry } of failed) entry.invocation.failWith(error);
         return;
       }
       // A refusal may be due to any one command, so each runs again alone. Halves find one that is too large sooner, but would repeat a long script.
