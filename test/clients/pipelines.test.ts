@@ -83,7 +83,7 @@ for (const [name, pipelines] of [
 }
 
 await t.test('pipelined GETs of one key through a non-replica never go back', async (t) => {
-  const { redis } = await addCoordinator('fenced');
+  const { redis } = await addCoordinator('fenced', '--redis-pipeline', 'fenced');
   const results = await readWhile(
     (i) => clients[0]!(`set rising ${i}`),
     () => redis(...Array.from({ length: 32 }, () => 'get rising')),
@@ -95,8 +95,8 @@ await t.test('pipelined GETs of one key through a non-replica never go back', as
   t.ok(results.at(-1)![0]! > results[0]![0]!, 'the key changed meanwhile');
 });
 
-await t.test('with --redis-pipeline strict, a flag is never seen before its data', async (t) => {
-  const { redis, http } = await addCoordinator('strict', '--redis-pipeline', 'strict');
+await t.test('by default, a flag is never seen before its data', async (t) => {
+  const { redis, http } = await addCoordinator('strict');
   t.strictSame(await http('quoral pipeline'), ['strict']);
   const results = await readWhile(
     (i) => http(`set data ${i}`, `set ready ${i}`),

@@ -54,7 +54,7 @@ function randomCommand(random: SeededRandom, model: Map<string, string>): { word
 t.test('a pipeline is answered as if its commands ran one by one, however it is cut', async (t) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new SeededRandom(seed);
-    const redisPipeline = seed % 3 === 0 ? 'strict' : 'fenced';
+    const redisPipeline = seed % 2 === 0 ? 'strict' : 'fenced';
     const cluster = await Cluster.formed({ seed, delayMs: [0.1, 20], options: { redisPipeline } });
     const client = await RespClient.connect(cluster, 'a');
     const model = new Map<string, string>();
