@@ -68,7 +68,7 @@ function blindSpots(source: Source, uses: readonly Use[]): Unchecked[] {
   const seconds = Number(source.info('uptime_in_seconds'));
   const uptime = seconds < SHORT_UPTIME_SECONDS ? ` (${formatDuration(seconds * 1000)} ago)` : '';
   const messages = [
-    `commands from before the source's last restart${uptime} or CONFIG RESETSTAT, the options of commands, and reliance on the order within a pipeline; test the application against a copy`,
+    `commands from before the source's last restart${uptime} or CONFIG RESETSTAT, and the options of commands; test the application against a copy`,
   ];
   if (source.isReplica)
     messages.push(
