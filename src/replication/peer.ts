@@ -11,8 +11,10 @@ import type { KeyRef } from '../ring/key-ref.ts';
 import type { RequestTerms } from '../scheduling/request-terms.ts';
 import type { EvictionNotice } from '../storage/space/eviction-notice.ts';
 import type { Resource } from '../storage/space/space.ts';
+import type { RecordBytes } from '../version/record-ref.ts';
 import type { Outbox } from '../wire/outbox.ts';
 import type { RpcPeer } from '../wire/peer-rpc.ts';
+import type { Witness } from './coordinator/witness.ts';
 import type { ReplyTimes } from './reply-times.ts';
 
 export interface ReplicaPeer {
@@ -45,6 +47,9 @@ export interface ReplicaPeer {
 /** A replica on another node, which also accepts peer RPCs. */
 export interface RemotePeer extends ReplicaPeer, RpcPeer {}
 
+/** A record that an earlier read has returned. It may end after its header. */
+export type KnownRecord = Pick<RecordBytes, 'bytes' | 'start' | 'length'>;
+
 /** Receives the results of requests: exactly one per token. Byte ranges are valid only during the call. */
 export interface Responder {
   readonly terms: RequestTerms;
@@ -59,6 +64,10 @@ export interface Responder {
    * different ones.
    */
   onWatermark?: ((watermark: number) => void) | undefined;
+  /** Learns which reads have one instant, or instants in order. */
+  readonly witness?: Witness | undefined;
+  /** For a read that is repeated. If the key still has this record's version, {@link onRead} may get these bytes, which saves a transfer. */
+  knownRecord?(token: number): KnownRecord | undefined;
   onWritten(token: number, time: number, node: number, existed: boolean): void;
   onError(token: number, code: ErrorCode, message: string, definite: boolean): void;
   /**

@@ -5,7 +5,8 @@
 
 import type { ErrorCode } from '../base/errors.ts';
 import type { Operation } from '../base/origin.ts';
-import type { Responder } from '../replication/peer.ts';
+import type { Witness } from '../replication/coordinator/witness.ts';
+import type { KnownRecord, Responder } from '../replication/peer.ts';
 import type { KeyRef } from '../ring/key-ref.ts';
 import { NODE_TERMS, type RequestTerms } from '../scheduling/request-terms.ts';
 import type { FaultBoundary } from './fault-boundary.ts';
@@ -21,6 +22,8 @@ export class ResponderGuards {
     guard.responder = responder;
     guard.faults = faults;
     guard.heldMs = 0;
+    guard.witness = responder.witness;
+    guard.onWatermark = responder.onWatermark === undefined ? undefined : guard.passWatermark;
     return guard;
   }
 }
@@ -64,6 +67,9 @@ export class Guard implements Responder {
   heldMs = 0;
   responder: Responder | undefined;
   faults: FaultBoundary | undefined;
+  witness: Witness | undefined;
+  onWatermark: Responder['onWatermark'];
+  readonly passWatermark = (watermark: number): void => this.responder!.onWatermark!(watermark);
   // For {@link OpenWrites}.
   list: OpenWrites | undefined;
   older: Guard | undefined;
@@ -78,6 +84,10 @@ export class Guard implements Responder {
 
   get fieldCutoffMs(): number | undefined {
     return this.responder?.fieldCutoffMs;
+  }
+
+  knownRecord(token: number): KnownRecord | undefined {
+    return this.witness && this.responder!.knownRecord?.(token);
   }
 
   onRead(token: number, bytes: Uint8Array, start: number, length: number): void {
@@ -119,6 +129,7 @@ export class Guard implements Responder {
     this.list?.remove(this);
     this.responder = undefined;
     this.faults = undefined;
+    this.witness = undefined;
     this.terms = NODE_TERMS;
     this.#pool.push(this);
   }

@@ -26,6 +26,7 @@ import { ResultMemory } from '../scheduling/result-memory.ts';
 import type { Claims } from '../transactions/contention/claims.ts';
 import type { ListingQuery } from '../transactions/listings/listing.ts';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.ts';
+import type { SnapshotOptions } from '../transactions/snapshot.ts';
 import type { Transactions } from '../transactions/transactions.ts';
 import type { Version } from '../version/version.ts';
 import type { Body } from '../wire/body.ts';
@@ -168,9 +169,18 @@ export class ServiceSession extends ClusterSession {
 
   /** Whether its R, or else the cluster's, is exactly a majority. */
   get readsMajority(): boolean {
+    return this.#readSurplus() === 0;
+  }
+
+  /** Whether that R is below a majority. */
+  get readsMinority(): boolean {
+    return this.#readSurplus() < 0;
+  }
+
+  #readSurplus(): number {
     const { placement } = this.#coordinator;
     const replicas = placement.owners(0).length;
-    return (this.r || quorumOf(placement.readQuorum, replicas)) === majority(replicas);
+    return (this.r || quorumOf(placement.readQuorum, replicas)) - majority(replicas);
   }
 
   /** The session's timeout, or else the cluster's default. */
@@ -504,24 +514,19 @@ export class ServiceSession extends ClusterSession {
     );
   }
 
-  /**
-   * Reads distinct keys so that the result shows no transaction in part.
-   * @param seenMarks the keys' marks in a complete earlier pass, which saves one.
-   * @param memory covers the values.
-   */
+  /** Reads distinct keys at one instant. @returns undefined if they keep changing, and only a transaction can read them. */
   async readTogether(
     given: readonly Uint8Array[],
-    { seenMarks, memory }: { seenMarks?: readonly (Version | undefined)[]; memory?: ResultMemory } = {},
+    options: SnapshotOptions = {},
     { database } = this.context(),
-  ): Promise<FoundKey[]> {
+  ): Promise<FoundKey[] | undefined> {
     this.require(permissions.GET);
     const keys = given.map((key) => storedKey(database, key));
     for (const key of keys) this.#checks.requireKey(READ, key);
-    const reading = this.#backend.transactions.readTogether(keys, seenMarks, this.timeoutMs, memory);
+    const found = await this.#backend.transactions.readTogether(keys, this.timeoutMs, options);
     if (this.observer !== undefined)
-      for (const [i, { version }] of (await reading).entries())
-        this.observer?.onRead(latin1(keys[i]!), version);
-    return reading;
+      for (const [i, { version }] of found?.entries() ?? []) this.observer?.onRead(latin1(keys[i]!), version);
+    return found;
   }
 
   /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */

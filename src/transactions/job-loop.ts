@@ -207,7 +207,7 @@ export class JobLoop {
     }
     const mayLock = mayExceed(job, 'keysMax') && keys.length <= this.#parts.limits.large.keysMax;
     const keysMax = Math.min(CLAIMED_KEYS_MAX, mayLock ? job.limits.keysMax : Infinity);
-    const snapshot = new Snapshot(this.#parts, keys, job.deadline, job.memory);
+    const snapshot = new Snapshot(this.#parts, keys, job.deadline, { memory: job.memory });
     // The snapshot may give up on more keys than it can hold writers back from.
     const mayGiveUp = keys.length > keysMax;
     const states = await snapshot.atOneInstant(mayGiveUp);

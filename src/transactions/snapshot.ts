@@ -12,19 +12,17 @@ import {
   isTimedHash,
   type Value,
 } from '../collections/collection.ts';
-import { areFieldsDue } from '../ops/field-expiry.ts';
 import type { FoundKey } from '../ops/key-view.ts';
 import { pairOf } from '../ops/keys.ts';
 import { isUnchanged, type Watch } from '../ops/sequence.ts';
 import type { Clock } from '../ports/clock.ts';
 import { NODE_TERMS } from '../scheduling/request-terms.ts';
 import type { ResultMemory } from '../scheduling/result-memory.ts';
-import { isSameVersion, type Version } from '../version/version.ts';
+import type { Version } from '../version/version.ts';
 import { COMPARED_MAX } from '../wire/comparison-messages.ts';
 import type { Contention } from './contention/contention.ts';
 import { Precedence } from './contention/precedence.ts';
 import type { Deadline } from './deadline.ts';
-import { hasExpired } from './expiry.ts';
 import { LimitError, SMALL_LIMITS } from './limits.ts';
 import { heldBytesOf } from './pages/sizes.ts';
 import { ReadResponder } from './protocol/read-responder.ts';
@@ -40,6 +38,16 @@ export interface SnapshotParts {
   /** A version time below those of new writes, and above the tombstones that are being collected. */
   readonly recentVersionTime: () => number;
 }
+
+export interface SnapshotOptions {
+  /** Covers the values. */
+  readonly memory?: ResultMemory | undefined;
+  /** Other values may become {@link UNWANTED}. With it, only `memory` limits the values. */
+  readonly wants?: (value: Value) => boolean;
+}
+
+/** Compared by identity. */
+export const UNWANTED = new Uint8Array(0);
 
 /** The states of some keys, and a wall time at which none of them had expired. */
 export interface TimedStates {
@@ -69,22 +77,26 @@ export class Snapshot {
   readonly #states: (FoundKey | undefined)[];
   /** By index: the keys whose last read found them absent, and learned the GC watermark. */
   readonly #absences = new Map<number, Observation>();
-  #wantsWatermark = false;
   /** The keys that have differed between passes. */
   readonly #changed = new Set<Uint8Array>();
   readonly #memory: ResultMemory | undefined;
+  readonly #wants: SnapshotOptions['wants'];
   /** Only for the first pass, because an arena cannot free the values that later ones replace. */
   #arena: ByteArena | undefined;
   #bytes = 0;
   #precedence: Precedence | undefined;
-  /** The present pass has waited long for a holder. */
-  #isInterrupted = false;
   /** The present pass has found a new state of a timed hash. */
   #hasTimedChange = false;
 
   /** @param keys distinct. */
-  constructor(parts: SnapshotParts, keys: readonly Uint8Array[], deadline: Deadline, memory?: ResultMemory) {
-    this.#memory = memory;
+  constructor(
+    parts: SnapshotParts,
+    keys: readonly Uint8Array[],
+    deadline: Deadline,
+    options: SnapshotOptions,
+  ) {
+    this.#memory = options.memory;
+    this.#wants = options.wants;
     this.#parts = parts;
     this.#keys = keys;
     this.#deadline = deadline;
@@ -99,10 +111,9 @@ export class Snapshot {
    */
   async atOneInstant(mayGiveUp: boolean): Promise<TimedStates | undefined> {
     let [earlierTime, time, wallMs] = [0, 0, 0];
-    this.#wantsWatermark = true;
     const isLast = (count: number) =>
       mayGiveUp ? count === CLAIM_PASS : count >= TURN_PASS && this.#hasTimedChange;
-    const isDone = await this.#repeat(true, isLast, async () => {
+    const isDone = await this.#repeat(isLast, async () => {
       [earlierTime, time] = [time, this.#parts.recentVersionTime()];
       wallMs = this.#parts.clock.wallMs();
       return this.pass((before) => {
@@ -116,45 +127,8 @@ export class Snapshot {
     return isDone ? { states: this.#states as FoundKey[], wallMs } : undefined;
   }
 
-  /**
-   * States that show no transaction in part: every mark among them was seen before their pass began, so that its
-   * transaction had locked all its keys by then.
-   */
-  async together(seenMarks: readonly (Version | undefined)[] | undefined): Promise<TimedStates> {
-    let marks = seenMarks;
-    let wallMs = 0;
-    await this.#repeat(false, undefined, async () => {
-      await this.pass(() => undefined);
-      wallMs = this.#parts.clock.wallMs();
-      await this.#rereadExpired(wallMs);
-      // A tombstone may have been collected meanwhile, and its mark with it.
-      let isDone = !this.#isInterrupted;
-      for (const [i, state] of this.#states.entries()) {
-        if (state !== undefined && (state.mark === undefined || isSameVersion(state.mark, marks?.[i])))
-          continue;
-        this.#changed.add(this.#keys[i]!);
-        isDone = false;
-      }
-      marks = this.#states.map((state) => state?.mark);
-      return isDone;
-    });
-    return { states: this.#states as FoundKey[], wallMs };
-  }
-
-  /** Keys that share an expiry must vanish together, although a pass may read some before it and some after. */
-  async #rereadExpired(wallMs: number): Promise<void> {
-    const expired = this.#states.flatMap((state, i) =>
-      state !== undefined && (hasExpired(state, wallMs) || areFieldsDue(state, wallMs)) ? [i] : [],
-    );
-    await this.#refresh(expired, () => undefined);
-  }
-
   /** @returns false if no pass up to the last one succeeded. */
-  async #repeat(
-    holdsWrites: boolean,
-    isLast: ((count: number) => boolean) | undefined,
-    pass: () => Promise<boolean>,
-  ): Promise<boolean> {
+  async #repeat(isLast: (count: number) => boolean, pass: () => Promise<boolean>): Promise<boolean> {
     try {
       for (let count = 1; ; count++) {
         if (count >= BACKOFF_PASS)
@@ -166,11 +140,11 @@ export class Snapshot {
           const precedence = this.#precedence;
           const keys = this.#keys.length <= CLAIMED_KEYS_MAX ? this.#keys : [...this.#changed];
           await precedence.takeTurn(keys, 'cluster');
-          if (count >= CLAIM_PASS) await precedence.claim(keys, holdsWrites);
+          if (count >= CLAIM_PASS) await precedence.claim(keys, true);
         }
-        this.#isInterrupted = this.#hasTimedChange = false;
+        this.#hasTimedChange = false;
         if (await pass()) return true;
-        if (isLast?.(count)) return false;
+        if (isLast(count)) return false;
         this.#arena = undefined;
       }
     } finally {
@@ -178,15 +152,13 @@ export class Snapshot {
     }
   }
 
-  /** Reads every key. @returns whether all earlier states still hold. */
-  pass(watchOf: WatchOf): Promise<boolean> {
-    return this.#refresh([...this.#keys.keys()], watchOf);
-  }
-
-  /** Reads these keys as MGET does: a full batch at a time, with one responder. Only a key that needs more than a read gets a promise. */
-  async #refresh(indexes: readonly number[], watchOf: WatchOf): Promise<boolean> {
+  /**
+   * Reads every key: a full batch at a time, with one responder. Only a key that needs more than a read gets a promise.
+   * @returns whether all earlier states still hold.
+   */
+  async pass(watchOf: WatchOf): Promise<boolean> {
     let areSame = true;
-    const onFailed = (token: number, error: unknown): void => window.onFailed(token, error);
+    const onFailed = (i: number, error: unknown): void => window.onFailed(i, error);
     const finish = (i: number, watch: Watch | undefined, reading: Reading): void => {
       this.#deadline.onProgress();
       if (reading !== 'same') {
@@ -196,29 +168,32 @@ export class Snapshot {
       }
       window.onDone();
     };
-    const readAlone = (token: number, watch: Watch | undefined, holder?: Holder): void =>
-      void this.#readAlone(indexes[token]!, watch, holder)
-        .then((reading) => finish(indexes[token]!, watch, reading))
-        .catch((error: unknown) => onFailed(token, error));
-    const onFound = (token: number, found: FoundKey, record: Version): void => {
-      const i = indexes[token]!;
+    const readAlone = (i: number, watch: Watch | undefined, holder?: Holder): void =>
+      void this.#readAlone(i, watch, holder)
+        .then((reading) => finish(i, watch, reading))
+        .catch((error: unknown) => onFailed(i, error));
+    const onFound = (i: number, found: FoundKey, record: Version): void => {
       const watch = watchOf(this.#states[i]);
       const reading = this.#onRead(i, watch, found, record);
-      if (reading === undefined || isHolder(reading)) readAlone(token, watch, reading);
+      if (reading === undefined || isHolder(reading)) readAlone(i, watch, reading);
       else finish(i, watch, reading);
     };
     const options = {
       terms: this.#memory?.readTerms,
-      wantsWatermark: this.#wantsWatermark,
+      wantsWatermark: true,
     };
     const responder = new ReadResponder({ onFound, onFailed }, options);
-    const start = (token: number): void => {
-      const i = indexes[token]!;
+    const start = (i: number): void => {
       const watch = watchOf(this.#states[i]);
-      if (watch?.absentSince !== undefined && !this.#absences.has(i)) readAlone(token, watch);
-      else this.#parts.registers.startRead(this.#keys[i]!, responder, token);
+      if (watch?.absentSince !== undefined && !this.#absences.has(i)) readAlone(i, watch);
+      else this.#parts.registers.startRead(this.#keys[i]!, responder, i);
     };
-    const window = new KeyWindow({ count: indexes.length, width: COMPARED_MAX, stopsOnError: true, start });
+    const window = new KeyWindow({
+      count: this.#keys.length,
+      width: COMPARED_MAX,
+      stopsOnError: true,
+      start,
+    });
     const errors = await window.run();
     if (errors.length > 0) throw errors[0];
     return areSame;
@@ -252,10 +227,7 @@ export class Snapshot {
       this.#deadline,
       this.#memory?.terms ?? NODE_TERMS,
       key,
-      () => {
-        this.#isInterrupted = true;
-        this.#precedence?.end();
-      },
+      () => this.#precedence?.end(),
     );
     return read();
   }
@@ -266,12 +238,17 @@ export class Snapshot {
     // A lease's renewal keeps the version. The earlier expiry may have passed by the snapshot's instant.
     const isRenewed = found.expiryMs !== this.#states[i]?.expiryMs;
     if (watch !== undefined && isUnchanged(found, watch) && !isRenewed) return 'same';
-    return { ...found, value: found.value && copyInto(this.#arena, found.value) };
+    return { ...found, value: found.value && this.#copy(found.value) };
+  }
+
+  /** A timed hash is kept, because its changes decide when to give up. */
+  #copy(value: Value): Value {
+    return this.#wants?.(value) === false && !isTimedHash(value) ? UNWANTED : copyInto(this.#arena, value);
   }
 
   #keep(i: number, state: FoundKey | undefined): void {
     this.#bytes += heldBytesOf(state?.value) - heldBytesOf(this.#states[i]?.value);
-    if (this.#bytes > SMALL_LIMITS.copiedBytesMax)
+    if (this.#wants === undefined && this.#bytes > SMALL_LIMITS.copiedBytesMax)
       throw new LimitError('copiedBytesMax', SMALL_LIMITS, 'read fewer keys');
     this.#memory?.cover(this.#bytes);
     this.#states[i] = state;

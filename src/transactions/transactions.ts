@@ -5,7 +5,7 @@
 
 import { newCounters, TRANSACTION_COUNTERS } from '../base/counters.ts';
 import { assert, KEY_HELD, KvError } from '../base/errors.ts';
-import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
+import { CLAIMED_KEYS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
 import type { FoundKey } from '../ops/key-view.ts';
 import type { Clock } from '../ports/clock.ts';
 import { within } from '../ports/pause.ts';
@@ -17,8 +17,6 @@ import type { RemotePeer } from '../replication/peer.ts';
 import type { LeaseContext } from '../replication/transfers/leased-tree.ts';
 import type { KeyHasher } from '../ring/hash.ts';
 import type { RequestTerms } from '../scheduling/request-terms.ts';
-import type { ResultMemory } from '../scheduling/result-memory.ts';
-import type { Version } from '../version/version.ts';
 import type { RpcHandler } from '../wire/peer-rpc.ts';
 import { LargeAdmission } from './admission.ts';
 import type { Claims } from './contention/claims.ts';
@@ -49,7 +47,7 @@ import { Resolver } from './resolver.ts';
 import type { Finished } from './run-end.ts';
 import { SettledUpdates } from './settled-updates.ts';
 import { Speculator } from './sharing/speculation.ts';
-import { Snapshot, type SnapshotParts } from './snapshot.ts';
+import { Snapshot, type SnapshotOptions, type SnapshotParts } from './snapshot.ts';
 import { Writer } from './writer.ts';
 import type { Waiters } from './yielding.ts';
 
@@ -212,15 +210,14 @@ export class Transactions {
     return this.#parts.registers.read(key, pick, { waitsForIntents: true });
   }
 
-  /** See {@link Snapshot.together}. @throws KvError */
+  /** A snapshot for a caller that needs no view, and so has none of its limits. See {@link Snapshot.atOneInstant}. @throws KvError */
   async readTogether(
     keys: readonly Uint8Array[],
-    seenMarks: readonly (Version | undefined)[] | undefined,
     timeoutMs: number,
-    memory?: ResultMemory,
-  ): Promise<FoundKey[]> {
-    const snapshot = new Snapshot(this.#parts, keys, this.#deadlineIn(timeoutMs), memory);
-    return (await definitely(snapshot.together(seenMarks))).states;
+    options: SnapshotOptions,
+  ): Promise<FoundKey[] | undefined> {
+    const snapshot = new Snapshot(this.#parts, keys, this.#deadlineIn(timeoutMs), options);
+    return (await definitely(snapshot.atOneInstant(keys.length > CLAIMED_KEYS_MAX)))?.states;
   }
 
   /** Resolves the intent, or finishes the transaction record, that a key holds, unless its transaction is running. */

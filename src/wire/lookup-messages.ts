@@ -2,9 +2,9 @@
  * REPLICA_LOOKUP and LOOKED_UP, which batch the quorum reads of a coordinator that is no replica. It lists keys, and the replica replies
  * with the record or only the version of each. See PEERS.md for the fields.
  */
-import { copyBetween, copyInLoop, viewOf, writeU64 } from '../base/bytes.ts';
+import { copyBetween, copyInLoop, readU64, viewOf, writeU64 } from '../base/bytes.ts';
 import { VERSION_BYTES } from '../version/version.ts';
-import { COMPARED_MAX, SHORT_KEY_BYTES } from './comparison-messages.ts';
+import { COMPARED_MAX, NO_WATERMARK, SHORT_KEY_BYTES } from './comparison-messages.ts';
 import type { Frame } from './frame.ts';
 import { LOOKED_UP, REPLICA_LOOKUP } from './message-type.ts';
 import type { Outbox } from './outbox.ts';
@@ -12,17 +12,25 @@ import type { Outbox } from './outbox.ts';
 /** Larger records are read individually. */
 export const LOOKED_UP_BYTES_MAX = 4096;
 
+// The bits of what an entry wants, besides the version.
+export const WANTS_RECORD = 1;
+/** If the key is absent. */
+export const WANTS_WATERMARK = 2;
+
 // An answer's length, or one of these.
 export const NO_RECORD = 0;
 /** The replica would have to wait for its disk. */
 export const NOT_IN_MEMORY = 0xfffe;
 /** The replica cannot answer in a batch for another reason. */
 export const INCONCLUSIVE = 0xffff;
+/** In place of a length: a u64 watermark follows, and then the answer. */
+const WATERMARK = 0xfffd;
+const WATERMARK_BYTES = 8;
 
 /** REPLICA_LOOKUP starts with u64 clock · u32 configuration epoch. */
 const PREFIX_BYTES = 12;
 const EPOCH_OFFSET = 8;
-/** Each entry: u64 key hash · u8 whether the record is wanted · u8 key length · key. */
+/** Each entry: u64 key hash · u8 what it wants · u8 key length · key. */
 const WANTS_OFFSET = 8;
 const LENGTH_OFFSET = 9;
 const ENTRY_BYTES = 10;
@@ -44,7 +52,7 @@ export function writeReplicaLookup(
   clock: number,
   epoch: number,
   reads: readonly { readonly key: ListedKey }[],
-  wantsRecord: Uint8Array,
+  wants: Uint8Array,
 ): void {
   let size = PREFIX_BYTES;
   for (let i = 0; i < reads.length; i++) size += ENTRY_BYTES + reads[i]!.key.length;
@@ -57,7 +65,7 @@ export function writeReplicaLookup(
     const { key } = reads[i]!;
     view.setUint32(at, key.hashHi);
     view.setUint32(at + 4, key.hashLo);
-    bytes[at + WANTS_OFFSET] = wantsRecord[i]!;
+    bytes[at + WANTS_OFFSET] = wants[i]!;
     bytes[at + LENGTH_OFFSET] = key.length;
     copyInLoop(bytes, at + ENTRY_BYTES, key.bytes, key.start, key.length);
     at += ENTRY_BYTES + key.length;
@@ -69,7 +77,7 @@ export class KeyList {
   count = 0;
   readonly hashHi = new Uint32Array(COMPARED_MAX);
   readonly hashLo = new Int32Array(COMPARED_MAX);
-  readonly wantsRecord = new Uint8Array(COMPARED_MAX);
+  readonly wants = new Uint8Array(COMPARED_MAX);
   readonly starts = new Int32Array(COMPARED_MAX);
   readonly lengths = new Uint8Array(COMPARED_MAX);
 }
@@ -82,10 +90,15 @@ export function readReplicaLookup(frame: Frame, keys: KeyList): number {
   let i = 0;
   for (; i < COMPARED_MAX && at + ENTRY_BYTES <= end; i++) {
     const length = bytes[at + LENGTH_OFFSET]!;
-    if (length === 0 || length > SHORT_KEY_BYTES || bytes[at + WANTS_OFFSET]! > 1) return -1;
+    if (
+      length === 0 ||
+      length > SHORT_KEY_BYTES ||
+      bytes[at + WANTS_OFFSET]! > (WANTS_RECORD | WANTS_WATERMARK)
+    )
+      return -1;
     keys.hashHi[i] = view.getUint32(at);
     keys.hashLo[i] = view.getInt32(at + 4);
-    keys.wantsRecord[i] = bytes[at + WANTS_OFFSET]!;
+    keys.wants[i] = bytes[at + WANTS_OFFSET]!;
     keys.starts[i] = at + ENTRY_BYTES;
     keys.lengths[i] = length;
     at += ENTRY_BYTES + length;
@@ -98,12 +111,21 @@ export function readReplicaLookup(frame: Frame, keys: KeyList): number {
 /** Collects the answers of one LOOKED_UP, whose size is known only at the end. */
 export class AnswerWriter {
   /** The operating system commits only the part that has been used. */
-  readonly #view = viewOf(new Uint8Array(COMPARED_MAX * (ANSWER_BYTES + LOOKED_UP_BYTES_MAX)));
+  readonly #view = viewOf(
+    new Uint8Array(COMPARED_MAX * (2 * ANSWER_BYTES + WATERMARK_BYTES + LOOKED_UP_BYTES_MAX)),
+  );
   #length = 0;
 
   addCode(code: typeof NO_RECORD | typeof NOT_IN_MEMORY | typeof INCONCLUSIVE): void {
     this.#view.setUint16(this.#length, code);
     this.#length += ANSWER_BYTES;
+  }
+
+  /** Precedes the answer for an absent key. */
+  addWatermark(watermark: number): void {
+    this.#view.setUint16(this.#length, WATERMARK);
+    writeU64(this.#view, this.#length + ANSWER_BYTES, watermark);
+    this.#length += ANSWER_BYTES + WATERMARK_BYTES;
   }
 
   addVersion(time: number, node: number): void {
@@ -133,6 +155,7 @@ export class AnswerWriter {
 export class AnswerList {
   readonly starts = new Int32Array(COMPARED_MAX);
   readonly lengths = new Uint16Array(COMPARED_MAX);
+  readonly watermarks = new Float64Array(COMPARED_MAX);
 }
 
 /** @returns whether the frame has exactly `count` answers. */
@@ -144,6 +167,9 @@ export function readLookedUp(
   const end = bodyStart + bodyLength;
   let at = bodyStart + CLOCK_BYTES;
   for (let i = 0; i < count; i++) {
+    const hasWatermark = at + ANSWER_BYTES + WATERMARK_BYTES <= end && view.getUint16(at) === WATERMARK;
+    answers.watermarks[i] = hasWatermark ? readU64(view, at + ANSWER_BYTES) : NO_WATERMARK;
+    if (hasWatermark) at += ANSWER_BYTES + WATERMARK_BYTES;
     if (at + ANSWER_BYTES > end) return false;
     const length = view.getUint16(at);
     at += ANSWER_BYTES;

@@ -15,6 +15,7 @@ import {
   NOT_IN_MEMORY,
   readLookedUp,
   readReplicaLookup,
+  WANTS_RECORD,
 } from '../../src/wire/lookup-messages.ts';
 import {
   APPLIED,
@@ -93,7 +94,7 @@ export class FrameText {
           const name = Buffer.from(
             frame.bytes.subarray(listed.starts[i], listed.starts[i]! + listed.lengths[i]!),
           );
-          return `the ${listed.wantsRecord[i] === 1 ? 'record' : 'version'} of ${name}`;
+          return `the ${(listed.wants[i]! & WANTS_RECORD) !== 0 ? 'record' : 'version'} of ${name}`;
         });
         return `send me ${keys.join(', ')}`;
       }

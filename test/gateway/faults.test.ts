@@ -11,7 +11,7 @@ import { RedisSession } from '../../src/gateway/redis/connection/session.ts';
 import { BufferedExchange } from '../../src/gateway/redis/execution/buffered-exchange.ts';
 import { Invocation } from '../../src/gateway/redis/execution/invocation.ts';
 import { KeySequence } from '../../src/gateway/redis/execution/key-sequence.ts';
-import { ManyValues } from '../../src/gateway/redis/execution/many-values.ts';
+import { ValuePasses } from '../../src/gateway/redis/execution/value-passes.ts';
 import { DirectRunner } from '../../src/gateway/redis/pipeline/direct-runner.ts';
 import { Pipeline } from '../../src/gateway/redis/pipeline/pipeline.ts';
 import { Proposer } from '../../src/replication/atomic/proposer.ts';
@@ -82,7 +82,7 @@ const REDIS: readonly (readonly [where: string, lines: string, bug: Bug])[] = [
   ['a request', 'GET k; SET k 2', [RedisSession, 'onRequest']],
   ['a read callback', 'GET k', [DirectRunner, 'onRead']],
   ['a write callback', 'SET w 1', [DirectRunner, 'onWritten']],
-  ['a read of many keys', 'MGET k j', [ManyValues, 'onRead']],
+  ['a read of many keys', 'MGET k j', [ValuePasses, 'onRead']],
   ['a shared read', 'GET large; GET large; GET large', [DirectRunner, 'onRead', everyNth(2)]],
   ['a strict read', 'QUORAL PIPELINE strict; GET k', [DirectRunner, 'onRead']],
   ['a timer', 'DEBUG SLEEP 0.01', [Invocation, 'reply']],

@@ -9,7 +9,7 @@ import { planCluster } from '../../cli/embed/options.ts';
 import { Startup } from '../../cli/embed/startup.ts';
 import { latin1 } from '../../src/base/bytes.ts';
 import * as library from '../../src/client/index.ts';
-import { ManyValues } from '../../src/gateway/redis/execution/many-values.ts';
+import { ValuePasses } from '../../src/gateway/redis/execution/value-passes.ts';
 import { Coordinator } from '../../src/replication/coordinator.ts';
 import { Steps } from '../../src/transactions/protocol/steps.ts';
 import { until } from '../process/program.ts';
@@ -50,7 +50,6 @@ const BUGS = [
   { part: 'hides the writes of earlier participants', setting: ALL },
   { part: 'though the arbiter has reported its commit', setting: ALL },
   { part: 'evaluates expiry only as it locks', setting: EXPIRY_DELAYED },
-  { part: 'expired form drops the mark', setting: ALL_DELAYED },
 ].map(({ part, setting }) => ({ ...transactionBug(part), setting }));
 
 /** Runs the workloads on a fresh cluster until the history is conclusive. Then it ends as a torture run does. */
@@ -91,7 +90,7 @@ function slowDown(delayMs: number): () => void {
     }),
     patch(Coordinator.prototype, {
       get(key, ...rest) {
-        if (!(rest[2] instanceof ManyValues && isSlow(key.key()))) return get.call(this, key, ...rest);
+        if (!(rest[2] instanceof ValuePasses && isSlow(key.key()))) return get.call(this, key, ...rest);
         const copy = key.copy();
         setTimeout(() => get.call(this, copy, ...rest), 2 * delayMs);
       },

@@ -115,7 +115,7 @@ longTest('30 clients on 6 accounts all progress, beside readers', async (t) => {
   const readers = [
     repeat(0, async (session) => sums.add(sum(await snapshot(session, accounts)))),
     repeat(1, async (session) =>
-      sums.add(sum((await session.readTogether(accounts.map(bytes))).map(({ value }) => text(value)))),
+      sums.add(sum((await session.readTogether(accounts.map(bytes)))!.map(({ value }) => text(value)))),
     ),
     repeat(2, (session) => get(session, '0')),
     repeat(1, (session) => session.execute(bytes('1'), { op: 'increment', by: '0' })),

@@ -19,6 +19,8 @@ export const FIELD_ORDER_LEVEL = 12;
 export const MESSAGE_IDS_LEVEL = 12;
 /** Redis connections are `strict` by default. Below this level, that mode has no groups, and is too slow. */
 export const STRICT_PIPELINES_LEVEL = 12;
+/** A lookup may ask for GC watermarks. An older release would take the message for malformed. */
+export const LOOKUP_WATERMARKS_LEVEL = 12;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = FULL_VOTE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -7,17 +7,18 @@
  * an individual request. Keys on which the replicas recently differed skip the batch.
  */
 
+import { isFarther } from '../../base/distance.ts';
 import { quorumOf } from '../../membership/config/cluster-config.ts';
+import { LOOKUP_WATERMARKS_LEVEL } from '../../membership/config/feature-level.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import { slotOf } from '../../ring/slot.ts';
 import { isProvisional, isTombstone } from '../../version/record.ts';
-import type { RecordBytes } from '../../version/record-ref.ts';
 import { SHORT_KEY_BYTES } from '../../wire/comparison-messages.ts';
 import type { Frame } from '../../wire/frame.ts';
 import { LOOKED_UP_BYTES_MAX } from '../../wire/lookup-messages.ts';
 import type { Flusher } from '../../wire/outbox.ts';
-import type { ReplicaPeer, Responder } from '../peer.ts';
+import { isResponsive, type KnownRecord, type ReplicaPeer, type Responder } from '../peer.ts';
 import type { HeldVersions } from '../replica/held-versions.ts';
 import { Comparison } from './comparison.ts';
 import { hedgeDelayMs, isBetterToAsk, observeLatency } from './latency.ts';
@@ -25,6 +26,7 @@ import { Lookup, RemoteReadPool } from './lookup.ts';
 import type { BatchListener, ReadBatch } from './read-batch.ts';
 import type { RequestContext } from './request.ts';
 import type { InFlight } from './request-table.ts';
+import type { Witness } from './witness.ts';
 
 /** With more replicas, two are not a majority. */
 const REPLICAS_MAX = 3;
@@ -68,6 +70,7 @@ export class BatchedReads implements BatchListener {
   readonly #lookups: Batches<Lookup>;
   readonly #remoteReads = new RemoteReadPool();
   #isSendDue = false;
+  #replies = 0;
   /** By key hash: until when to read individually. */
   readonly #differedUntilMs = new Float64Array(DIFFERED_CELLS);
   /** The latest of those times. Usually it has passed, and a read need not load its cell. */
@@ -102,8 +105,23 @@ export class BatchedReads implements BatchListener {
     const peer = pickPeer(owners, undefined, this.#isExploring);
     if (peer === undefined) return false;
     this.waiting++;
-    this.#openFor(this.#comparisons, peer).add(key, startMs, timeoutMs, responder, token);
+    const { witness } = responder;
+    const comparison =
+      witness === undefined
+        ? this.#openFor(this.#comparisons, peer, 1)
+        : this.#openForWitness(witness, owners, peer);
+    comparison.add(key, startMs, timeoutMs, responder, token);
     return true;
+  }
+
+  /** Keeps a caller's reads with one peer, although the best one may differ from key to key, and from turn to turn. */
+  #openForWitness(witness: Witness, owners: readonly ReplicaPeer[], best: ReplicaPeer): Comparison {
+    const { room } = witness;
+    witness.room = 1;
+    witness.peer ??= best;
+    const kept = witness.peer as ReplicaPeer;
+    const suits = kept === best || (owners.includes(kept) && isResponsive(kept) && !isFarther(kept, best));
+    return this.#openFor(this.#comparisons, suits ? kept : best, room);
   }
 
   #tryLookUp(
@@ -115,20 +133,27 @@ export class BatchedReads implements BatchListener {
     token: number,
   ): boolean {
     const expectedBytes = responder.terms.account?.expectedRecordBytes ?? 0;
-    if (responder.onWatermark !== undefined || expectedBytes > LOOKED_UP_BYTES_MAX) return false;
+    const known = responder.knownRecord?.(token);
+    if (known === undefined && expectedBytes > LOOKED_UP_BYTES_MAX) return false;
+    if (responder.onWatermark !== undefined && this.#context.placement.featureLevel < LOOKUP_WATERMARKS_LEVEL)
+      return false;
     const first = pickPeer(owners, undefined, this.#isExploring);
     const second = pickPeer(owners, first, this.#isExploring);
     if (first === undefined || second === undefined) return false;
     const read = this.#remoteReads.take(key, startMs, timeoutMs, responder, token);
+    read.known = known;
     this.waiting++;
-    this.#openFor(this.#lookups, first).add(read, true);
-    this.#openFor(this.#lookups, second).add(read, false);
+    this.#openFor(this.#lookups, first, 1).add(read, known === undefined);
+    this.#openFor(this.#lookups, second, 1).add(read, false);
     return true;
   }
 
-  #openFor<B extends ReadBatch>(batches: Batches<B>, peer: ReplicaPeer): B {
+  /** Only a peer's last batch takes reads, so that it gets them in the order in which they started. */
+  #openFor<B extends ReadBatch>(batches: Batches<B>, peer: ReplicaPeer, room: number): B {
     const { open } = batches;
-    for (let i = 0; i < open.length; i++) if (open[i]!.peer === peer && !open[i]!.isFull) return open[i]!;
+    let last = open.length - 1;
+    while (last >= 0 && open[last]!.peer !== peer) last--;
+    if (last >= 0 && open[last]!.room >= room) return open[last]!;
     const batch = batches.pool.pop() ?? batches.create();
     batch.peer = peer;
     batch.placement = this.#context.placement;
@@ -167,12 +192,12 @@ export class BatchedReads implements BatchListener {
 
   onAnswers(batch: ReadBatch, frame: Frame): void {
     observeLatency(batch.peer!, this.#clock.monotonicMs() - batch.sentMs);
-    batch.onAnswers(frame);
+    batch.onAnswers(frame, ++this.#replies);
   }
 
   onAgreed(
     key: KeyRef,
-    record: RecordBytes,
+    record: KnownRecord,
     startMs: number,
     sentMs: number,
     responder: Responder,

@@ -169,7 +169,6 @@ function withFieldCutoff(responder: Responder, onElapsed: () => void, fieldCutof
     ...readStandIn(responder, onElapsed, () => {}),
     fieldCutoffMs,
     onIntent: responder.onIntent?.bind(responder),
-    onWatermark: responder.onWatermark?.bind(responder),
   };
 }
 
@@ -181,6 +180,7 @@ function readStandIn(
   return {
     terms: responder.terms.resumed(),
     fieldCutoffMs: responder.fieldCutoffMs,
+    onWatermark: responder.onWatermark?.bind(responder),
     onIntent: (_token, bytes, start, length) => done(copyBytes(recordValue(bytes, start, length))),
     onRead(token, bytes, start, length) {
       onElapsed();

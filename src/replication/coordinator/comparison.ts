@@ -3,7 +3,10 @@
  * that the local replica holds, and a read succeeds if the other replica holds the same version. Every other read falls
  * back to an individual {@link ReadRequest}, with the rest of its timeout.
  *
- * A read that asks for the GC watermark may also list its key as absent. The other replica must then have the same watermark.
+ * A read that has a witness or asks for the GC watermark may also list its key as absent. The other replica must then have the same watermark.
+ *
+ * The local replica is checked again when the reply arrives. It has then held the listed record all the time, so a majority held it during the
+ * peer's step, and the confirmed reads are a snapshot (`test/model/comparison.ts`).
  */
 
 import type { Clock } from '../../ports/clock.ts';
@@ -26,6 +29,7 @@ import type { Responder } from '../peer.ts';
 import { type HeldVersions, listedKey } from '../replica/held-versions.ts';
 import { mayCopyNow } from './large-reads.ts';
 import { type BatchListener, ReadBatch } from './read-batch.ts';
+import type { Step } from './witness.ts';
 
 const NO_RECORD: RecordBytes = new RecordRef();
 
@@ -58,11 +62,9 @@ export class Comparison extends ReadBatch {
     return this.named.count;
   }
 
-  /**
-   * Also true during a lookup, because a read that falls back can fail synchronously, and its caller can start another.
-   */
-  get isFull(): boolean {
-    return this.#isLookingUp || this.named.count === COMPARED_MAX;
+  /** None during a lookup, because a read that falls back can fail synchronously, and its caller can start another. */
+  get room(): number {
+    return this.#isLookingUp ? 0 : COMPARED_MAX - this.named.count;
   }
 
   /** The key is copied, and must not exceed {@link SHORT_KEY_BYTES}. */
@@ -101,7 +103,7 @@ export class Comparison extends ReadBatch {
     const key = this.#keyOf(i);
     const responder = this.#responders[i]!;
     if (!held.find(key)) {
-      if (responder.onWatermark === undefined || !held.lacks(key)) return false;
+      if (!listsAbsence(responder) || !held.lacks(key)) return false;
       this.#keep(i, 0, 0, held.watermarkOf(key.hashHi));
       return true;
     }
@@ -114,7 +116,7 @@ export class Comparison extends ReadBatch {
     } else if (isTombstone(bytes, start)) {
       // Another key's tombstone may have the same version, so an individual read decides.
       if (isSharedVersion(node)) return false;
-      if (responder.onWatermark !== undefined) watermark = held.watermarkOf(key.hashHi);
+      if (listsAbsence(responder)) watermark = held.watermarkOf(key.hashHi);
     }
     this.#keep(i, recordTime(bytes, start), node, watermark);
     return true;
@@ -152,12 +154,13 @@ export class Comparison extends ReadBatch {
     this.#lookedUp = 0;
   }
 
-  onAnswers(frame: Frame): void {
+  onAnswers(frame: Frame, stepNumber: number): void {
     const { named } = this;
     const [nowMs, wallMs] = [this.#clock.monotonicMs(), this.#clock.wallMs()];
     if (frame.type !== COMPARED || !isComparedShape(frame, named.count)) return this.fallBackAll();
     const held = this.#held;
     const { record } = held;
+    let step: Step | undefined;
     held.touch(named.hashLo, 0, named.count);
     for (let i = 0; i < named.count; i++) {
       const isAgreed = isSame(frame, i);
@@ -165,6 +168,7 @@ export class Comparison extends ReadBatch {
       const canRespond =
         isAgreed &&
         nowMs < this.#startMs[i]! + this.#timeoutMs[i]! &&
+        (named.watermark[i] === NO_WATERMARK || this.#isStillAbsent(i)) &&
         (isMissing ||
           (held.findVersion(named.hashHi[i]!, named.hashLo[i]!, named.time[i]!, named.node[i]!) &&
             !needsExpiry(record.bytes, record.start, wallMs) &&
@@ -175,7 +179,12 @@ export class Comparison extends ReadBatch {
       }
       const responder = this.#responders[i]!;
       this.#responders[i] = undefined;
-      if (named.watermark[i] !== NO_WATERMARK) responder.onWatermark!(named.watermark[i]!);
+      if (named.watermark[i] !== NO_WATERMARK) responder.onWatermark?.(named.watermark[i]!);
+      const { witness } = responder;
+      if (witness !== undefined) {
+        step ??= { peer: this.peer!, number: stepNumber };
+        witness.step = step;
+      }
       this.listener.onAgreed(
         this.#keyOf(i),
         isMissing ? NO_RECORD : record,
@@ -186,6 +195,13 @@ export class Comparison extends ReadBatch {
       );
     }
     this.listener.onDone(this);
+  }
+
+  /** A tombstone's version is checked like a value's. */
+  #isStillAbsent(i: number): boolean {
+    const { hashHi, time, watermark } = this.named;
+    const held = this.#held;
+    return held.watermarkOf(hashHi[i]!) === watermark[i] && (time[i] !== 0 || held.lacks(this.#keyOf(i)));
   }
 
   fallBackAll(): void {
@@ -203,4 +219,8 @@ export class Comparison extends ReadBatch {
   #keyOf(i: number): KeyRef {
     return listedKey(this.named, i, this.#key);
   }
+}
+
+function listsAbsence(responder: Responder): boolean {
+  return responder.witness !== undefined || responder.onWatermark !== undefined;
 }

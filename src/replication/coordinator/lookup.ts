@@ -1,6 +1,7 @@
 /**
  * The batched reads of a coordinator that is no replica. Each read is in the batches of two replicas: one sends its record, and the other
  * its version. The read succeeds if they agree, and otherwise falls back to an individual request, with the rest of its timeout.
+ * If the caller knows a record already, both send their version.
  */
 import { copyBetween, readU64 } from '../../base/bytes.ts';
 import { FLOAT_ZERO } from '../../base/float-zero.ts';
@@ -10,12 +11,14 @@ import {
   isProvisional,
   isRecordShape,
   needsExpiry,
+  recordNode,
   recordNodeIn,
+  recordTime,
   recordTimeIn,
 } from '../../version/record.ts';
 import { type RecordBytes, RecordRef } from '../../version/record-ref.ts';
 import { VERSION_BYTES } from '../../version/version.ts';
-import { COMPARED_MAX } from '../../wire/comparison-messages.ts';
+import { COMPARED_MAX, NO_WATERMARK } from '../../wire/comparison-messages.ts';
 import type { Frame } from '../../wire/frame.ts';
 import {
   AnswerList,
@@ -23,10 +26,12 @@ import {
   NO_RECORD,
   NOT_IN_MEMORY,
   readLookedUp,
+  WANTS_RECORD,
+  WANTS_WATERMARK,
   writeReplicaLookup,
 } from '../../wire/lookup-messages.ts';
 import { LOOKED_UP } from '../../wire/message-type.ts';
-import type { Responder } from '../peer.ts';
+import type { KnownRecord, Responder } from '../peer.ts';
 import { OwnRecord } from './own-record.ts';
 import { type BatchListener, ReadBatch } from './read-batch.ts';
 import type { RequestContext } from './request.ts';
@@ -49,6 +54,9 @@ export class RemoteRead {
   /** The version of the first answer; time 0 for no record. */
   time = FLOAT_ZERO;
   node = FLOAT_ZERO;
+  /** That of the first answer. After the second, {@link NO_WATERMARK} unless both have the same. */
+  watermark = FLOAT_ZERO;
+  known: KnownRecord | undefined;
   /** The record, if it has arrived first. */
   readonly record = new OwnRecord();
   trackedBytes = 0;
@@ -73,6 +81,7 @@ export class RemoteReadPool {
   }
 
   recycle(read: RemoteRead): void {
+    read.known = undefined;
     if (this.#free.length < POOL_MAX) this.#free.push(read);
   }
 }
@@ -81,7 +90,7 @@ export class Lookup extends ReadBatch {
   readonly #context: RequestContext;
   readonly #pool: RemoteReadPool;
   #reads: RemoteRead[] = [];
-  readonly #wantsRecord = new Uint8Array(COMPARED_MAX);
+  readonly #wants = new Uint8Array(COMPARED_MAX);
 
   constructor(context: RequestContext, pool: RemoteReadPool, listener: BatchListener) {
     super(listener);
@@ -93,19 +102,20 @@ export class Lookup extends ReadBatch {
     return this.#reads.length;
   }
 
-  get isFull(): boolean {
-    return this.#reads.length === COMPARED_MAX;
+  get room(): number {
+    return COMPARED_MAX - this.#reads.length;
   }
 
   add(read: RemoteRead, wantsRecord: boolean): void {
-    this.#wantsRecord[this.#reads.length] = wantsRecord ? 1 : 0;
+    const watermark = read.responder!.onWatermark === undefined ? 0 : WANTS_WATERMARK;
+    this.#wants[this.#reads.length] = (wantsRecord ? WANTS_RECORD : 0) | watermark;
     this.#reads.push(read);
     read.batches++;
   }
 
   write(clock: number): void {
     const { peer, id, placement } = this;
-    writeReplicaLookup(peer!.outbox, id, clock, placement!.epoch, this.#reads, this.#wantsRecord);
+    writeReplicaLookup(peer!.outbox, id, clock, placement!.epoch, this.#reads, this.#wants);
   }
 
   override reset(): void {
@@ -120,12 +130,15 @@ export class Lookup extends ReadBatch {
       const read = reads[i]!;
       const length = answers.lengths[i]!;
       if (length >= NOT_IN_MEMORY) this.#fallBack(read, length === INCONCLUSIVE);
-      else if (read.responder !== undefined)
+      else if (read.responder !== undefined) {
+        const watermark = answers.watermarks[i]!;
+        read.watermark = read.batches === 2 || read.watermark === watermark ? watermark : NO_WATERMARK;
         this.#onAnswer(
           read,
           received.set(frame.bytes, frame.view, answers.starts[i]!, length),
-          this.#wantsRecord[i] === 1,
+          (this.#wants[i]! & WANTS_RECORD) !== 0,
         );
+      }
       this.#leave(read);
     }
     this.listener.onDone(this);
@@ -142,7 +155,12 @@ export class Lookup extends ReadBatch {
     }
     if (read.batches === 2) return this.#keepFirst(read, time, node, isRecord ? answer : undefined);
     if (!read.agreesWith(time, node)) return this.#fallBack(read, true);
-    this.#respond(read, time === 0 ? ABSENT : isRecord ? answer : read.record);
+    const { known } = read;
+    if (time === 0) this.#respond(read, ABSENT);
+    else if (known === undefined) this.#respond(read, isRecord ? answer : read.record);
+    else if (read.agreesWith(recordTime(known.bytes, known.start), recordNode(known.bytes, known.start)))
+      this.#respond(read, known);
+    else this.#fallBack(read, false);
   }
 
   #isIntact({ bytes, start, length }: RecordRef, { key }: RemoteRead): boolean {
@@ -161,7 +179,7 @@ export class Lookup extends ReadBatch {
   }
 
   /** Only an individual read waits for an intent, or expires a record or its fields. */
-  #respond(read: RemoteRead, record: RecordBytes): void {
+  #respond(read: RemoteRead, record: KnownRecord): void {
     const { clock } = this.#context;
     const { bytes, start, length } = record;
     const responder = read.responder!;
@@ -171,6 +189,7 @@ export class Lookup extends ReadBatch {
         (responder.onIntent !== undefined || !isProvisional(bytes, start)));
     if (!isResult || clock.monotonicMs() >= read.startMs + read.timeoutMs) return this.#fallBack(read, false);
     read.responder = undefined;
+    if (read.watermark !== NO_WATERMARK) responder.onWatermark?.(read.watermark);
     this.listener.onAgreed(read.key, record, read.startMs, this.sentMs, responder, read.token);
   }
 

@@ -1,8 +1,7 @@
 /** What the two kinds of batched read have in common: one message to one replica, whose reads fall back if anything is unusual. */
 import type { KeyRef } from '../../ring/key-ref.ts';
-import type { RecordBytes } from '../../version/record-ref.ts';
 import type { Frame } from '../../wire/frame.ts';
-import type { Placement, ReplicaPeer, Responder } from '../peer.ts';
+import type { KnownRecord, Placement, ReplicaPeer, Responder } from '../peer.ts';
 import type { InFlight } from './request-table.ts';
 
 /** Receives the outcomes of the reads. */
@@ -10,7 +9,7 @@ export interface BatchListener {
   /** Two replicas hold this record, or none if it is empty. @param sentMs when the batch was sent. */
   onAgreed(
     key: KeyRef,
-    record: RecordBytes,
+    record: KnownRecord,
     startMs: number,
     sentMs: number,
     responder: Responder,
@@ -47,12 +46,16 @@ export abstract class ReadBatch implements InFlight {
   }
 
   abstract get count(): number;
-  abstract get isFull(): boolean;
+  /** How many more reads fit. */
+  abstract get room(): number;
   /** The last step before {@link write}, in which reads may still fall back. */
   close(): void {}
   abstract write(clock: number): void;
-  /** Handles the replica's reply. It does not count for a read whose deadline has passed. */
-  abstract onAnswers(frame: Frame): void;
+  /**
+   * Handles the replica's reply. It does not count for a read whose deadline has passed.
+   * @param stepNumber counts the replies. A peer replies within its step, and its link keeps the order.
+   */
+  abstract onAnswers(frame: Frame, stepNumber: number): void;
   abstract fallBackAll(): void;
 
   reset(): void {

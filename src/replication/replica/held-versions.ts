@@ -7,7 +7,7 @@
 import { KeyRef } from '../../ring/key-ref.ts';
 import { slotOf } from '../../ring/slot.ts';
 import { COLD, CORRUPT, MISSING } from '../../storage/records/record-store.ts';
-import { recordNodeIn, recordTimeIn } from '../../version/record.ts';
+import { isTombstone, recordNodeIn, recordTimeIn } from '../../version/record.ts';
 import type { RecordBytes } from '../../version/record-ref.ts';
 import { NO_WATERMARK, SHORT_KEY_BYTES, type VersionList } from '../../wire/comparison-messages.ts';
 import {
@@ -17,6 +17,8 @@ import {
   LOOKED_UP_BYTES_MAX,
   NO_RECORD,
   NOT_IN_MEMORY,
+  WANTS_RECORD,
+  WANTS_WATERMARK,
 } from '../../wire/lookup-messages.ts';
 import type { Parts } from './local-parts.ts';
 
@@ -99,22 +101,28 @@ export class HeldVersions {
     this.requests += list.count;
     for (let i = 0; i < list.count; i++) {
       key.set(bytes, list.starts[i]!, list.lengths[i]!, list.hashHi[i]!, list.hashLo[i]! >>> 0);
-      if (this.canVote(key.hashHi, key.hashLo)) this.#answer(key, list.wantsRecord[i] === 1, answers);
+      if (this.canVote(key.hashHi, key.hashLo)) this.#answer(key, list.wants[i]!, answers);
       else answers.addCode(INCONCLUSIVE);
     }
   }
 
-  #answer(key: KeyRef, wantsRecord: boolean, answers: AnswerWriter): void {
+  #answer(key: KeyRef, wants: number, answers: AnswerWriter): void {
+    const wantsRecord = (wants & WANTS_RECORD) !== 0;
+    const wantsWatermark = (wants & WANTS_WATERMARK) !== 0;
     const { store } = this.#options;
     const { hashHi, hashLo, bytes, start, length } = key;
     if (!store.findCached(hashHi, hashLo, bytes, start, length) && (wantsRecord || !store.findLogged(key))) {
       const state = store.findForRead(hashHi, hashLo, bytes, start, length, !wantsRecord);
+      if (state === MISSING && wantsWatermark) answers.addWatermark(this.watermarkOf(hashHi));
       if (state === MISSING) return answers.addCode(NO_RECORD);
       if (state === COLD) return answers.addCode(NOT_IN_MEMORY);
       if (state === CORRUPT) return answers.addCode(INCONCLUSIVE);
     }
-    if (!this.isInLog() || (wantsRecord && store.length > LOOKED_UP_BYTES_MAX)) answers.addCode(INCONCLUSIVE);
-    else if (wantsRecord) answers.addRecord(store.view, store.start, store.length);
+    if (!this.isInLog() || (wantsRecord && store.length > LOOKED_UP_BYTES_MAX))
+      return answers.addCode(INCONCLUSIVE);
+    if (wantsWatermark && isTombstone(store.bytes, store.start))
+      answers.addWatermark(this.watermarkOf(hashHi));
+    if (wantsRecord) answers.addRecord(store.view, store.start, store.length);
     else answers.addVersion(recordTimeIn(store.view, store.start), recordNodeIn(store.view, store.start));
   }
 

@@ -16,30 +16,36 @@ export interface Offer {
 
 /**
  * It is synchronous up to the first reader that must wait.
- * @param upcoming offers that will probably follow. Their pages load meanwhile.
- * @returns the first offer whose reader needs a newer record, and all behind it. None of them has been answered.
+ * @returns undefined if all are answered. Otherwise a promise of the first offer whose reader needs a newer record, and all behind it.
+ * None of them has been answered.
  */
-export async function answerInOrder<O extends Offer>(
-  offers: readonly O[],
-  upcoming: readonly Offer[] = [],
-): Promise<O[]> {
-  let hasWaited = false;
-  for (const [i, { reader, record }] of offers.entries()) {
-    const treeReader = treeReaderOf(reader, record);
-    if (treeReader === undefined) {
-      reader.onRead(0, record, 0, record.length);
-      continue;
-    }
-    const isAnswered = treeReader.offer(record);
-    if (isAnswered === undefined) continue;
-    if (!hasWaited) for (const later of [...offers.slice(i + 1), ...upcoming]) runAhead(later);
-    hasWaited = true;
-    if (!(await isAnswered)) return offers.slice(i);
+export function answerInOrder(offers: readonly Offer[]): Promise<Offer[]> | undefined {
+  for (const [i, offer] of offers.entries()) {
+    const isAnswered = answer(offer);
+    if (isAnswered !== undefined) return answerAfter(isAnswered, offers.slice(i));
+  }
+  return undefined;
+}
+
+/** @param isFirstAnswered the outcome of the first offer. */
+async function answerAfter(isFirstAnswered: Promise<boolean>, offers: readonly Offer[]): Promise<Offer[]> {
+  offers.slice(1).forEach(runAhead);
+  for (const [i, offer] of offers.entries()) {
+    const isAnswered = i === 0 ? isFirstAnswered : answer(offer);
+    if (isAnswered !== undefined && !(await isAnswered)) return offers.slice(i);
   }
   return [];
 }
 
-function runAhead({ reader, record }: Offer): void {
+/** @returns see {@link OperationRead.offer}. */
+function answer({ reader, record }: Offer): Promise<boolean> | undefined {
+  const treeReader = treeReaderOf(reader, record);
+  if (treeReader !== undefined) return treeReader.offer(record);
+  return void reader.onRead(0, record, 0, record.length);
+}
+
+/** Loads the pages of an offer that will probably follow. */
+export function runAhead({ reader, record }: Offer): void {
   if (reader instanceof OperationRead) treeReaderOf(reader, record)?.runAhead(record);
 }
 

@@ -42,7 +42,7 @@ export interface ReadOwner {
   readonly onFault: (error: unknown) => void;
 }
 
-type Budgets = Pick<Coordinator, 'work' | 'memory'>;
+export type Budgets = Pick<Coordinator, 'work' | 'memory'>;
 
 /** Reusable, so that a GET allocates nothing: any reader may start the next read on it from within its callback. */
 export class SharedRead implements Responder {
@@ -90,7 +90,7 @@ export class SharedRead implements Responder {
     // An answer lets other requests start, which may reuse the store's buffer.
     const record = copyBytes(bytes.subarray(start, start + length));
     if (isRoot) this.#onRoot(record);
-    else this.#onValue(record);
+    else answerTogether(this.#takeAll(), record, this.#budgets, this.#owner.onFault);
   }
 
   onWritten(): void {}
@@ -99,54 +99,13 @@ export class SharedRead implements Responder {
     for (const reader of this.#takeAll()) reader.onError(token, code, message, definite);
   }
 
-  #onValue(record: Uint8Array): void {
-    const readers = this.#takeAll();
-    const isSmall = record.length * (readers.length - 1) <= SMALL_BYTES_MAX;
-    let found: FoundKey | undefined;
-    let gets: Responder[] | undefined;
-    for (const reader of readers) {
-      // An operation pays for itself. GET copies the value into its reply.
-      if (reader instanceof OperationRead) {
-        found ??= foundByRead(record, 0, record.length);
-        reader.onFound(found);
-      } else if (isSmall) reader.onRead(0, record, 0, record.length);
-      else {
-        gets ??= [];
-        gets.push(reader);
-      }
-    }
-    if (gets !== undefined) this.#answerWithinBudgets(gets, record).catch(this.#owner.onFault);
-  }
-
-  async #answerWithinBudgets(gets: readonly Responder[], record: Uint8Array): Promise<void> {
-    const { memory, work } = this.#budgets;
-    memory.addKept(record.length);
-    try {
-      for (const get of gets) {
-        const payer = get.terms.orAccount(memory.nodeAccount);
-        try {
-          await new ResultMemory(payer, { recordBytes: record.length }).run((reply) => {
-            reply.cover(record.length);
-            return work.run(() => spendOnCopy(record.length));
-          });
-          get.onRead(0, record, 0, record.length);
-        } catch (error) {
-          const { code, message } = requireKvError(error);
-          get.onError(0, code, message, true);
-        }
-      }
-    } finally {
-      memory.addKept(-record.length);
-    }
-  }
-
   #onRoot(record: Uint8Array): void {
     const { isOrdered, onFault } = this.#owner;
     const readAgain = this.#owner.holdKey();
     const offers = this.#takeAll().map((reader) => ({ reader, record }));
     for (const line of isOrdered ? [offers] : offers.map((offer) => [offer]))
       answerInOrder(line)
-        .then(([first, ...others]) => {
+        ?.then(([first, ...others]) => {
           if (first === undefined) return;
           // This object and its owner may serve another command by now.
           const again = new SharedRead(this.#budgets, { isOrdered, onFault, holdKey: () => readAgain });
@@ -162,5 +121,54 @@ export class SharedRead implements Responder {
     this.#first = undefined;
     this.#readers = undefined;
     return readers;
+  }
+}
+
+/** Answers the readers of one quorum read. @param record holds no root, and must not change. */
+export function answerTogether(
+  readers: readonly Responder[],
+  record: Uint8Array,
+  budgets: Budgets,
+  onFault: ReadOwner['onFault'],
+): void {
+  const isSmall = record.length * (readers.length - 1) <= SMALL_BYTES_MAX;
+  let found: FoundKey | undefined;
+  let gets: Responder[] | undefined;
+  for (const reader of readers) {
+    // An operation pays for itself. GET copies the value into its reply.
+    if (reader instanceof OperationRead) {
+      found ??= foundByRead(record, 0, record.length);
+      reader.onFound(found);
+    } else if (isSmall) reader.onRead(0, record, 0, record.length);
+    else {
+      gets ??= [];
+      gets.push(reader);
+    }
+  }
+  if (gets !== undefined) answerWithinBudgets(gets, record, budgets).catch(onFault);
+}
+
+async function answerWithinBudgets(
+  gets: readonly Responder[],
+  record: Uint8Array,
+  { memory, work }: Budgets,
+): Promise<void> {
+  memory.addKept(record.length);
+  try {
+    for (const get of gets) {
+      const payer = get.terms.orAccount(memory.nodeAccount);
+      try {
+        await new ResultMemory(payer, { recordBytes: record.length }).run((reply) => {
+          reply.cover(record.length);
+          return work.run(() => spendOnCopy(record.length));
+        });
+        get.onRead(0, record, 0, record.length);
+      } catch (error) {
+        const { code, message } = requireKvError(error);
+        get.onError(0, code, message, true);
+      }
+    }
+  } finally {
+    memory.addKept(-record.length);
   }
 }

@@ -48,6 +48,8 @@ export function observedResponder(observer: KeyObserver, ref: KeyRef, responder:
   const key = latin1(ref.bytes, ref.start, ref.length);
   return {
     terms: responder.terms,
+    onWatermark: responder.onWatermark?.bind(responder),
+    knownRecord: (token) => responder.knownRecord?.(token),
     onRead(token, bytes, start, length) {
       observer.onRead(
         key,

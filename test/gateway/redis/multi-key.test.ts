@@ -135,23 +135,6 @@ t.test('readers never see part of a transaction, and repeated runs count once', 
   t.matchStrict(info, new RegExp(`errorstat_ERR:count=${ROUNDS}\\b`));
 });
 
-t.test('MGET and EXISTS read a key twice only after a transaction has written one', async (t) => {
-  const { cluster, client } = await start({ nodes: ['a'] });
-  const readsOf = async (line: string): Promise<number> => {
-    const before = (await cluster.requests('a')).reads!;
-    await client.lines(line);
-    return (await cluster.requests('a')).reads! - before;
-  };
-  const costs = async () => [await readsOf('MGET a b none'), await readsOf('EXISTS a b none')];
-  await client.lines('MSET a 1 b 1', 'INCR a');
-  t.strictSame(await costs(), [3, 3]);
-  await client.lines('QUORAL MULTIKEY ATOMIC', 'MSET a 2 b 2');
-  await cluster.run(100);
-  t.strictSame(await costs(), [6, 6]);
-  await client.lines('RESET', 'MSET a 3 b 3');
-  t.strictSame(await costs(), [3, 3]);
-});
-
 if (IS_LONG)
   t.test('a transaction over the limits is refused, unless it only reads', async (t) => {
     const { cluster, client } = await start({

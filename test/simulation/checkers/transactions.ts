@@ -8,7 +8,7 @@ import type { TakenBackup } from './backups.ts';
 export interface RecordedTransaction extends Transaction {
   /** Its writes as the client requested them, without results. */
   readonly attempted: readonly Access[];
-  /** False for MGET where single-key writes interfere: it is no snapshot with respect to them. */
+  /** False for an MGET with R = 1 where single-key writes interfere: it is no snapshot with respect to them. */
   readonly isAtomic: boolean;
 }
 

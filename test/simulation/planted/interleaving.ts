@@ -157,9 +157,13 @@ export class Interleaving {
     );
   }
 
-  /** @param isAtomic the script writes as in a `lease` group, so that MGET must return a snapshot. */
-  startMget(node: string, isAtomic = false): Promise<void> {
-    return this.#start(node, [], isAtomic, (port) => port.getMany(GROUP.keys));
+  startMget(node: string): Promise<void> {
+    return this.#start(node, [], true, (port) => port.getMany(GROUP.keys));
+  }
+
+  /** With R = 1. @param isAtomic the script writes as in a `lease` group, so that even this must return a snapshot. */
+  startWeakMget(node: string, isAtomic = false): Promise<void> {
+    return this.#start(node, [], isAtomic, (port) => port.getManyWeakly(GROUP.keys));
   }
 
   /** Takes the cut of a backup. @returns a function that reads the backup. */

@@ -2,9 +2,10 @@
 
 import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
 import { encodeValue } from '../../../src/collections/collection.ts';
-import { ManyValues } from '../../../src/gateway/redis/execution/many-values.ts';
+import { ValuePasses } from '../../../src/gateway/redis/execution/value-passes.ts';
 import { KeyView } from '../../../src/ops/key-view.ts';
 import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.ts';
+import { Witness } from '../../../src/replication/coordinator/witness.ts';
 import { BackupIntents } from '../../../src/service/backup/backup-intents.ts';
 import { decodeIntent } from '../../../src/transactions/protocol/intent.ts';
 import { decodeTransactionRecord } from '../../../src/transactions/protocol/transaction-record.ts';
@@ -27,7 +28,7 @@ import { FRACTURED_READ, NOT_SERIALIZABLE } from './violations.ts';
 
 const { pass } = Snapshot.prototype;
 const { write } = KeyView.prototype;
-const { onRead } = ManyValues.prototype;
+const { onRead } = ValuePasses.prototype;
 
 /** A transaction commits after a reader has read `x`, and before it reads `y`. */
 async function commitBetweenReads(run: Interleaving, startReader: () => Promise<void>): Promise<void> {
@@ -79,11 +80,21 @@ const singlePass = bug(
 );
 
 const mgetSinglePass = bug(
-  'MGET makes no second pass after it has seen the mark of a transaction',
-  FRACTURED_READ,
+  'MGET takes the results of different comparisons for one instant',
+  NOT_SERIALIZABLE,
   (run) => commitBetweenReads(run, () => run.startMget('b')),
+  () => {
+    const step = { peer: {}, number: 1 };
+    return patch(Witness.prototype, { takeStep: () => step });
+  },
+);
+
+const weakSinglePass = bug(
+  'an MGET with R = 1 takes no snapshot after it has seen the mark of a transaction',
+  FRACTURED_READ,
+  (run) => commitBetweenReads(run, () => run.startWeakMget('b')),
   () =>
-    patch(ManyValues.prototype, {
+    patch(ValuePasses.prototype, {
       onRead(token, bytes, start, length) {
         if (length === 0) return onRead.call(this, token, bytes, start, length);
         const { version, tombstone, expiryMs, value } = decodeRecord(bytes.slice(start, start + length));
@@ -98,7 +109,7 @@ const markDropped = bug(
   FRACTURED_READ,
   async (run) => {
     const readY = run.hold('get', 'y');
-    await run.startMget('b');
+    await run.startWeakMget('b');
     await run.start('a', ...appendBoth('v1'));
     await run.start('a', append('y', 'v2'));
     await readY.proceed();
@@ -119,7 +130,7 @@ const expiryDropsMark = bug(
     await run.start('a', set('x', 'v1'));
     await run.start('a', set('y', 'v2'));
     const readY = run.hold('get', 'y');
-    await run.startMget('b', true);
+    await run.startWeakMget('b', true);
     await run.start('a', set('x', 'v3'), set('y', 'v3', 50));
     await readY.proceed();
   },
@@ -148,6 +159,7 @@ export const READ_BUGS: readonly PlantedBug[] = [
   noReread,
   singlePass,
   mgetSinglePass,
+  weakSinglePass,
   markDropped,
   expiryDropsMark,
   backupAsksCluster,

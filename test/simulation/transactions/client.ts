@@ -116,21 +116,20 @@ export class TransactionClient {
 
   #getMany(group: Group, keys: readonly string[]): Promise<Outcome> {
     if (this.#port.getMany === undefined || group.kind === 'trees') return this.readAll(group);
-    return this.#record('mget', [], () => this.#port.getMany!(keys), !hasSingleKeyWrites(group));
+    return this.#record('mget', [], () => this.#port.getMany!(keys));
   }
 
   async #record(
     what: string,
     steps: readonly Step[],
     run: () => Promise<Outcome>,
-    isAtomic = true,
   ): Promise<Outcome> {
     const { cluster, history, transcript } = this.#context;
     const by = `${this.#name}@${this.#port.where}`;
     const calledAt = cluster.clock.monotonicMs();
     const outcome = await run();
     const returnedAt = cluster.clock.monotonicMs();
-    const transaction = recordOf(steps, outcome, { isAtomic, calledAt, returnedAt, by });
+    const transaction = recordOf(steps, outcome, { isAtomic: true, calledAt, returnedAt, by });
     history.transactions.push(transaction);
     history.count(what, isFailure(outcome) ? outcome : { kind: 'absent' }, returnedAt);
     const text = describeTransaction({ ...transaction, by: what }).replace(LONG_VALUE, '=…$1');

@@ -4,8 +4,8 @@ import type { SimulationOptions } from '../options.ts';
 
 export interface Group {
   /**
-   * - `bank`: accounts, then a ledger. Only transfers write them, so that even MGET must return a snapshot.
-   * - `lease`: each transaction overwrites both keys and lets one expire, so that MGET must return a snapshot too.
+   * - `bank`: accounts, then a ledger. Only transfers write them.
+   * - `lease`: each transaction overwrites both keys and lets one expire.
    * - `list`: appends only, by transactions and by atomic operations, so that a value shows all its writers.
    * - `mixed`: every kind of write, including blind writes, deletes and expiry.
    * - `trees`: like `mixed`, on collections that spell their values. Most writes are appends, so that they grow.

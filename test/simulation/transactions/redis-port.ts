@@ -57,6 +57,12 @@ export class RedisTransactionPort implements TransactionPort {
     return this.#ask(['MGET', ...keys], (reply) => accessesOf(steps, itemsOf(reply)));
   }
 
+  /** Leaves the connection at R = 1. */
+  async getManyWeakly(keys: readonly string[]): Promise<Outcome> {
+    await this.#ask(['QUORAL', 'LEVEL', '1', '0']);
+    return this.getMany(keys);
+  }
+
   close(): Promise<void> {
     return this.#port.close();
   }

@@ -23,8 +23,6 @@ const FIELDS = ['f', 'g'];
 const VALUE_CHARS = 5;
 const SHARED_STRINGS = 3;
 const LENGTH_MAX = 10;
-/** Until MGET, EXISTS and TOUCH see one instant, they run in MULTI. */
-const HAS_READS_AT_ONE_INSTANT = false;
 
 export class RoundKeys {
   /** The keys that all clients write, and then one for each connection. Every client reads all of them. */
@@ -193,13 +191,6 @@ export class CommandSource {
   }
 
   #readMany(): Command {
-    const command = this.#readSeveral();
-    if (HAS_READS_AT_ONE_INSTANT) return command;
-    const requests = [['MULTI'], ...command.requests, ['EXEC']];
-    return { requests, attempted: [], accesses: (reply) => command.accesses(itemsOf(reply)[0]!) };
-  }
-
-  #readSeveral(): Command {
     const keys = this.#distinct(this.#keys.strings);
     if (this.#random.below(3) > 0)
       return single(['MGET', ...keys], [], (reply) =>

@@ -4,9 +4,11 @@ import { assert, isHeldError } from '../../../base/errors.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { Executed } from '../../../service/execution/executor.ts';
 import type { Message } from '../../../service/pubsub/topics.ts';
+import type { TransactionView } from '../../../transactions/view.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { OK, type Reply } from '../replies.ts';
 import type { Counters } from '../statistics/statistics.ts';
+import { replyOfBuffered } from './buffered-exchange.ts';
 import type { CommandContext, Session, ViewRequest } from './command-context.ts';
 import { transactCounted } from './counted-transaction.ts';
 import {
@@ -21,6 +23,7 @@ import { commandProgram, scriptProgram } from './list-program.ts';
 import type { ManyValues } from './many-values.ts';
 import { isRefusal } from './refusal.ts';
 import { countLookUp, getByOperation, type Runner } from './runner.ts';
+import { runOnView } from './view-runner.ts';
 
 export class OperationRunner implements Runner {
   readonly counters: Counters;
@@ -78,7 +81,14 @@ export class OperationRunner implements Runner {
       countLookUp(this.counters, result);
       return result;
     });
-    context.replyWith(reading.then(() => reply));
+    context.replyWith(reading.then((isRead) => (isRead ? reply : this.#readInTransaction(context, values))));
+  }
+
+  #readInTransaction(context: CommandContext, values: ManyValues): Promise<Reply> {
+    const { command, protocol } = context;
+    const run = (view: TransactionView) =>
+      replyOfBuffered(runOnView(this.#session, view, command, values.args, protocol, { isPipelined: true }));
+    return this.#transact(context, { keys: values.keys(), isReadOnly: true, run }, values.args);
   }
 
   writeKeys(context: CommandContext, request: KeyWrites, args: RequestArguments | undefined): void {

@@ -5,6 +5,7 @@ import type { PipelineMode } from '../../../options/redis-modes.ts';
 import { KeyRef } from '../../../ring/key-ref.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
 import type { RequestTrace } from '../../../service/load/request-trace.ts';
+import type { OrderedReads } from '../../../service/reads/ordered-reads.ts';
 import type { ReplyStream } from '../../../service/reads/reply-stream.ts';
 import { type ReadOwner, SharedRead } from '../../../service/reads/shared-read.ts';
 import type { Responder } from '../../../service/session.ts';
@@ -15,7 +16,6 @@ import { Invocation } from '../execution/invocation.ts';
 import { DirectRunner, type OrderedExchange } from './direct-runner.ts';
 import type { Decision, OrderedStep } from './pipeline-order.ts';
 import type { Role } from './pipeline-rule.ts';
-import type { StrictReads } from './strict-reads.ts';
 import type { UnknownOutcome } from './unknown-outcomes.ts';
 
 /** Up to this length, a loop copies a key fastest. */
@@ -68,7 +68,7 @@ export interface Ordering {
 export interface EntryOwner {
   /** Of the commands in flight. */
   readonly mode: PipelineMode;
-  readonly strictReads: StrictReads;
+  readonly orderedReads: OrderedReads;
   /** See `PipelineOrder.handOver`. */
   handOver(leader: PipelineEntry, sharer: PipelineEntry): void;
   block(entry: PipelineEntry, command: CollectionCommand, args: readonly Uint8Array[]): boolean;
@@ -176,7 +176,7 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
     if (this.leader !== undefined) {
       this.leader.#read.share(responder);
       this.leader.#lastSharer = this;
-    } else if (this.#owner.mode === 'strict') this.#owner.strictReads.add(this.key, responder);
+    } else if (this.#owner.mode === 'strict') this.#owner.orderedReads.add(this.key, responder);
     else store.get(this.key, store.r, 0, this.#read.start(responder), 0);
   }
 

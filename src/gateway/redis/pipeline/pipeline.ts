@@ -5,6 +5,7 @@ import { keyLengthProblem } from '../../../base/limits.ts';
 import type { CollectionCommand } from '../../../ops/collections/command.ts';
 import type { PipelineMode } from '../../../options/redis-modes.ts';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.ts';
+import { OrderedReads } from '../../../service/reads/ordered-reads.ts';
 import type { ReplyStream } from '../../../service/reads/reply-stream.ts';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 import type { RequestArguments, RequestParser } from '../../../wire/resp/request-parser.ts';
@@ -23,7 +24,6 @@ import { roleOf } from './pipeline-rule.ts';
 import { ReplyOrder } from './reply-order.ts';
 import { StreamedReply } from './streamed-reply.ts';
 import { StrictOrdering } from './strict-ordering.ts';
-import { StrictReads } from './strict-reads.ts';
 import { UnknownOutcomes } from './unknown-outcomes.ts';
 
 const ENTRY_POOL_MAX = 32;
@@ -46,7 +46,7 @@ export interface PipelineInput extends BlockedInput {
 export class Pipeline implements EntryOwner {
   mode: PipelineMode;
   readonly replies: ReplyOrder;
-  readonly strictReads: StrictReads;
+  readonly orderedReads: OrderedReads;
   readonly streamed: StreamedReply;
   readonly #session: PipelineSession;
   readonly #input: PipelineInput;
@@ -80,7 +80,7 @@ export class Pipeline implements EntryOwner {
     this.#ordering = this.#newOrdering();
     this.#keyless = new KeylessWork(host.service.work, () => faults.run(() => session.resumeRequests()));
     this.streamed = new StreamedReply(session, input);
-    this.strictReads = new StrictReads(session.store, host.clock);
+    this.orderedReads = new OrderedReads(session.store, host.service);
   }
 
   /** Bytes of the requests that were admitted for a batch. */
