@@ -51,6 +51,15 @@ export const REQUEST_COUNTERS = {
     'careful_writes_total',
     'Two-phase writes, which read the current version first, as when a replica is down.',
   ),
+  groups: counter('groups_total', 'Groups of pipelined commands that this node has coordinated.'),
+  groupsCut: counter(
+    'groups_cut_total',
+    'Groups that ended before their last command, which then ran again.',
+  ),
+  groupInquiries: counter(
+    'group_inquiries_total',
+    'Groups whose outcome this replica has had to ask the other replicas for.',
+  ),
   /** Reads that found an expired record and replaced it by a tombstone. */
   expired: null,
   failures: null,

@@ -25,6 +25,10 @@ import {
   FLAG_RELEASE,
   FLAG_REPAIR,
   FLAG_UNANSWERED,
+  GROUP_COMMIT,
+  GROUP_COMMITTED,
+  GROUP_STAGE,
+  GROUP_STAGED,
   LOOKED_UP,
   PING,
   PONG,
@@ -61,6 +65,7 @@ import {
   readHaveNodeField,
   readHaveTimeField,
 } from '../wire/replica-messages.ts';
+import { onGroupReply, onGroupRequest } from './group-frames.ts';
 import { writeHeartbeat } from './heartbeat-flags.ts';
 import type { LinkContext, LinkNode } from './link-context.ts';
 import type { PendingRpcs } from './pending-rpcs.ts';
@@ -103,6 +108,12 @@ export function dispatchPeerFrame<L extends FrameLink>(link: L, context: LinkCon
       return onReplicaApply(link, context, frame);
     case REPLICA_PROMISE:
       return onReplicaPromise(link, context, frame);
+    case GROUP_STAGE:
+    case GROUP_COMMIT:
+      return onGroupRequest(link, context, frame) ? undefined : refuseMalformed(link, frame);
+    case GROUP_STAGED:
+    case GROUP_COMMITTED:
+      return onGroupReply(link, context, frame);
     case REPLICA_PAGES:
       return onReplicaPages(link, context, frame);
     case READ_SAME:

@@ -17,6 +17,7 @@ import { LastBackup } from '../replication/backup/last-backup.ts';
 import { BackupViews } from '../replication/backup/views.ts';
 import { hasQuorumWithRoom, noMajorityRoomError } from '../replication/coordinator/room.ts';
 import { Coordinator } from '../replication/coordinator.ts';
+import { GroupHolder } from '../replication/groups/holder.ts';
 import { Hints } from '../replication/hints/hints.ts';
 import { requireCopies, requireVotes } from '../replication/moving/removal-checks.ts';
 import { PageFetcher } from '../replication/pages/fetcher.ts';
@@ -26,6 +27,7 @@ import { CorruptRecovery } from '../replication/recovery/corrupt-recovery.ts';
 import { hasIntactSources } from '../replication/recovery/intact-sources.ts';
 import { WitnessedPositions } from '../replication/recovery/witnessed-positions.ts';
 import { HeldVersions } from '../replication/replica/held-versions.ts';
+import { Holds } from '../replication/replica/holds.ts';
 import { IncompleteKeys } from '../replication/replica/incomplete-keys.ts';
 import { RecentRepairs } from '../replication/replica/recent-repairs.ts';
 import { recordCheck } from '../replication/replica/record-check.ts';
@@ -93,6 +95,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     pages: stored.pages,
     space,
     votes,
+    holds: new Holds(),
     unsynced,
     incoming,
     incomplete: new IncompleteKeys(),
@@ -126,12 +129,25 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const placement = (): Placement => coordinator.placement;
   const fetcher = new PageFetcher({ ...held, clock, roundTrips, placement });
   const budget = new MemoryBudget(clock, log, options.clientMemoryBytes ?? clientMemoryLimit(limitBytes));
+  const peers = new Peers();
+  const groupHolder = new GroupHolder({
+    ...held,
+    name: options.name,
+    clock,
+    replica,
+    hints,
+    placement,
+    members: peers,
+    roundTrips,
+    onInquiry: () => coordinator.counters.groupInquiries++,
+  });
   const coordinator: Coordinator = new Coordinator({
     clock,
     random,
     hybridClock,
     replica,
     heldVersions,
+    groupHolder,
     flushFences: stored.flushFences,
     flusher,
     hints,
@@ -161,7 +177,6 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     void state
       .storeAgain()
       .catch((error) => log.warn('background task failed', { error: messageOrCrash(clock, error) }));
-  const peers = new Peers();
   storage.hasSources = () => hasIntactSources(coordinator.placement, peers.links());
   space.onChange = () => {
     coordinator.admission.cache.refresh();

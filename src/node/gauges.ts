@@ -17,6 +17,8 @@ export function gaugesOf(parts: NodeParts, inboundBytes: number): Readonly<Recor
     clientsWaiting: coordinator.admission.line.size,
     rememberedVersions: replica.rememberedVersions,
     answersWaiting: replica.answersWaiting,
+    heldKeys: parts.holds.size,
+    heldGroups: coordinator.groups.holder.openGroups,
     commitsQueued: committer.queuedOperations,
     outboxBytes,
     pendingCalls,

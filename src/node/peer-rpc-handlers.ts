@@ -63,6 +63,7 @@ export function peerRpcHandlers(targets: PeerRpcTargets): PeerRpcHandlers {
     targets.clusterEvents,
     targets.clusterLoad,
     targets.collector,
+    targets.coordinator.groups.holder,
     targets.counts,
     targets.detection.detector,
     targets.lagDetection,

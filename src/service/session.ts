@@ -53,6 +53,7 @@ import type { ScanHandles } from './execution/scan-handles.ts';
 import type { WriteOrder } from './execution/write-order.ts';
 import { FaultBoundary } from './fault-boundary.ts';
 import type { Flushes, FlushRequest } from './flush/flushes.ts';
+import { Group, type GroupedCommand } from './groups/group.ts';
 import type { ListPage, ListPagesRequest, ListRequest } from './listing/request.ts';
 import { listPage, listPages } from './listing/session-listing.ts';
 import type { ClientLabel } from './load/load-table.ts';
@@ -383,6 +384,50 @@ export class ServiceSession extends ClusterSession {
       responder.onWritten = (_token, _time, _node, existed) => resolve(existed);
       this.delete(this.#backend.executor.keyRef(key), this.w, this.timeoutMs, responder, 0);
     });
+  }
+
+  /** Whether the cluster's feature level and the quorums allow groups. */
+  get canGroup(): boolean {
+    return this.#coordinator.groups.allows(this.r, this.w);
+  }
+
+  /** For commands that must take effect in order. */
+  newGroup(): Group {
+    return new Group({
+      groups: this.#coordinator.groups,
+      faults: this.faults,
+      admit: (command, key, valueBytes, responder) => this.#admitToGroup(command, key, valueBytes, responder),
+      receiverOf: (responder, key) => {
+        const guard = this.#backend.guards.guard(responder, this.faults);
+        if (this.observer !== undefined) guard.responder = observedResponder(this.observer, key, responder);
+        return guard;
+      },
+    });
+  }
+
+  /** A group waits for nothing, so it takes no command that {@link get}, {@link put} or {@link delete} would hold back. */
+  #admitToGroup(
+    command: GroupedCommand,
+    given: KeyRef,
+    valueBytes: number,
+    { database }: CallResponder,
+  ): KeyRef | undefined {
+    // An observer needs the version of a delete.
+    if (!this.canGroup || (command === 'delete' && this.observer !== undefined)) return undefined;
+    const key = this.#storedRef(given, database ?? this.database);
+    const isRead = command === 'get';
+    const permission = isRead ? permissions.GET : command === 'set' ? permissions.SET : permissions.DEL;
+    if (
+      this.#checks.problemWith(permission, isRead ? READ : WRITE, key.bytes, key.start, key.length) !==
+      undefined
+    )
+      return undefined;
+    const mustWait = isRead
+      ? this.#gate.holdsRead(key)
+      : this.#gate.holdsWrite(key) ||
+        this.#claims.holdsWrite(key, valueBytes) ||
+        this.#coordinator.prefersAtomicWrite(key, false);
+    return mustWait ? undefined : key;
   }
 
   /** Executes an operation of the table. The key is copied; the operation must not change afterwards. */

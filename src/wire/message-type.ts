@@ -78,6 +78,12 @@ export const UNSURE = 0x5d;
 export const COMPARED = 0x5e;
 export const LOOKED_UP = 0x7a;
 
+// Groups, between peers.
+export const GROUP_STAGE = 0x90;
+export const GROUP_STAGED = 0x91;
+export const GROUP_COMMIT = 0x92;
+export const GROUP_COMMITTED = 0x93;
+
 /** The protocol version in HELLO and WELCOME. */
 export const PROTOCOL_VERSION = 1;
 
@@ -126,6 +132,10 @@ export const FLAG_PASSED = 1;
 export const FLAG_BARRED = 2;
 /** UNSURE, and a granted REPLICA_PROMISE: the replica is non-voting on the key. */
 export const FLAG_NON_VOTING = 2;
+/** GROUP_COMMIT: reply at once too, before the records are in the log. */
+export const FLAG_RECEIPT = 1;
+/** GROUP_COMMITTED: these bits are a number, that of the status. */
+export const FLAG_STATUS = 7;
 /** PING, PONG: the sender's storage has failed, so it is excluded from quorums. */
 export const FLAG_NOT_SERVING = 1;
 /** PING: no PONG is needed. */
@@ -198,6 +208,10 @@ const NAMES: Record<number, string> = {
   [REPLICA_COMPARE_KEYS]: 'REPLICA_COMPARE_KEYS',
   [REPLICA_LOOKUP]: 'REPLICA_LOOKUP',
   [LOOKED_UP]: 'LOOKED_UP',
+  [GROUP_STAGE]: 'GROUP_STAGE',
+  [GROUP_STAGED]: 'GROUP_STAGED',
+  [GROUP_COMMIT]: 'GROUP_COMMIT',
+  [GROUP_COMMITTED]: 'GROUP_COMMITTED',
 };
 
 /** Claims the number of a type that is declared elsewhere. */

@@ -4,6 +4,7 @@ import { SeededRandom } from '../../src/base/seeded-random.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/membership/config/feature-level.ts';
 import { FlushFences } from '../../src/replication/coordinator/flush-fences.ts';
 import { Coordinator } from '../../src/replication/coordinator.ts';
+import type { GroupHolder } from '../../src/replication/groups/holder.ts';
 import type { Hints } from '../../src/replication/hints/hints.ts';
 import type { PageLoader } from '../../src/replication/pages/page-loader.ts';
 import type { Placement, ReplicaPeer } from '../../src/replication/peer.ts';
@@ -81,6 +82,7 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
     }),
     replica: replica as Replica,
     heldVersions: {} as HeldVersions,
+    groupHolder: {} as GroupHolder,
     flusher,
     pages: {} as PageLoader,
     hints: { keep() {} } as unknown as Hints,

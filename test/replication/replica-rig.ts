@@ -5,6 +5,7 @@ import type { StorageEngine } from '../../src/ports/storage-engine.ts';
 import { FlushFences } from '../../src/replication/coordinator/flush-fences.ts';
 import { AcceptedBound } from '../../src/replication/replica/accepted-bound.ts';
 import { KeyPromises } from '../../src/replication/replica/acceptor/key-promises.ts';
+import { Holds } from '../../src/replication/replica/holds.ts';
 import { IncompleteKeys } from '../../src/replication/replica/incomplete-keys.ts';
 import { RecentRepairs } from '../../src/replication/replica/recent-repairs.ts';
 import { Replica } from '../../src/replication/replica/replica.ts';
@@ -126,6 +127,7 @@ export async function replicaRig(
     flushFences: new FlushFences(clock, 0),
     space: new Space('a', { monotonicMs: () => 0 }, log),
     incomplete,
+    holds: new Holds(),
     hasMajorityWithRoom: () => true,
     hasQuorumWithRoom: () => true,
     clock,

@@ -137,6 +137,8 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     requestBytes: (asked + perKey) * REQUEST_BYTES_MAX + large + pages * PAGE_BYTES,
     rememberedVersions: Math.ceil(recent / 4) + perKey,
     answersWaiting: written + perKey * nodes + backlog,
+    heldKeys: asked,
+    heldGroups: written + backlog,
     commitsQueued: written + promised + perKey * nodes + pages + backlog,
     outboxBytes: nodes * OUTBOX_BYTES_MAX + large * options.replicas + pages * PAGE_BYTES,
     pendingCalls: nodes * (clients + CALLS_OF_LINK_MAX),

@@ -38,6 +38,7 @@ import {
   BACKUP_RELEASE,
   BACKUP_RESUME,
 } from '../../src/replication/backup/rpcs.ts';
+import { GROUP_INQUIRE } from '../../src/replication/groups/rpcs.ts';
 import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.ts';
 import { LAGGING } from '../../src/replication/lag-detection.ts';
 import { PAGES_FETCH, PAGES_PIN } from '../../src/replication/pages/rpcs.ts';
@@ -95,6 +96,7 @@ import {
   writeReplicaCompare,
 } from '../../src/wire/comparison-messages.ts';
 import { writeError } from '../../src/wire/error-message.ts';
+import * as group from '../../src/wire/group-messages.ts';
 import { AnswerWriter, NOT_IN_MEMORY, writeReplicaLookup } from '../../src/wire/lookup-messages.ts';
 import * as type from '../../src/wire/message-type.ts';
 import type { Outbox } from '../../src/wire/outbox.ts';
@@ -529,6 +531,37 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
     answers.addCode(NOT_IN_MEMORY);
     answers.writeTo(outbox, ID, CLOCK);
   },
+  GROUP_STAGE: (outbox) => {
+    const header = {
+      clock: CLOCK,
+      epoch: EPOCH,
+      group: TIME + 1,
+      participants: group.joinNames(['n2', 'n3']),
+    };
+    const recordsBytes = group.STAGED_RECORD_BYTES + RECORD.length;
+    const length = group.stageHeaderBytes(header) + group.STAGED_KEY_BYTES + KEY.length + recordsBytes;
+    const writer = new group.StageWriter(outbox, outbox.begin(type.GROUP_STAGE, 0, ID, 0, length), header);
+    writer.addKey(
+      { bytes: KEY, start: 0, length: KEY.length, hashHi: HASH_HI, hashLo: HASH_LO },
+      0,
+      0,
+      recordsBytes,
+    );
+    writer.addRecord(0, new RecordRef().setWhole(RECORD));
+  },
+  GROUP_STAGED: (outbox) => {
+    const writer = new group.StagedWriter(0);
+    writer.reset();
+    writer.add(group.HELD | group.VOTES | group.EXISTS, TIME, NODE);
+    group.writeGroupStaged(outbox, ID, CLOCK, writer.answers);
+  },
+  GROUP_COMMIT: (outbox) =>
+    group.writeGroupCommit(outbox, ID, CLOCK, type.FLAG_RECEIPT, {
+      group: TIME + 1,
+      outcome: Uint8Array.of(1),
+    }),
+  GROUP_COMMITTED: (outbox) => group.writeGroupCommitted(outbox, ID, CLOCK, 'confirmed'),
+  GROUP_INQUIRE: map(GROUP_INQUIRE.type, { coordinator: 'n1', group: 9 }),
   COMPARED: (outbox) => markSame(outbox, beginCompared(outbox, ID, CLOCK, 1), 0),
   REPLICA_LIST: map(REPLICA_LIST.type, {
     epoch: 3,

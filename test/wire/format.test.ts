@@ -168,6 +168,11 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   REPLICA_COMPARE_KEYS: 0x5f,
   REPLICA_LOOKUP: 0x79,
   LOOKED_UP: 0x7a,
+  GROUP_STAGE: 0x90,
+  GROUP_STAGED: 0x91,
+  GROUP_COMMIT: 0x92,
+  GROUP_COMMITTED: 0x93,
+  GROUP_INQUIRE: 0x94,
 };
 
 /** Types that no node sends any more. Their numbers are never given out again. */

@@ -21,6 +21,8 @@ export const MESSAGE_IDS_LEVEL = 12;
 export const STRICT_PIPELINES_LEVEL = 12;
 /** A lookup may ask for GC watermarks. An older release would take the message for malformed. */
 export const LOOKUP_WATERMARKS_LEVEL = 12;
+/** Pipelined commands may run as groups. An older release would refuse their messages. */
+export const GROUPS_LEVEL = 12;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = FULL_VOTE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

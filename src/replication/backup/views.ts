@@ -77,7 +77,7 @@ export class BackupViews {
 
   /** BACKUP_HOLD. Replies once the view is pinned, with the slots in which it does not count. */
   async onHold(request: RequestOf<typeof BACKUP_HOLD>): Promise<ReplyOf<typeof BACKUP_HOLD>> {
-    const { clock, committer, store, space } = this.#options;
+    const { clock, committer, store, space, holds } = this.#options;
     const [id, epoch, { generation }] = [request.backup, this.#options.epoch(), this.#options.storage];
     requireEpoch(request, epoch);
     if (this.#options.scheduler.isStopped) throw stoppingError();
@@ -88,6 +88,11 @@ export class BackupViews {
     const votelessBefore = this.#options.votes.nonVotingSlots();
     const hold = { id, epoch, timer: clock.setTimer(this.#holdMs(), () => this.#release(id)) };
     this.#hold = hold;
+    // Otherwise another replica's view could have a group's later write, and this one lack its earlier one.
+    holds.isPaused = true;
+    const settled = holds.whenSettled();
+    if (settled !== undefined) await settled;
+    if (this.#hold !== hold) throw definite('BUSY', 'its groups of pipelined commands did not end in time');
     const system = new SystemSnapshot(store, committer.newestSeq);
     const trees = this.#options.pages.pinSnapshot();
     try {
@@ -197,6 +202,7 @@ export class BackupViews {
     if (this.#hold?.id !== id) return;
     this.#options.clock.clearTimer(this.#hold.timer);
     this.#hold = undefined;
+    this.#options.holds.isPaused = false;
     this.#options.committer.resume();
   }
 

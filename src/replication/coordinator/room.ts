@@ -11,7 +11,7 @@ import type { KeyState } from '../../ops/key-view.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import { slotOf } from '../../ring/slot.ts';
 import { noSpaceMessage } from '../../storage/space/space.ts';
-import type { Placement, ReplicaPeer } from '../peer.ts';
+import { hasSelf, type Placement, type ReplicaPeer } from '../peer.ts';
 
 /** What a write adds: a key or pages, which take memory and disk, or only bytes on disk. */
 export type Growth = 'key' | 'bytes';
@@ -49,6 +49,20 @@ export function noRoomError(
   const absent = owners.find(({ isLive }) => !isLive);
   const { name, shortage, eviction } = full[0]!;
   return definite('NO_SPACE', noSpaceMessage(name, shortage!, absent?.name, eviction?.outlook));
+}
+
+/** {@link noRoomError} for a plain write of a value. @param replica the local one. */
+export function noRoomForValueError(
+  key: KeyRef,
+  owners: readonly ReplicaPeer[],
+  needed: number,
+  replica: { holds(key: KeyRef): boolean },
+): KvError | undefined {
+  // Only a replica knows whether the key is new. If none has room for a new key, they all refuse it or all overwrite it.
+  const mayOverwrite = hasSelf(owners)
+    ? replica.holds(key)
+    : owners.every(({ isLive, shortage }) => !isLive || shortage !== undefined);
+  return noRoomError(key, owners, needed, mayOverwrite ? 'bytes' : 'key');
 }
 
 /** {@link noRoomError} for a majority of the key's replicas. */

@@ -15,14 +15,14 @@ import { exceedsBound, TOO_LATE } from '../../version/time-bound.ts';
 import { minorityNode } from '../../version/version.ts';
 import { FLAG_FOR_WRITE, FLAG_VERSION_ONLY } from '../../wire/message-type.ts';
 import { writeReplicaRead } from '../../wire/replica-messages.ts';
-import { hasSelf, isResponsive, type Responder } from '../peer.ts';
+import { isResponsive, type Responder } from '../peer.ts';
 import type { Reply } from '../reply.ts';
 import { AcceptRound } from './accept-round.ts';
 import { Objections } from './objections.ts';
 import { countState, DECLINED, DEFERRED, GRANTED, IDLE, PENDING } from './replica-states.ts';
 import { Request, resetArray } from './request.ts';
 import type { OperationCounts } from './request-meter.ts';
-import { hasShortage, noRoomError } from './room.ts';
+import { hasShortage, noRoomForValueError } from './room.ts';
 import { DONE, FAILED, RESEND, UNKNOWN, WAIT } from './write-quorum.ts';
 
 /** After this many superseded versions, the write uses two phases. */
@@ -296,14 +296,10 @@ export class WriteRequest extends Request {
   }
 
   #noRoomError(): KvError | undefined {
-    const { key, owners } = this;
     const { bytes, start } = this.#accept.record;
-    if (isTombstone(bytes, start)) return undefined;
-    // Only a replica knows whether the key is new. If none has room for a new key, they all refuse it or all overwrite it.
-    const mayOverwrite = hasSelf(owners)
-      ? this.context.replica.holds(key)
-      : owners.every(({ isLive, shortage }) => !isLive || shortage !== undefined);
-    return noRoomError(key, owners, this.#needed, mayOverwrite ? 'bytes' : 'key');
+    return isTombstone(bytes, start)
+      ? undefined
+      : noRoomForValueError(this.key, this.owners, this.#needed, this.context.replica);
   }
 
   #afterAccept(): void {

@@ -49,7 +49,7 @@ const LOSSES: Readonly<Record<Loss, string>> = {
 export interface ReplicaRecoveryOptions
   extends Omit<RecoveringSlotsOptions, 'committer'>,
     Pick<SkippableMembersOptions, 'agreement'>,
-    Parts<'clock' | 'storage' | 'engine' | 'hasher' | 'log'> {
+    Parts<'clock' | 'storage' | 'engine' | 'hasher' | 'log' | 'holds'> {
   /** This node's name. */
   readonly name: string;
   readonly space: Pick<Space, 'refusesCopies'>;
@@ -416,6 +416,9 @@ export class ReplicaRecovery {
   async onBarrier(request: RequestOf<typeof BARRIER>): Promise<ReplyOf<typeof BARRIER>> {
     const { slots } = request;
     requireEpochReached(request, this.#options.state.epoch);
+    // A group that was staged before a cutover is stored after it.
+    const settled = this.#options.holds.whenSettled();
+    if (settled !== undefined) await settled;
     const report = this.#slots.ownReport(slots);
     // Resolve abandoned promises now. They block the requester unless all replicas report, and one may never return.
     const { promises, coordinator } = this.#options;

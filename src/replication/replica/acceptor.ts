@@ -12,6 +12,7 @@ import type { RecordBytes, RecordRef } from '../../version/record-ref.ts';
 import { COUNTER_LIMIT, chainNode, isInChain, isSameChain, type Version } from '../../version/version.ts';
 import { type Prepare, WaitingPrepares } from './acceptor/waiting-prepares.ts';
 import type { GrowthGate } from './growth-gate.ts';
+import type { HeldRequests } from './held-requests.ts';
 import type { LocalRecords } from './local-records.ts';
 import type { PageGate } from './page-gate.ts';
 import type { ReplicaClient } from './replica-client.ts';
@@ -24,6 +25,7 @@ const COMPETING_ROUND_TRIPS = 3;
 interface Gates {
   readonly growth: GrowthGate;
   readonly pages: PageGate;
+  readonly held: HeldRequests;
 }
 
 export class Acceptor {
@@ -67,11 +69,13 @@ export class Acceptor {
     client: ReplicaClient,
     id: number,
   ): void {
-    const { votes, promises, gcWatermarks, flushFences } = this.#parts;
+    const { votes, promises, gcWatermarks, flushFences, holds } = this.#parts;
     const records = this.#records;
     const replier = this.#replier;
     const { hashHi } = key;
     this.promisedBytes = undefined;
+    if (holds.size > 0 && holds.delays(key, 'change'))
+      return this.#promiseAfterHold(key, [ballotTime, ballotNode, haveTime, haveNode], base, client, id);
     // An inherited promise does not prevent this: only an atomic operation can resolve it.
     const vote = votes.onSlot(slotOf(hashHi));
     if (vote !== 'granted') return replier.refuseVote(client, id, vote);
@@ -136,6 +140,19 @@ export class Acceptor {
     replier.afterCommit.add(seq, client, id, reply.nonVoting(promises.isNonVotingKey(hashHi, key.hashLo)));
   }
 
+  #promiseAfterHold(
+    key: KeyRef,
+    versions: [number, number, number, number],
+    base: RecordRef | undefined,
+    client: ReplicaClient,
+    id: number,
+  ): void {
+    this.promisedBytes = this.#parts.store.diskBytesOf(key.hashHi, key.bytes, key.start, key.length);
+    this.#gates.held.add(key, base, client, id, (keptKey, keptBase) =>
+      this.promise(keptKey, ...versions, keptBase, client, id),
+    );
+  }
+
   /**
    * A node whose writes always win sees no conflict of its own. On a LAN its rivals succeed between those writes, but a distant proposer's
    * rounds are too long for that. So the node must learn of the contention from its replica.
@@ -193,9 +210,21 @@ export class Acceptor {
 
   /** Nothing was proposed under this ballot, and nothing will be. */
   release(key: KeyRef, ballotTime: number, ballotNode: number): void {
-    this.#parts.promises.release(key, ballotTime, ballotNode);
+    const { holds, promises } = this.#parts;
+    // If it overtook its prepare request, the promise would stay outstanding.
+    if (
+      holds.size > 0 &&
+      holds.delays(key, 'change') &&
+      this.#releaseAfterHold(key.copy(), ballotTime, ballotNode)
+    )
+      return;
+    promises.release(key, ballotTime, ballotNode);
     this.#waiting.cancel(key, { time: ballotTime, node: ballotNode });
     this.resumeWaiting(key);
+  }
+
+  #releaseAfterHold(key: KeyRef, ballotTime: number, ballotNode: number): boolean {
+    return this.#parts.holds.wait(key, 0, () => this.release(key, ballotTime, ballotNode));
   }
 
   /** The key's record, if it is in the cache and in the log, whether or not the replica votes. Valid until the cache changes. */

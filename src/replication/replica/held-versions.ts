@@ -22,7 +22,9 @@ import {
 } from '../../wire/lookup-messages.ts';
 import type { Parts } from './local-parts.ts';
 
-export type HeldVersionsOptions = Parts<'committer' | 'store' | 'votes' | 'incomplete' | 'gcWatermarks'>;
+export type HeldVersionsOptions = Parts<
+  'committer' | 'store' | 'votes' | 'incomplete' | 'gcWatermarks' | 'holds'
+>;
 
 /** Points `key` at the key of an entry. */
 export function listedKey(list: VersionList, i: number, key: KeyRef): KeyRef {
@@ -132,9 +134,10 @@ export class HeldVersions {
     return this.canVote(hashHi, hashLo) && this.#options.store.hasLogged(hashHi, hashLo, time, node);
   }
 
-  /** Whether this replica counts towards a quorum for keys with this hash. */
+  /** Whether this replica counts towards a quorum for keys with this hash now. An individual read would wait for an exclusive hold. */
   canVote(hashHi: number, hashLo: number): boolean {
-    const { votes, incomplete } = this.#options;
+    const { votes, incomplete, holds } = this.#options;
+    if (holds.size > 0 && holds.isExclusive(hashHi, hashLo)) return false;
     return votes.onKey(hashHi, hashLo) === 'granted' && !incomplete.mayHave(hashHi);
   }
 

@@ -133,7 +133,12 @@ export class Inbox {
       const key = hashedKey(hasher, bytes);
       if (this.#mustReadFor(key, wholeOf(record))) missing.push(key);
     }
-    return missing.length === 0 ? undefined : this.#parts.coldReads.loadSmall(missing);
+    return missing.length === 0 ? undefined : this.load(missing);
+  }
+
+  /** Loads those of the keys whose records are small. */
+  load(keys: readonly KeyRef[]): Promise<void> {
+    return this.#parts.coldReads.loadSmall(keys);
   }
 
   #mayLoad(): boolean {

@@ -14,6 +14,7 @@ import type { SlotTrees } from '../../storage/trees/slot-trees.ts';
 import type { AcceptedBound } from './accepted-bound.ts';
 import type { KeyPromises } from './acceptor/key-promises.ts';
 import type { BacklogLimits } from './disk-backlog.ts';
+import type { Holds } from './holds.ts';
 import type { IncompleteKeys } from './incomplete-keys.ts';
 import type { ReadonlySlots } from './non-voting-slots.ts';
 import type { RecentRepairs } from './recent-repairs.ts';
@@ -28,6 +29,7 @@ export interface ReplicaParts {
   readonly space: Space;
   readonly promises: KeyPromises;
   readonly votes: Votes;
+  readonly holds: Holds;
   /** Slots that the replica is recovering after data loss. Only {@link votes} decides what counts towards a quorum. */
   readonly unsynced: ReadonlySlots;
   /** Slots that the replica is taking over from their previous owners. */

@@ -30,6 +30,8 @@
  * of disk or memory, it refuses records that would make it grow (`growth-gate.ts`). It also refuses a record whose
  * pages it lacks (`page-gate.ts`).
  *
+ * A request for a key that a group holds waits until the group has ended (`holds.ts`).
+ *
  * The methods do not return replies. They call `client.onReply(id, reply)` exactly once, synchronously or after a
  * commit. To avoid allocation, one lookup result (`#records`, `#incoming`) and one reply object are reused for all
  * requests. Coordinators send writes and prepare requests through the {@link Inbox}.
@@ -62,6 +64,8 @@ import { type AcceptVerdict, decideAccept } from './accept-rule.ts';
 import { Acceptor } from './acceptor.ts';
 import { ColdReads } from './cold-reads.ts';
 import { GrowthGate, type RecordSource } from './growth-gate.ts';
+import { HeldRequests } from './held-requests.ts';
+import type { Holds } from './holds.ts';
 import { Inbox } from './inbox.ts';
 import { IncomingRecord } from './incoming-record.ts';
 import type { LapseListener } from './lapses.ts';
@@ -86,6 +90,8 @@ export class Replica {
   readonly #incoming: IncomingRecord;
   readonly #coldReads: ColdReads;
   readonly #gate: GrowthGate;
+  readonly #holds: Holds;
+  readonly #held: HeldRequests;
 
   constructor(parts: ReplicaOptions) {
     this.#parts = parts;
@@ -94,11 +100,14 @@ export class Replica {
     this.#incoming = new IncomingRecord(parts, this.#records);
     this.#coldReads = new ColdReads(parts.clock, parts.store);
     this.#gate = new GrowthGate(parts, this.#records);
+    this.#holds = parts.holds;
+    this.#held = new HeldRequests(parts, this.replier);
     this.pageGate = new PageGate(parts, this.#records, this.#gate);
     this.space = parts.space;
     this.acceptor = new Acceptor(parts, this.#records, this.replier, {
       growth: this.#gate,
       pages: this.pageGate,
+      held: this.#held,
     });
     this.inbox = new Inbox(parts, {
       replica: this,
@@ -113,6 +122,15 @@ export class Replica {
   /** False while the storage has failed. */
   get isServing(): boolean {
     return !this.#parts.committer.isFailed;
+  }
+
+  /** These two are for the answers to a group (`../groups/staging.ts`). */
+  get records(): LocalRecords {
+    return this.#records;
+  }
+
+  get growthGate(): GrowthGate {
+    return this.#gate;
   }
 
   /** How many versions delivered by repairs are remembered. */
@@ -140,6 +158,8 @@ export class Replica {
     client: ReplicaClient,
     id: number,
   ): void {
+    if (this.#holds.size > 0 && this.#holds.delays(key, 'read'))
+      return this.#readAfterHold(key, haveTime, haveNode, flags, client, id);
     this.requests++;
     if (this.#refusesRead(key, flags, client, id)) return;
     const versionOnly = (flags & FLAG_VERSION_ONLY) !== 0;
@@ -161,6 +181,19 @@ export class Replica {
     );
     if (state === COLD) this.#readCold(key, haveTime, haveNode, flags, client, id);
     else this.#replyToRead(records.noteFound(key, state), key, haveTime, haveNode, flags, client, id);
+  }
+
+  #readAfterHold(
+    key: KeyRef,
+    haveTime: number,
+    haveNode: number,
+    flags: number,
+    client: ReplicaClient,
+    id: number,
+  ): void {
+    this.#held.add(key, undefined, client, id, (kept) =>
+      this.read(kept, haveTime, haveNode, flags, client, id),
+    );
   }
 
   #refusesRead({ hashHi, hashLo }: KeyRef, flags: number, client: ReplicaClient, id: number): boolean {
@@ -237,6 +270,8 @@ export class Replica {
     id: number,
     isExchange = false,
   ): void {
+    if (this.#holds.size > 0 && this.#holds.delays(key, 'change'))
+      return this.#applyAfterHold(key, record, isRepair, client, id, isExchange);
     if (!isRepair) this.requests++;
     if (!this.isServing) return this.replier.refuse(client, id, 'failed');
     const hasRoom =
@@ -253,6 +288,27 @@ export class Replica {
     else if (!isPaged || this.pageGate.admits(key, record, sourceOf(client, isRepair), client.peer))
       this.#store(key, record, client, id);
     else this.replier.refuse(client, id, 'lacksPages');
+  }
+
+  #applyAfterHold(
+    key: KeyRef,
+    record: RecordRef,
+    isRepair: boolean,
+    client: ReplicaClient,
+    id: number,
+    isExchange: boolean,
+  ): void {
+    this.#held.add(key, record, client, id, (keptKey, keptRecord) =>
+      this.apply(keptKey, keptRecord, isRepair, client, id, isExchange),
+    );
+  }
+
+  /** {@link apply} for the group that holds the key. The replica had room for the record when it granted the hold, and it holds no root. */
+  applyStaged(key: KeyRef, record: RecordRef, client: ReplicaClient, id: number): void {
+    if (!this.isServing) return this.replier.refuse(client, id, 'failed');
+    const verdict = decideAccept(this.#incoming.load(key, record, false, false));
+    if (verdict === 'store') this.#store(key, record, client, id);
+    else this.#replyWithoutStoring(verdict, key, client, id);
   }
 
   /**

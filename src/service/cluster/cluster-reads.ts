@@ -132,7 +132,9 @@ export class ClusterReads {
   }
 
   #ownRun(request: RunRequest): Promise<PackedRun> {
-    return this.#parts.memory.pace(new RunReader(this.#parts, this.#ports.hasher, request).read());
+    const read = () =>
+      this.#parts.memory.pace(new RunReader(this.#parts, this.#ports.hasher, request).read());
+    return this.#parts.holds.whenSettled()?.then(read) ?? read();
   }
 
   /** @param indexingMs how long to retry while key indexes are incomplete. */

@@ -132,7 +132,9 @@ export class KeyCounts {
   }
 
   async #askAll(): Promise<Reports> {
-    const { peers, state, self, coordinator } = this.#parts;
+    const { peers, state, self, coordinator, holds } = this.#parts;
+    const settled = holds.whenSettled();
+    if (settled !== undefined) await settled;
     const reports: Reports = new Map([[self, reportOf(this.#ownReport())!]]);
     await coordinator.stragglers.askAll(
       [...peers.links()].filter((link) => link.isLive),
@@ -176,6 +178,8 @@ export class KeyCounts {
   }
 
   async onCount(request: RequestOf<typeof COUNT_KEYS>): Promise<ReplyOf<typeof COUNT_KEYS>> {
+    const settled = this.#parts.holds.whenSettled();
+    if (settled !== undefined) await settled;
     requireEpoch(request, this.#parts.state.epoch);
     return this.#ownReport();
   }

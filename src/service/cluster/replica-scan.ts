@@ -50,6 +50,8 @@ export class ReplicaScan {
   async #read(request: ScanRangeRequest, placement: Placement, deadline: Deadline): Promise<ScanRangeResult> {
     const { backupViews, coordinator, store, isSound } = this.#parts;
     if (request.backup !== undefined) return backupViews.read(request.backup, request, deadline);
+    const settled = this.#parts.holds.whenSettled();
+    if (settled !== undefined) await settled;
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.
     const nonVoting = this.#parts.votes.nonVotingSlots();
     const result = await scanRange(store, request, isSound, deadline);

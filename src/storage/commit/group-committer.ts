@@ -111,8 +111,8 @@ export class GroupCommitter {
   #trailer: BatchTrailer | undefined;
   /** Called after each batch that has committed, before its waiters. */
   onCommit: (() => void) | undefined;
-  /** The batch that takes operations even if it is full; see {@link together}. */
-  #stretched: CommitBatch | undefined;
+  /** Beyond this many {@link queuedBytes}, a full batch still takes operations; see {@link together}. */
+  #stretchedFrom = Infinity;
   #isDeferred = false;
   /** Batches above this number wait; see {@link hold}. */
   #heldAfterSeq = Infinity;
@@ -203,7 +203,7 @@ export class GroupCommitter {
    */
   removeNameless(entries: readonly NamelessEntry[]): void {
     if (this.#isFailed || this.#closing !== undefined || entries.length === 0) return;
-    assert(this.#stretched === undefined, 'a removal by hash shares its batch with no other operation');
+    assert(this.#stretchedFrom === Infinity, 'a removal by hash shares its batch with no other operation');
     if (this.#inFlight === undefined) this.#deferFlush();
     const open = this.#queue.at(-1);
     if (open !== undefined) this.#putTrailer(open);
@@ -212,13 +212,14 @@ export class GroupCommitter {
     for (const _ of entries) this.#count(batch, 0);
   }
 
-  /** Puts all operations that `queue` queues into one batch. There must be at least one. */
+  /** Puts all operations that `queue` queues into one batch. Calls may nest. */
   together(queue: () => void): void {
-    if (!this.#isFailed && this.#closing === undefined) this.#stretched = this.#batchWithRoom();
+    const outer = this.#stretchedFrom;
+    this.#stretchedFrom = Math.min(outer, this.queuedBytes);
     try {
       queue();
     } finally {
-      this.#stretched = undefined;
+      this.#stretchedFrom = outer;
     }
   }
 
@@ -356,7 +357,7 @@ export class GroupCommitter {
     if (this.#inFlight === undefined) this.#deferFlush();
     const batch = this.#queue.at(-1);
     if (batch === undefined) return this.#beginBatch();
-    if (!this.#isFull(batch) || batch === this.#stretched) return batch;
+    if (!this.#isFull(batch) || this.queuedBytes > this.#stretchedFrom) return batch;
     this.#putTrailer(batch);
     return this.#beginBatch();
   }

@@ -17,6 +17,7 @@ import { type SlotReport, SourceReports } from '../../../src/replication/anti-en
 import { FlushFences } from '../../../src/replication/coordinator/flush-fences.ts';
 import { AcceptedBound } from '../../../src/replication/replica/accepted-bound.ts';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.ts';
+import { Holds } from '../../../src/replication/replica/holds.ts';
 import { IncompleteKeys } from '../../../src/replication/replica/incomplete-keys.ts';
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.ts';
 import { Replica } from '../../../src/replication/replica/replica.ts';
@@ -115,6 +116,7 @@ export class Side implements ExchangePeer {
       orderedKeys: new OrderedKeys({ random: new SeededRandom(1), clock, engine, storage, log }),
       space: new Space('a', { monotonicMs: () => 0 }, log),
       incomplete: new IncompleteKeys(),
+      holds: new Holds(),
       hasMajorityWithRoom: () => true,
       hasQuorumWithRoom: () => true,
       dueIndex: new DueIndex(this.trees, { engine, hasher }),

@@ -291,6 +291,10 @@ export class KeyPromises {
     return promise.node === node ? undefined : promise;
   }
 
+  isOutstanding(key: KeyRef): boolean {
+    return this.#find(key)?.hasEnded === false;
+  }
+
   /** Whether a version is below an outstanding promise, ignoring the promise to the given ballot. */
   isBelowOutstanding(
     key: KeyRef,
