@@ -141,6 +141,44 @@ const TRANSACTIONS: Record<string, () => Promise<() => Promise<void>>> = {
   },
 };
 
+const times = <T>(count: number, item: (i: number) => T) => Array.from({ length: count }, (_, i) => item(i));
+const PUBLISHING_SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', 'c', 'm')";
+
+/** Pipelines that must take a few fsyncs, and not some for each command. A connection has 128 commands in flight. */
+const PIPELINES: Record<string, readonly (readonly string[])[]> = {
+  'redis set ×200': times(200, (i) => ['SET', `set${i}`, VALUE]),
+  'one key, redis set ×200': times(200, () => ['SET', 'set', VALUE]),
+  'redis incr ×200': times(200, (i) => ['INCR', `incr${i}`]),
+  'one key, redis incr ×200': times(200, () => ['INCR', 'incr']),
+  'redis set, get and del ×60': times(20, (i) => [
+    ['SET', `own${i}`, VALUE],
+    ['GET', `set${i}`],
+    ['DEL', `own${i}`],
+  ]).flat(),
+  'redis del and rpush ×6': times(3, (i) => [
+    ['DEL', `list${i}`],
+    ['RPUSH', `list${i}`, VALUE],
+  ]).flat(),
+  'paged redis hset ×60': times(60, (i) => ['HSET', `paged${i % 10}`, ...FIELDS]),
+  'redis mset ×60': times(60, (i) => ['MSET', `x${i}`, VALUE, `y${i}`, VALUE]),
+  'redis set and publish ×20': times(10, (i) => [
+    ['SET', `set${i}`, VALUE],
+    ['PUBLISH', 'c', 'm'],
+  ]).flat(),
+  'redis multi, two keys ×10': times(10, (i) => [
+    ['MULTI'],
+    ['INCR', `m${i}`],
+    ['INCR', `n${i}`],
+    ['EXEC'],
+  ]).flat(),
+  'publishing script ×200': times(200, (i) => ['EVAL', PUBLISHING_SCRIPT, '1', `script${i}`]),
+};
+
+async function sendAll(commands: readonly (readonly string[])[]): Promise<void> {
+  for (const reply of await cluster.until(redisClient.pipeline(commands)))
+    assert.doesNotMatch(show(reply!), /^-/);
+}
+
 /** Their allocations vary by up to a fifth with the seed. */
 const UNSTABLE_HEAP = [
   'redis incr',
@@ -205,6 +243,11 @@ t.test('frequent requests cost what the table says', async (t) => {
     measured.set(`${name} ×1`, {
       ...UNMEASURED,
       serialFsyncs: await serialFsyncsOf(cluster, await prepare()),
+    });
+  for (const [name, commands] of Object.entries(PIPELINES))
+    measured.set(name, {
+      ...UNMEASURED,
+      serialFsyncs: await serialFsyncsOf(cluster, () => sendAll(commands)),
     });
   if (process.env.QUORAL_COSTS === 'record') writeTable(measured);
   const table = readTable();
