@@ -108,8 +108,12 @@ export class HeldCommands {
   /** The command can still take effect at any time, so those held behind it in the rule's line must never run. */
   abortBehind(entry: PipelineEntry, rule: BatchRule): void {
     const held: BatchMember[] = [];
-    for (let each = rule.next(entry); each !== undefined; each = rule.next(each))
-      if (each.member?.isHeld === true) held.push(each.member);
+    for (let each = rule.next(entry); each !== undefined; each = rule.next(each)) {
+      if (each.member === undefined) continue;
+      if (each.member.isHeld) held.push(each.member);
+      // It is in the same batch, which may not have run it.
+      else each.member.refusal ??= ABORTED;
+    }
     for (const member of held) this.#setHeld(member, false);
     for (const member of held) member.entry.invocation.fail(ABORTED);
   }

@@ -29,7 +29,7 @@ export interface BatchMember {
   isHeld: boolean;
   /** The most commands in a batch that begins with this one. */
   window: number;
-  /** Set once the user may no longer run it, or it has been dropped. */
+  /** Set once the user may no longer run it, or it has been dropped or aborted. */
   refusal: string | undefined;
 }
 
@@ -81,6 +81,8 @@ export interface EntryOwner {
 export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
   readonly isOrdered = true;
   readonly invocation: Invocation;
+  /** It also writes the reply to a plain read or write in a group. */
+  readonly runner: DirectRunner;
   readonly key = new KeyRef();
   command: RunnableCommand | undefined;
   hasKey = false;
@@ -128,7 +130,8 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
     this.#owner = owner;
     this.terms = session.store.terms.with({ replyIndex: 0 });
     this.#read = new SharedRead(session.host.service, this);
-    this.invocation = new Invocation(session, this, new DirectRunner(session, this));
+    this.runner = new DirectRunner(session, this);
+    this.invocation = new Invocation(session, this, this.runner);
   }
 
   get protocol(): 2 | 3 {

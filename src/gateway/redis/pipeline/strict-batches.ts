@@ -1,11 +1,13 @@
 /**
  * Chooses how the leading held commands of a `strict` connection run. Every choice keeps their order, so it affects only the cost.
  *
- * - Commands on one key are a sequence (`key-batches.ts`), which costs what one atomic operation does.
- * - Others share a transaction (`transaction-batches.ts`), if they would wait for more fsyncs one by one.
+ * - Commands on the same key are a sequence (`key-batches.ts`), which costs what one atomic operation does.
+ * - Commands on one key each are a group (`group-batches.ts`), which costs little more than running them in parallel.
+ * - Others share a transaction (`transaction-batches.ts`), if they would wait for more fsyncs otherwise.
  * - Otherwise the first runs alone.
  */
 import type { Session } from '../execution/command-context.ts';
+import { GroupBatches, mayGroup } from './group-batches.ts';
 import type { HeldCommands } from './held-commands.ts';
 import { KeyBatches, SETS_MIN } from './key-batches.ts';
 import type { Batch, BatchMember, PipelineEntry } from './pipeline-entry.ts';
@@ -13,30 +15,40 @@ import { TransactionBatches } from './transaction-batches.ts';
 
 /** The serial fsyncs of a transaction with new keys (`src/docs/transactions.md`). */
 const TRANSACTION_FSYNCS = 4;
-/** A shorter run on one key does not split a batch with other keys. */
-const LONG_SEQUENCE_MIN = 32;
+/** For this many commands, a transaction takes about as much more CPU time than groups as an fsync lasts. */
+const COMMANDS_PER_FSYNC = 8;
+/** A run of this length gets the batch that suits it, whatever follows. */
+const LONG_RUN_MIN = 32;
 
 export class StrictBatches {
   readonly #session: Session;
   readonly #sequences: KeyBatches;
+  readonly #groups: GroupBatches;
   readonly #transactions: TransactionBatches;
 
   constructor(session: Session, held: HeldCommands) {
     this.#session = session;
     this.#sequences = new KeyBatches(session, held);
+    this.#groups = new GroupBatches(session, held);
     this.#transactions = new TransactionBatches(session, held);
   }
 
   select(held: readonly BatchMember[]): Batch {
-    const run = this.#sharing(held);
-    const sequence = sequenceIn(run);
-    const isLong = sequence.length >= Math.min(run.length, LONG_SEQUENCE_MIN);
-    if (!isLong && fsyncsOf(run) > TRANSACTION_FSYNCS) {
-      // Reads behind the last write need no locks.
-      const end = run.findLastIndex(({ entry }) => entry.command!.kind !== 'get') + 1;
-      return this.#transactions.select(run.slice(0, end));
-    }
-    return { members: sequence.length > 0 ? sequence : held.slice(0, 1), committer: this.#sequences };
+    const sharing = this.#sharing(held);
+    const run = upToLastWrite(sharing);
+    const isLong = ({ length }: readonly BatchMember[]) => length >= Math.min(run.length, LONG_RUN_MIN);
+    const sequence = sequenceIn(sharing);
+    const onFirstKey = {
+      members: sequence.length > 0 ? sequence : held.slice(0, 1),
+      committer: this.#sequences,
+    };
+    if (isLong(onFirstKey.members)) return onFirstKey;
+    const hasGroups = this.#groups.takeTurn();
+    const group = hasGroups ? leading(run, mayGroup) : [];
+    const fsyncsMax = TRANSACTION_FSYNCS + (hasGroups ? run.length / COMMANDS_PER_FSYNC : 0);
+    if (!isLong(group) && fsyncsOf(run, hasGroups) > fsyncsMax) return this.#transactions.select(run);
+    if (group.length <= onFirstKey.members.length) return onFirstKey;
+    return { members: upToLastWrite(group.slice(0, this.#groups.window)), committer: this.#groups };
   }
 
   /** The leading commands whose quorums a batch satisfies. It always uses a majority, which a plain write with a small W must not need. */
@@ -66,12 +78,22 @@ function isPlainWrite({ command, role }: PipelineEntry): boolean {
   return command!.kind === 'set' && role === 'keyed';
 }
 
-/** About how many fsyncs the commands wait for if they run one by one. */
-function fsyncsOf(run: readonly BatchMember[]): number {
+/** Reads behind the last write are cheaper outside a batch. The first command stays in any case. */
+function upToLastWrite(run: readonly BatchMember[]): readonly BatchMember[] {
+  const end = Math.max(1, run.findLastIndex(({ entry }) => entry.command!.kind !== 'get') + 1);
+  return end < run.length ? run.slice(0, end) : run;
+}
+
+/** About how many fsyncs the commands wait for without a shared transaction. */
+function fsyncsOf(run: readonly BatchMember[], hasGroups: boolean): number {
   let count = 0;
+  let isGroupCounted = false;
   for (const { entry } of run) {
     const { kind, order, needsView } = entry.command!;
-    if (kind === 'get' || order === 'publish') continue;
+    const isGrouped = hasGroups && mayGroup(entry);
+    isGroupCounted &&= isGrouped;
+    if (kind === 'get' || order === 'publish' || isGroupCounted) continue;
+    isGroupCounted = isGrouped;
     count += needsView || !entry.hasKey ? TRANSACTION_FSYNCS : isAtomic(entry) ? 2 : 1;
   }
   return count;
