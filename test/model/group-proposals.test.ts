@@ -1,0 +1,6 @@
+/** The rules for an atomic operation in a group are sufficient in their model, and each one is necessary. */
+import t from 'tap';
+import { checkRules } from './check-rules.ts';
+import { GROUP_PROPOSAL_RULES, groupProposalModel } from './group-proposals.ts';
+
+checkRules(t, 'one key', GROUP_PROPOSAL_RULES, groupProposalModel);
