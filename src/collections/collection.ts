@@ -265,9 +265,14 @@ export class Collection {
     return this.belongsTo(source) ? this : this.#withTree(this.#tree().copyFor(source));
   }
 
+  /** Whether {@link store} keeps it flat. */
+  staysFlat(pageBytes: number): boolean {
+    return !this.isPaged && this.length <= FLAT_PAGES_MAX * pageBytes;
+  }
+
   /** The form to write: a large collection is a sorted tree, and all its pages have names. It reads no page, and never throws. */
   store(source: PageSource): Collection {
-    if (!this.isPaged && this.length <= FLAT_PAGES_MAX * source.pageBytes) return this;
+    if (this.staysFlat(source.pageBytes)) return this;
     try {
       const tree = this.isPaged ? this.#tree().bind(source).store() : this.#buildTree(source);
       return tree === this.#decodedTree ? this : this.#withTree(tree, lengthOfTree(tree.root));

@@ -395,7 +395,9 @@ export class ServiceSession extends ClusterSession {
   newGroup(): Group {
     return new Group({
       groups: this.#coordinator.groups,
+      executor: this.#backend.executor,
       faults: this.faults,
+      observer: () => this.observer,
       admit: (command, key, valueBytes, responder) => this.#admitToGroup(command, key, valueBytes, responder),
       receiverOf: (responder, key) => {
         const guard = this.#backend.guards.guard(responder, this.faults);
@@ -410,11 +412,12 @@ export class ServiceSession extends ClusterSession {
     command: GroupedCommand,
     given: KeyRef,
     valueBytes: number,
-    { database }: CallResponder,
+    { database }: Pick<CallResponder, 'database'>,
   ): KeyRef | undefined {
     // An observer needs the version of a delete.
     if (!this.canGroup || (command === 'delete' && this.observer !== undefined)) return undefined;
     const key = this.#storedRef(given, database ?? this.database);
+    if (typeof command !== 'string') return this.#admitsOperation(key, command, valueBytes) ? key : undefined;
     const isRead = command === 'get';
     const permission = isRead ? permissions.GET : command === 'set' ? permissions.SET : permissions.DEL;
     if (
@@ -428,6 +431,12 @@ export class ServiceSession extends ClusterSession {
         this.#claims.holdsWrite(key, valueBytes) ||
         this.#coordinator.prefersAtomicWrite(key, false);
     return mustWait ? undefined : key;
+  }
+
+  #admitsOperation(key: KeyRef, operation: Operation, bytes: number): boolean {
+    if (this.#checks.operationProblem(key.key(), operation) !== undefined) return false;
+    if (accessOf(operation) === 'read') return !this.#gate.holdsRead(key);
+    return !this.#gate.holdsWrite(key) && !this.#claims.holdsWrite(key, bytes, operation.op === 'renew');
   }
 
   /** Executes an operation of the table. The key is copied; the operation must not change afterwards. */

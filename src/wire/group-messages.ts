@@ -28,6 +28,8 @@ export const OUTCOME_BYTES_MAX = GROUP_ITEMS_MAX / 8;
 export const READS_STATE = 1;
 /** The replica answers with its record. */
 export const WANTS_RECORD = 2;
+/** Its records are proposals of Paxos, so an outstanding promise up to their version is no obstacle. */
+export const PROPOSAL = 4;
 
 // The flags of an answer. Without HELD and ABSTAINS, the key is refused.
 export const HELD = 1;

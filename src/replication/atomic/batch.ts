@@ -329,11 +329,12 @@ function mustEndBefore({ seesIntents }: AtomicOperation, changed: KeyState | und
   return seesIntents === true ? isPaged(changed?.value) : fillsProposal(changed);
 }
 
-function attempt(
+/** Applies one operation within the work budget. It has no effect. */
+export function attempt(
   operation: AtomicOperation,
   found: FoundKey,
-  step: Step,
-  { work, ticket }: BatchOwner,
+  step: Omit<Step, 'found' | 'receipts'>,
+  { work, ticket }: Pick<BatchOwner, 'work' | 'ticket'>,
 ): Attempted {
   if (exceedsBound(step.next.time, operation.timeMax ?? 0)) return TOO_LATE;
   try {
@@ -361,7 +362,7 @@ function deletesNothing(
   operation: AtomicOperation,
   state: KeyState,
   found: FoundKey,
-  { base }: Step,
+  { base }: Pick<Step, 'base'>,
 ): boolean {
   if (operation.seesIntents === true || operation.timeMax !== undefined) return false;
   return base.time === 0 && found.value === undefined && state.value === undefined;

@@ -4,6 +4,7 @@
  */
 
 import { type ErrorCode, errorFor, hasReason, KvError } from '../../base/errors.ts';
+import type { KeyEvent } from '../../ops/key-events.ts';
 import type { FoundKey, KeyState } from '../../ops/key-view.ts';
 import type { RequestTerms } from '../../scheduling/request-terms.ts';
 import type { GiveUp } from '../../scheduling/work-budget.ts';
@@ -58,6 +59,8 @@ export interface AtomicOperation {
    * @throws PagesMissing to run again once the pages are loaded.
    */
   apply(found: FoundKey, nowMs: number): KeyState | undefined;
+  /** Hands over the keyspace events of the last call of {@link apply}, which {@link onDone} then does not publish. */
+  takeEvents?(): readonly KeyEvent[] | undefined;
   /**
    * The last call of {@link apply} has taken effect.
    * @param version the version of the key's contents afterwards.

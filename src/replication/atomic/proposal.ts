@@ -10,19 +10,27 @@ import { pageString } from '../../collections/paged-string.ts';
 import type { NamedPage } from '../../collections/tree/page-source.ts';
 import { majority } from '../../membership/config/cluster-config.ts';
 import { type FoundKey, foundIn, type KeyState, stringToPage } from '../../ops/key-view.ts';
+import { slotOf } from '../../ring/slot.ts';
 import { Ticket } from '../../scheduling/work-budget.ts';
 import type { RecordBytes } from '../../version/record-ref.ts';
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.ts';
 import { CarriedPages } from '../coordinator/carried-pages.ts';
-import { flushVersion } from '../coordinator/flush-fences.ts';
+import { type FlushFences, flushVersion } from '../coordinator/flush-fences.ts';
 import type { OwnRecord } from '../coordinator/own-record.ts';
 import type { Request, RequestContext } from '../coordinator/request.ts';
 import { growthOf, hasShortage, noRoomError } from '../coordinator/room.ts';
-import { hasSelf } from '../peer.ts';
+import { hasSelf, isMoving } from '../peer.ts';
 import type { AtomicBatch, Step, StepPages } from './batch.ts';
 import { BatchPages } from './batch-pages.ts';
 import type { FastPath, FastPathBase } from './fast-path.ts';
+import type { PrepareRound } from './prepare-round.ts';
 import { ReceiptTable } from './receipts/receipt-table.ts';
+
+/** What the proposers of one coordinator share, besides the {@link RequestContext}. */
+export interface ProposerContext {
+  readonly fastPath: FastPath;
+  readonly flushFences: FlushFences;
+}
 
 /**
  * The inputs as if the flush had already deleted the base. Such a run must write its result, even if it changes nothing.
@@ -45,15 +53,37 @@ export class Proposal implements StepPages {
   readonly #request: Request;
   readonly #context: RequestContext;
   readonly #fastPath: FastPath;
+  readonly #flushFences: FlushFences;
   readonly #noRoom = (before: KeyState, after: KeyState) => {
     const { key, owners } = this.#request;
     return noRoomError(key, owners, majority(owners.length), growthOf(before, after));
   };
 
-  constructor(request: Request, context: RequestContext, fastPath: FastPath) {
+  constructor(request: Request, context: RequestContext, { fastPath, flushFences }: ProposerContext) {
     this.#request = request;
     this.#context = context;
     this.#fastPath = fastPath;
+    this.#flushFences = flushFences;
+  }
+
+  /**
+   * The base for a proposal without a prepare round, if there is one. Like a one-phase write, such a proposal requires that every
+   * replica can report whether it accepted it.
+   * @param timeMin the lowest version time that the proposal may have.
+   */
+  fastBase(epoch: number, timeMin: number): FastPathBase | undefined {
+    const { key } = this.#request;
+    const base = this.#fastPath.baseOf(key, epoch);
+    if (base === undefined || isMoving(this.#context.placement, slotOf(key.hashHi))) return undefined;
+    if (base.version.time < timeMin) return undefined;
+    if (this.#flushFences.between(key, base.version.time) !== undefined) return undefined;
+    return this.#request.maySkipFirstRound() ? base : undefined;
+  }
+
+  /** The time of a flush's fence between the base and the ballot. This node's own fences count too. */
+  fenceAbove(base: Version, { fence, ballot }: PrepareRound): number | undefined {
+    if (fence !== 0 && base.time <= fence) return fence;
+    return this.#flushFences.between(this.#request.key, base.time, ballot.time);
   }
 
   /** The inputs for a run on a base. */
@@ -103,18 +133,24 @@ export class Proposal implements StepPages {
   }
 
   /** Fills `record`, and uses up the key's fast-path base. @returns the pages that must precede the record. */
-  build(record: OwnRecord, state: KeyState, { base, next, receipts, nowMs }: Step): CarriedPages | undefined {
+  build(record: OwnRecord, state: KeyState, step: Step): CarriedPages | undefined {
     const { key } = this.#request;
-    assert(compareVersions(next.time, next.node, base.time, base.node) > 0, 'a proposal is above its base');
-    receipts.evict(nowMs);
+    const { next, receipts } = step;
+    this.useUp(step);
     const tree = isCollection(state.value) ? this.#treeOf(state.value) : undefined;
     record.buildFrom(tree === undefined ? state : { ...state, value: tree }, receipts.encode());
     record.sealAs(next.time, next.node, key.hashLo);
-    this.#ballot = next;
     this.contentVersion = state.keptVersion ?? next;
     this.allowsFastPath = this.#fastPath.allows(state);
-    this.#ownBase = this.#fastPath.consume(key, base);
     return tree && this.#carry(tree.freshPages);
+  }
+
+  /** Call it before a record is built from the step. No other proposal may then take its version. */
+  useUp({ base, next, receipts, nowMs }: Step): void {
+    assert(compareVersions(next.time, next.node, base.time, base.node) > 0, 'a proposal is above its base');
+    receipts.evict(nowMs);
+    this.#ballot = next;
+    this.#ownBase = this.#fastPath.consume(this.#request.key, base);
   }
 
   /** The paged form to write; undefined if the collection stays flat. */

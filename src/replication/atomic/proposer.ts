@@ -34,30 +34,21 @@ import type { KeyState } from '../../ops/key-view.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import type { Version } from '../../version/version.ts';
 import { AcceptRound, type FirstRound } from '../coordinator/accept-round.ts';
-import type { FlushFences } from '../coordinator/flush-fences.ts';
 import { Objections } from '../coordinator/objections.ts';
 import { Request, type RequestContext } from '../coordinator/request.ts';
 import { DONE, FAILED, RESEND, WAIT } from '../coordinator/write-quorum.ts';
-import { isMoving } from '../peer.ts';
 import type { Reply } from '../reply.ts';
 import { Attempts } from './attempts.ts';
 import { type AtomicBatch, type Step, VoidRun } from './batch.ts';
 import type { LoadOutcome } from './batch-pages.ts';
 import { decideCrossing } from './crossing.ts';
-import type { FastPath } from './fast-path.ts';
 import { PrepareRound } from './prepare-round.ts';
 import { COMPUTE, REJECTED, WRITE_BACK } from './promise-quorum.ts';
-import { afterFlush, Proposal } from './proposal.ts';
+import { afterFlush, Proposal, type ProposerContext } from './proposal.ts';
 
 /** How long a committed proposal waits for the acceptances that a W above a majority adds. */
 const EXTRA_WAIT_MS_MAX = 250;
 const EXTRA_WAIT_ROUND_TRIPS = 2;
-
-/** What the proposers of one coordinator share, besides the {@link RequestContext}. */
-export interface ProposerContext {
-  readonly fastPath: FastPath;
-  readonly flushFences: FlushFences;
-}
 
 export class Proposer extends Request {
   readonly #shared: ProposerContext;
@@ -78,7 +69,7 @@ export class Proposer extends Request {
   constructor(context: RequestContext, shared: ProposerContext) {
     super(context);
     this.#shared = shared;
-    this.#proposal = new Proposal(this, context, shared.fastPath);
+    this.#proposal = new Proposal(this, context, shared);
     this.#attempts = new Attempts(this, context, shared.fastPath);
   }
 
@@ -161,7 +152,7 @@ export class Proposer extends Request {
     if (this.#batch.isEmpty) return this.#abandon();
     this.#attempts.onBase(base);
     const onBase = this.#proposal.stepOn(prepare.base, base, prepare.ballot, watermark);
-    const step = afterFlush(onBase, this.#fenceAbove(base));
+    const step = afterFlush(onBase, this.#proposal.fenceAbove(base, prepare));
     let changed = this.#batch.run(step);
     if (changed instanceof VoidRun) return this.#load(changed, base);
     if (changed === undefined && (!prepare.canReplyFromBase || step !== onBase))
@@ -171,26 +162,12 @@ export class Proposer extends Request {
     this.#succeed(step.found.version, false);
   }
 
-  /** The time of a flush's fence between the base and the ballot. This node's own fences count too. */
-  #fenceAbove(base: Version): number | undefined {
-    const { fence, ballot } = this.#prepare;
-    if (fence !== 0 && base.time <= fence) return fence;
-    return this.#shared.flushFences.between(this.key, base.time, ballot.time);
-  }
-
-  /**
-   * Proposes without a prepare round. Like a one-phase write, this requires that every replica can report whether it
-   * accepted the proposal.
-   * @returns false if the batch needs a prepare round.
-   */
+  /** Proposes without a prepare round. @returns false if the batch needs one. */
   #tryFastPath(): boolean {
-    const { replica, placement } = this.context;
+    const { replica } = this.context;
     const { fastPath } = this.#shared;
-    const base = fastPath.baseOf(this.key, this.epoch);
-    if (base === undefined || isMoving(placement, this.slot)) return false;
-    if (base.version.time < this.#batch.highestStamp()) return false;
-    if (this.#shared.flushFences.between(this.key, base.version.time) !== undefined) return false;
-    if (!this.maySkipFirstRound()) return false;
+    const base = this.#proposal.fastBase(this.epoch, this.#batch.highestStamp());
+    if (base === undefined) return false;
     const held = replica.acceptor.heldAt(this.key, base.version);
     if (held === undefined) return false;
     const { watermark } = this.#prepare.quorum;

@@ -4,6 +4,8 @@
  *
  * Keys take turns to start a batch, as far as the {@link BatchWindow} allows. An operation without an explicit timeout
  * keeps waiting for its turn as long as other batches succeed, or its key waits for the work budget.
+ *
+ * A group can *borrow* a key in place of a batch (`reservation.ts`). Borrowers and batches alternate.
  */
 import { stoppingError } from '../../base/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -26,6 +28,13 @@ interface Entry extends WaitingOperation {
   readonly followsProgress: boolean;
 }
 
+/** It has the key to itself from the call of `onLent` until it calls `onEnd` of the loan. */
+export interface Borrower {
+  onLent(loan: Loan): void;
+}
+
+export type Loan = Pick<BatchOwner, 'onResize' | 'onEnd'>;
+
 /** The operations of one key. It is in use while one of them waits or is in flight. */
 class Queue extends KeyEntry implements BatchOwner {
   readonly key = new KeyRef();
@@ -36,6 +45,10 @@ class Queue extends KeyEntry implements BatchOwner {
   /** That of the next or current batch. */
   ticket = new Ticket('write');
   isRunning = false;
+  /** What runs is a borrower, and not a batch. */
+  isLent = false;
+  /** The one that waits. */
+  borrower: Borrower | undefined;
   /** It waits for the work budget, and is not in line. */
   isPaused = false;
   /** Its last batch has failed. */
@@ -181,6 +194,36 @@ export class AtomicQueues {
     this.#startBatches();
   }
 
+  /**
+   * Lends the key now, or after the batch in flight. Only one borrower may wait, because each takes rounds of its own, while the
+   * operations of any number of clients can share a batch.
+   * @returns false if another borrower waits, or the window is full.
+   */
+  lend(key: KeyRef, borrower: Borrower): boolean {
+    if (this.#window.isFull) return false;
+    let queue = this.#queueOf(key);
+    if (queue !== undefined) {
+      queue.borrower ??= borrower;
+      return queue.borrower === borrower;
+    }
+    queue = this.#queues.add(key.hashHi, key.hashLo);
+    queue.open(key);
+    this.#lend(queue, borrower);
+    return true;
+  }
+
+  /** The borrower that waits for the key no longer wants it. */
+  withdraw(key: KeyRef): void {
+    this.#queueOf(key)!.borrower = undefined;
+  }
+
+  #lend(queue: Queue, borrower: Borrower): void {
+    queue.borrower = undefined;
+    queue.isLent = true;
+    this.#begin(queue, this.#clock.monotonicMs());
+    borrower.onLent(queue);
+  }
+
   /** Times out queued operations at their own deadlines, which may be earlier than that of the batch in flight. */
   onSweep(nowMs: number): void {
     if (nowMs < this.#dueMs) return;
@@ -234,7 +277,10 @@ export class AtomicQueues {
   #continue(queue: Queue): void {
     this.work.cancel(queue.ticket);
     queue.ticket = new Ticket('write');
-    if (queue.waiting.length > 0) this.#lineUp(queue);
+    const { borrower, isLent, waiting } = queue;
+    queue.isLent = false;
+    if (borrower !== undefined && (!isLent || waiting.length === 0)) this.#lend(queue, borrower);
+    else if (waiting.length > 0) this.#lineUp(queue);
     else this.#queues.delete(queue);
   }
 
@@ -296,12 +342,16 @@ export class AtomicQueues {
     this.#state = 'idle';
   }
 
-  #run(queue: Queue, nowMs: number): void {
-    const entries = queue.takeBatch();
-    this.#waiting -= entries.length;
+  #begin(queue: Queue, nowMs: number): void {
     queue.isRunning = true;
     queue.startedAtMs = nowMs;
     queue.bytes = this.#window.onStart(nowMs);
+  }
+
+  #run(queue: Queue, nowMs: number): void {
+    const entries = queue.takeBatch();
+    this.#waiting -= entries.length;
+    this.#begin(queue, nowMs);
     this.#noteProgress(queue);
     let longestMs = 0;
     for (const entry of entries) {

@@ -196,8 +196,8 @@ function readStandIn(
   };
 }
 
-/** The compiler requires a stand-in to have each of these. An operation that handles intents never waits here. */
-type KeptMember = Exclude<keyof AtomicOperation, 'reroute' | 'seesIntents' | 'onIntent'>;
+/** The compiler requires a stand-in to have each of these. An operation that handles intents, or is in a group, never waits here. */
+type KeptMember = Exclude<keyof AtomicOperation, 'reroute' | 'seesIntents' | 'onIntent' | 'takeEvents'>;
 
 /** The same operation, which calls `done` after its reply. It is not forwarded. */
 function operationStandIn(operation: AtomicOperation, done: () => void): AtomicOperation {

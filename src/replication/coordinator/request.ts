@@ -291,7 +291,7 @@ export abstract class Request implements InFlight {
    * Whether a record may be sent without a version query or prepare round. If it then meets a conflict, its outcome is
    * known only once every replica has reported whether it accepted the record.
    */
-  protected maySkipFirstRound(): boolean {
+  maySkipFirstRound(): boolean {
     const { owners } = this;
     let hasSlow = false;
     for (let i = 0; i < owners.length; i++) {

@@ -5,12 +5,15 @@
  * Plans are pooled with their items and keys, and all records share one buffer, so an item allocates nothing.
  */
 import { type ByteSlice, copyBetween, copyRange, viewOf } from '../../base/bytes.ts';
+import type { KvError } from '../../base/errors.ts';
 import { recycleMemory, takeMemory } from '../../base/spare-memory.ts';
 import { KeyRef } from '../../ring/key-ref.ts';
 import { HashIndex } from '../../storage/tables/hash-index.ts';
 import type { HybridClock } from '../../version/hybrid-clock.ts';
 import {
-  isExpired,
+  holdsRoot,
+  isTombstone,
+  needsExpiry,
   recordBytes,
   recordNodeIn,
   recordTimeIn,
@@ -18,6 +21,7 @@ import {
   writeHeader,
 } from '../../version/record.ts';
 import { RecordRef } from '../../version/record-ref.ts';
+import type { Version } from '../../version/version.ts';
 import {
   addToOutcome,
   GROUP_ITEMS_MAX,
@@ -26,6 +30,7 @@ import {
   STAGED_RECORD_BYTES,
   WANTS_RECORD,
 } from '../../wire/group-messages.ts';
+import type { AtomicOperation } from '../atomic/operation.ts';
 import { mayCopyNow } from '../coordinator/large-reads.ts';
 import type { ReplicaPeer, Responder } from '../peer.ts';
 import { KeyGrants } from './key-grants.ts';
@@ -47,14 +52,20 @@ export class PlannedRecord {
 }
 
 export class GroupItem {
-  kind: 'get' | 'set' | 'delete' = 'get';
+  kind: 'get' | 'set' | 'delete' | 'execute' = 'get';
   /** Its position in the group, which is also its record's bit in the outcome. */
   readonly index: number;
   key!: GroupKey;
+  /** An `execute` has an operation, and any other item a responder. */
   responder: Responder | undefined;
-  /** The candidate record of a write. */
+  operation: AtomicOperation | undefined;
+  /** The operation's result, if that is an error. */
+  error: KvError | undefined;
+  /** A `get` that would need the pages of a paged collection. */
+  needsContents = false;
+  /** The candidate record of a write. An operation that changes nothing has none. */
   readonly record = new PlannedRecord();
-  /** The key's next item with a record. */
+  /** The key's next item that may have a record. */
   nextWrite: GroupItem | undefined;
   /** These two are set by {@link GroupPlan.cut}. Whether the key has a value before this item. */
   existed = false;
@@ -68,8 +79,11 @@ export class GroupItem {
 
 export class GroupKey {
   readonly ref = new KeyRef();
-  /** Those of GROUP_STAGE. Only the key's first item can depend on what is stored. */
+  /** Those of GROUP_STAGE. After a SET or a DEL, no item depends on what is stored. */
   flags = 0;
+  hasOperations = false;
+  /** The version from which its operations were computed, if they depend on what is stored. */
+  base: Version | undefined;
   firstWrite: GroupItem | undefined;
   lastWrite: GroupItem | undefined;
   /** The size of its records in GROUP_STAGE. */
@@ -94,6 +108,11 @@ export class GroupKey {
   }
 }
 
+export interface ItemSealer {
+  /** Completes a write to a key with operations. @returns false if the group must end before it. */
+  seal(item: GroupItem): boolean;
+}
+
 export class GroupPlan {
   /** The first {@link size} are in use. */
   readonly items: GroupItem[] = [];
@@ -103,6 +122,9 @@ export class GroupPlan {
   keyCount = 0;
   /** The size of the keys and the candidate records. */
   bytes = 0;
+  hasOperations = false;
+  /** No two writes may share a version, because the caller caches values by version. */
+  needsOwnVersions = false;
   readonly #keyIndex = new HashIndex();
   readonly #buffer = new RecordRef().setWhole(new Uint8Array(BUFFER_BYTES_FIRST));
   #bufferEnd = 0;
@@ -113,8 +135,20 @@ export class GroupPlan {
   }
 
   /** The key is copied, here and below. */
-  addGet(key: KeyRef, responder: Responder): void {
-    this.#add('get', key, READS_STATE | WANTS_RECORD, responder);
+  addGet(key: KeyRef, responder: Responder, needsContents = false): void {
+    const item = this.#add('get', key, READS_STATE | WANTS_RECORD, responder);
+    item.needsContents = needsContents;
+    // The operations before it may change nothing.
+    if (item.key.firstWrite?.kind === 'execute') item.key.flags |= WANTS_RECORD;
+  }
+
+  /** Its record follows when the plan is sealed. */
+  addOperation(key: KeyRef, operation: AtomicOperation): void {
+    const item = this.#add('execute', key, 0, undefined);
+    item.operation = operation;
+    item.error = undefined;
+    item.key.hasOperations = this.hasOperations = true;
+    this.#linkWrite(item);
   }
 
   /** @param expiryMs milliseconds since 1970; 0 for none. */
@@ -138,7 +172,7 @@ export class GroupPlan {
     );
   }
 
-  #add(kind: GroupItem['kind'], ref: KeyRef, flags: number, responder: Responder): GroupItem {
+  #add(kind: GroupItem['kind'], ref: KeyRef, flags: number, responder: Responder | undefined): GroupItem {
     this.items[this.size] ??= new GroupItem(this.size);
     const item = this.items[this.size++]!;
     item.kind = kind;
@@ -164,18 +198,28 @@ export class GroupPlan {
     const key = this.keys[this.keyCount++]!;
     key.ref.copyFrom(ref);
     key.flags = flags;
-    key.firstWrite = key.lastWrite = undefined;
+    key.hasOperations = false;
+    key.firstWrite = key.lastWrite = key.base = undefined;
     key.recordsBytes = key.stored.length = 0;
     this.bytes += ref.length;
     return key;
   }
 
-  #addRecord(item: GroupItem, length: number): RecordRef {
+  #linkWrite(item: GroupItem): void {
     const { key } = item;
     if (key.lastWrite === undefined) key.firstWrite = item;
     else key.lastWrite.nextWrite = item;
     key.lastWrite = item;
-    key.recordsBytes += STAGED_RECORD_BYTES + length;
+  }
+
+  /** Makes room for the record of an operation. @returns undefined if the group is full. */
+  addRecordOf(item: GroupItem, length: number): RecordRef | undefined {
+    return this.bytes + length > GROUP_BYTES_MAX ? undefined : this.#addRecord(item, length);
+  }
+
+  #addRecord(item: GroupItem, length: number): RecordRef {
+    if (item.kind !== 'execute') this.#linkWrite(item);
+    item.key.recordsBytes += STAGED_RECORD_BYTES + length;
     this.bytes += length;
     return this.#allocate(item.record, length);
   }
@@ -200,16 +244,37 @@ export class GroupPlan {
     return this.#slice.set(this.#buffer.bytes, this.#buffer.view, start, length);
   }
 
-  /** Gives the candidate records their versions, which rise in the order of the items. @returns false if the clock issues none. */
-  seal(clock: HybridClock, node: number): boolean {
+  /**
+   * Gives the candidate records their versions. Those of plain writes rise in the order of the items.
+   * @param operations needed if the plan has any. They may shorten it.
+   * @returns false if no item can run.
+   */
+  seal(clock: HybridClock, node: number, operations: ItemSealer | undefined): boolean {
     for (let i = 0; i < this.size; i++) {
-      const { record, key } = this.items[i]!;
-      if (record.length === 0) continue;
+      const item = this.items[i]!;
+      const { record, key } = item;
+      if (item.kind === 'get') continue;
+      if (key.hasOperations) {
+        if (!operations!.seal(item)) this.#truncate(i);
+        continue;
+      }
       const time = clock.issue(0);
       if (time === 0) return false;
       sealRecordAs(this.sliceOf(record), time, node, key.ref.hashLo);
     }
-    return true;
+    return this.size > 0;
+  }
+
+  /** Forgets the items from this position on, and the keys that only they use. */
+  #truncate(size: number): void {
+    let keyCount = 0;
+    for (let i = 0; i < size; i++) if (this.items[i]!.key === this.keys[keyCount]) keyCount++;
+    for (let i = size; i < this.size; i++) {
+      const { key, record } = this.items[i]!;
+      if (record.length > 0) key.recordsBytes -= STAGED_RECORD_BYTES + record.length;
+      record.length = 0;
+    }
+    this.#forget(size, keyCount);
   }
 
   /** Copies the record that a replica has sent. */
@@ -229,28 +294,36 @@ export class GroupPlan {
       const chosen = key.isInPrefix ? key.chosen : undefined;
       item.found = chosen?.record ?? key.stored;
       item.existed = key.isInPrefix ? key.exists : key.grants.exists;
-      if (kind !== 'set' && chosen !== undefined && this.#isExpired(chosen.record, wallMs)) return i;
+      if (
+        (kind === 'get' || kind === 'delete') &&
+        chosen !== undefined &&
+        this.#needsExpiry(chosen.record, wallMs)
+      )
+        return i;
       if (kind === 'get') {
         readBytes += item.found.length;
         if (readBytes > GROUP_BYTES_MAX || !mayCopyNow(item.responder!, item.found.length)) return i;
+        if (item.needsContents && item.existed && holdsRoot(this.#buffer.bytes, item.found.start)) return i;
       }
       key.isInPrefix = true;
-      key.chosen = kind === 'set' || (kind === 'delete' && item.existed) ? item : chosen;
-      key.exists = kind === 'get' ? item.existed : kind === 'set';
+      const isChosen = item.record.length > 0 && (kind !== 'delete' || item.existed);
+      key.chosen = isChosen ? item : chosen;
+      key.exists = isChosen ? !isTombstone(this.#buffer.bytes, item.record.start) : item.existed;
     }
     return this.size;
   }
 
-  #isUsable({ flags, grants, stored }: GroupKey): boolean {
+  #isUsable({ flags, grants, stored, base }: GroupKey): boolean {
     if (!grants.isGranted((flags & READS_STATE) !== 0)) return false;
+    if (base !== undefined && (base.time !== grants.time || base.node !== grants.node)) return false;
     if ((flags & WANTS_RECORD) === 0) return true;
     if (stored.length === 0) return grants.time === 0;
     const { view, start } = this.sliceOf(stored);
     return recordTimeIn(view, start) === grants.time && recordNodeIn(view, start) === grants.node;
   }
 
-  #isExpired(record: PlannedRecord, wallMs: number): boolean {
-    return isExpired(this.#buffer.bytes, record.start, wallMs);
+  #needsExpiry(record: PlannedRecord, wallMs: number): boolean {
+    return needsExpiry(this.#buffer.bytes, record.start, wallMs);
   }
 
   /** The records that the last {@link cut} has chosen. */
@@ -265,15 +338,23 @@ export class GroupPlan {
     return outcome;
   }
 
-  reset(): void {
-    for (let i = 0; i < this.size; i++) this.items[i]!.responder = undefined;
-    for (let i = 0; i < this.keyCount; i++) {
+  #forget(size: number, keyCount: number): void {
+    for (let i = size; i < this.size; i++) this.items[i]!.responder = this.items[i]!.operation = undefined;
+    for (let i = keyCount; i < this.keyCount; i++) {
       const key = this.keys[i]!;
       this.#keyIndex.delete(key.ref.hashLo, i);
       key.owners = NO_OWNERS;
+      key.isInPrefix = false;
       if (key.ref.bytes.length > KEY_BYTES_KEPT) key.ref.bytes = NO_BYTES;
     }
-    this.size = this.keyCount = this.bytes = this.#bufferEnd = 0;
+    this.size = size;
+    this.keyCount = keyCount;
+  }
+
+  reset(): void {
+    this.#forget(0, 0);
+    this.bytes = this.#bufferEnd = 0;
+    this.hasOperations = this.needsOwnVersions = false;
     if (this.#buffer.length <= BUFFER_BYTES_KEPT) return;
     recycleMemory(this.#buffer.bytes);
     this.#buffer.setWhole(new Uint8Array(BUFFER_BYTES_FIRST));

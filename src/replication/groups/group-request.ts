@@ -180,7 +180,8 @@ export class GroupRequest implements InFlight {
   extendDeadline(): boolean {
     const nowMs = this.#context.requests.clock.monotonicMs();
     const untilMs = Math.min(nowMs + EXTENSION_MS, this.startMs + REQUEST_TIMEOUT_MS_MAX);
-    const isPatient = !this.#plan.items[0]!.responder!.terms.counts('slow replicas');
+    const { responder, operation } = this.#plan.items[0]!;
+    const isPatient = !(responder ?? operation)!.terms.counts('slow replicas');
     if (this.#phase !== 'committing' || untilMs <= nowMs || !isPatient || !this.#context.isProgressing(nowMs))
       return false;
     this.deadlineMs = untilMs;

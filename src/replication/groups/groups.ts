@@ -7,11 +7,13 @@ import { slotOf } from '../../ring/slot.ts';
 import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
 import type { RequestTerms } from '../../scheduling/request-terms.ts';
 import type { CommitStatus } from '../../wire/group-messages.ts';
+import type { ReservationPool } from '../atomic/reservations.ts';
 import type { AdmissionControl } from '../coordinator/admission/admission-control.ts';
 import type { RequestContext } from '../coordinator/request.ts';
 import type { InFlight } from '../coordinator/request-table.ts';
 import { hasShortage, noRoomForValueError } from '../coordinator/room.ts';
 import type { ReplicaPeer } from '../peer.ts';
+import { GroupOperations } from './group-operations.ts';
 import { GroupPlan } from './group-plan.ts';
 import { type GroupContext, type GroupEnd, GroupRequest } from './group-request.ts';
 import type { GroupHolder } from './holder.ts';
@@ -23,6 +25,7 @@ const POOL_MAX = 64;
 export interface GroupsOptions {
   readonly context: RequestContext;
   readonly holder: GroupHolder;
+  readonly reservations: ReservationPool;
   readonly self: ReplicaPeer;
   readonly admission: AdmissionControl;
   readonly memory: MemoryBudget;
@@ -97,22 +100,38 @@ export class Groups {
   /** Takes the plan over. The caller is never called during this call. */
   run(plan: GroupPlan, caller: GroupCaller): void {
     try {
-      this.#start(plan, caller);
+      if (plan.hasOperations) this.#reserve(plan, caller);
+      else this.#start(plan, caller, undefined);
     } catch (error) {
       throw this.#options.fatal(error);
     }
   }
 
-  #start(plan: GroupPlan, caller: GroupCaller): void {
+  #reserve(plan: GroupPlan, caller: GroupCaller): void {
+    const start = (): void => this.#start(plan, caller, operations);
+    const operations = new GroupOperations(plan, this.#options.reservations, start);
+    if (!operations.reserve()) start();
+  }
+
+  #start(plan: GroupPlan, caller: GroupCaller, operations: GroupOperations | undefined): void {
     const { context, admission, memory, enter, leave } = this.#options;
     const { hybridClock, clock, counters } = context;
-    const group = plan.seal(hybridClock, context.versionNode) ? hybridClock.issue(0) : 0;
-    if (group === 0) return clock.defer(() => this.#finish(plan, caller, 0));
+    const { size } = plan;
+    const isSealed = !admission.isDraining && plan.seal(hybridClock, context.versionNode, operations);
+    const group = isSealed ? hybridClock.issue(0) : 0;
+    if (group === 0) {
+      counters.groupsCut++;
+      operations?.end('not taken');
+      return clock.defer(() => this.#finish(plan, caller, 0));
+    }
+    operations?.releaseUnused();
     const { bytes } = plan;
     const request: GroupRequest = new GroupRequest(this.#context, plan, (end, length) => {
       admission.writeLoad.onEnd(clock.monotonicMs() - request.startMs, end === 'confirmed');
       memory.addRecords(0 - bytes);
       leave(request);
+      if (length < size) counters.groupsCut++;
+      operations?.end(end);
       this.#respond(plan, caller, { end, length, startMs: request.startMs });
     });
     counters.groups++;
@@ -144,7 +163,6 @@ export class Groups {
   }
 
   #finish(plan: GroupPlan, caller: GroupCaller, taken: number): void {
-    if (taken < plan.size) this.#options.context.counters.groupsCut++;
     this.discard(plan);
     caller.onEnd(taken);
   }

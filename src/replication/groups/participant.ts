@@ -63,7 +63,7 @@ export class Participant {
       const flags = isSource ? key.flags : key.flags & ~WANTS_RECORD;
       writer.addKey(key.ref, flags, isSource ? key.missed : 0, key.recordsBytes);
       for (let item = key.firstWrite; item !== undefined; item = item.nextWrite)
-        writer.addRecord(item.index, plan.sliceOf(item.record));
+        if (item.record.length > 0) writer.addRecord(item.index, plan.sliceOf(item.record));
     }
   }
 

@@ -2,7 +2,13 @@
 import { latin1 } from '../../base/bytes.ts';
 import { type EventOnKey, eventsOfWrite, onKey, withExpiry } from '../../ops/key-events.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
-import { hasExpiry, recordNodeIn, recordTimeIn } from '../../version/record.ts';
+import {
+  hasExpiry,
+  recordKeptVersion,
+  recordNodeIn,
+  recordTimeIn,
+  recordVersion,
+} from '../../version/record.ts';
 import type { RequestContext } from '../coordinator/request.ts';
 import type { Responder } from '../peer.ts';
 import type { GroupItem, GroupPlan } from './group-plan.ts';
@@ -36,8 +42,10 @@ export class GroupResults {
     return events === undefined || events.length === 0 ? undefined : this.#context.events!.publish(events);
   }
 
-  #eventsOf({ kind, key, record, existed }: GroupItem): EventOnKey[] {
+  #eventsOf({ kind, key, record, existed, operation, error }: GroupItem): EventOnKey[] {
     if (kind === 'get') return [];
+    if (kind === 'execute')
+      return error === undefined ? onKey(latin1(key.ref.key()), operation!.takeEvents?.() ?? []) : [];
     const { bytes, start } = this.#plan.sliceOf(record);
     const own = withExpiry('set', hasExpiry(bytes, start));
     return onKey(latin1(key.ref.key()), eventsOfWrite(existed, kind === 'set', own));
@@ -47,6 +55,10 @@ export class GroupResults {
     const { meter, counters } = this.#context;
     for (const item of this.#prefix) {
       const { kind, key, existed } = item;
+      if (kind === 'execute') {
+        this.#answerOperation(item);
+        continue;
+      }
       const receiver = this.#caller.receiverOf(item.responder!, key.ref);
       meter.onSuccess(
         meter.operations[kind],
@@ -66,11 +78,26 @@ export class GroupResults {
     }
   }
 
+  #answerOperation({ operation, error, key, record, found }: GroupItem): void {
+    if (error !== undefined) return operation!.onError(error.code, error.message, true);
+    const after = record.length > 0 ? record : found;
+    const { bytes, start } = this.#plan.sliceOf(after);
+    const version =
+      after === key.stored
+        ? { time: key.grants.time, node: key.grants.node }
+        : (recordKeptVersion(bytes, start) ?? recordVersion(bytes, start));
+    operation!.onDone(version, false);
+  }
+
   /** The outcome is unknown. */
   fail(elapsedMs: number): void {
     const { meter, counters, events } = this.#context;
     events?.onLoss(this.#prefix.filter(({ kind }) => kind !== 'get').map(({ key }) => latin1(key.ref.key())));
-    for (const { kind, key, responder } of this.#prefix) {
+    for (const { kind, key, responder, operation: atomic } of this.#prefix) {
+      if (kind === 'execute') {
+        atomic!.onError('QUORUM_UNAVAILABLE', UNKNOWN, false);
+        continue;
+      }
       const receiver = this.#caller.receiverOf(responder!, key.ref);
       const operation = meter.operations[kind];
       counters.failures++;

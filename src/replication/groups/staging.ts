@@ -13,6 +13,7 @@ import {
   ABSTAINS,
   EXISTS,
   HELD,
+  PROPOSAL,
   READS_STATE,
   StagedWriter,
   type StageReader,
@@ -89,7 +90,7 @@ export class Staging {
     this.#lookUp(key, (flags & WANTS_RECORD) !== 0);
     const state = this.#state;
     if (state === CORRUPT) return ABSTAINS;
-    if (isWrite && !this.#mayWrite(key, time, node)) return REFUSED;
+    if (isWrite && !this.#mayWrite(key, time, node, (flags & PROPOSAL) !== 0)) return REFUSED;
     const held = votes.onKey(key.hashHi, key.hashLo) === 'granted' ? HELD | VOTES : HELD;
     if (state === MISSING) return held;
     if (isProvisional(store.bytes, store.start)) return REFUSED;
@@ -129,13 +130,13 @@ export class Staging {
    * Whether the accept rule will store a record of this version at the commit. A write above an outstanding promise would pass that
    * rule too, but the proposal behind the promise may already rest on the record that a delete is about to report.
    */
-  #mayWrite(key: KeyRef, time: number, node: number): boolean {
+  #mayWrite(key: KeyRef, time: number, node: number, isProposal: boolean): boolean {
     const { replica, promises, gcWatermarks } = this.#parts;
     if (replica.records.compareToHeld(time, node) <= 0 || gcWatermarks.refuses(slotOf(key.hashHi), time))
       return false;
     return (
       promises.size === 0 ||
-      (promises.blockerOf(key, time, node) === undefined && !promises.isOutstanding(key))
+      (promises.blockerOf(key, time, node) === undefined && (isProposal || !promises.isOutstanding(key)))
     );
   }
 }

@@ -191,6 +191,30 @@ export class Executor {
     }) as Promise<Executed<ResultOf<O>>>;
   }
 
+  /**
+   * A write for a group to run. It gets no result if the group ends before it.
+   * @param memory fails an evaluation whose result is too large with `TOO_LARGE`.
+   */
+  groupedWrite(
+    key: KeyRef,
+    operation: Operation,
+    execution: Execution,
+    { memory, resolve, reject }: Pick<StepCallbacks, 'memory' | 'resolve' | 'reject'>,
+  ): AtomicOperation {
+    const step = new AtomicStep(operation, execution, {
+      meter: this.coordinator.meter,
+      log: this.#log,
+      notifier: this.coordinator.events && this.#notifierOf(key.id()),
+      reroute: undefined,
+      memory,
+      ordering: undefined,
+      resolve,
+      reject,
+    });
+    step.givesUp = 'early';
+    return step;
+  }
+
   #notifierOf(key: string): Notifier {
     return {
       publish: (events) => this.coordinator.events?.publish(onKey(key, events)),
@@ -253,7 +277,7 @@ interface StepCallbacks {
   readonly log: Log | undefined;
   readonly notifier: Notifier | undefined;
   readonly reroute: Reroute | undefined;
-  readonly memory: ResultMemory | undefined;
+  readonly memory: Pick<ResultMemory, 'cover' | 'mayRetry'> | undefined;
   readonly ordering: Ordering | undefined;
   readonly resolve: (executed: Executed | Promise<Executed>) => void;
   readonly reject: (error: KvError) => void;
@@ -359,6 +383,12 @@ class AtomicStep implements AtomicOperation {
     const forwarded = this.#callbacks.reroute?.(key);
     if (forwarded !== undefined) this.#callbacks.resolve(forwarded);
     return forwarded !== undefined;
+  }
+
+  takeEvents(): readonly KeyEvent[] | undefined {
+    const events = this.#events;
+    this.#events = undefined;
+    return events;
   }
 
   onDone(version: Version, isFast: boolean): void {

@@ -6,27 +6,48 @@
  * Each method that adds an item copies its key and value. It returns false, without any effect, if the group is full or the command must run
  * as a request of its own. That request then waits, or reports the error.
  */
-import { assert } from '../../base/errors.ts';
+import { assert, definite } from '../../base/errors.ts';
+import { encodedBytesMax } from '../../ops/sequence.ts';
+import { accessOf, type Operation, type ResultOf } from '../../ops/table.ts';
 import type { GroupPlan } from '../../replication/groups/group-plan.ts';
 import type { Groups } from '../../replication/groups/groups.ts';
+import { GROUP_BYTES_MAX } from '../../replication/groups/limits.ts';
 import type { Responder } from '../../replication/peer.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
-import type { CallResponder } from '../call-context.ts';
+import type { CallContext, CallResponder } from '../call-context.ts';
+import type { Executed, Execution, Executor } from '../execution/executor.ts';
 import type { FaultBoundary } from '../fault-boundary.ts';
+import { type KeyObserver, observedOperation } from '../tracking/observed.ts';
 
-export type GroupedCommand = 'get' | 'set' | 'delete';
+export type GroupedCommand = 'get' | 'set' | 'delete' | Operation;
+
+/** No client sees this error: the operation runs again, in a later group or alone. */
+const RESULTS_TOO_LARGE = definite('TOO_LARGE', 'the results of the group are too large');
+
+/** Bounds the results of a group's writes, which wait in memory without a reservation. */
+class ResultLimit {
+  #bytes = 0;
+
+  cover(bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#bytes > GROUP_BYTES_MAX) throw RESULTS_TOO_LARGE;
+  }
+
+  mayRetry(): boolean {
+    return false;
+  }
+}
+
+type Caller = Pick<CallResponder, 'database' | 'terms'>;
 
 /** What a group needs of its session. */
 export interface GroupSession {
   readonly groups: Groups;
+  readonly executor: Executor;
   readonly faults: FaultBoundary;
+  observer(): KeyObserver | undefined;
   /** The stored key, if the session lets the command run now. Valid until the next call. */
-  admit(
-    command: GroupedCommand,
-    key: KeyRef,
-    valueBytes: number,
-    responder: CallResponder,
-  ): KeyRef | undefined;
+  admit(command: GroupedCommand, key: KeyRef, valueBytes: number, responder: Caller): KeyRef | undefined;
   /** The receiver of exactly one result. */
   receiverOf(responder: Responder, key: KeyRef): Responder;
 }
@@ -36,6 +57,7 @@ export class Group {
   /** Undefined while the group is empty, so that an idle session keeps no memory. */
   #plan: GroupPlan | undefined;
   #isRunning = false;
+  #results: ResultLimit | undefined;
 
   constructor(session: GroupSession) {
     this.#session = session;
@@ -74,12 +96,47 @@ export class Group {
     return key !== undefined;
   }
 
-  #admit(
-    command: GroupedCommand,
+  /**
+   * Adds any operation of the table, which must not change afterwards. One on a paged value ends the prefix.
+   * @returns undefined if it was not added. The promise never settles if the prefix ends before the operation, and may otherwise
+   *   settle after the run has ended.
+   */
+  execute<O extends Operation>(
     given: KeyRef,
-    valueBytes: number,
-    responder: CallResponder,
-  ): KeyRef | undefined {
+    operation: O,
+    context: CallContext,
+  ): Promise<Executed<ResultOf<O>>> | undefined {
+    const isRead = accessOf(operation) === 'read';
+    const key = this.#admit(operation, given, isRead ? 0 : encodedBytesMax(operation), context);
+    if (key === undefined) return undefined;
+    const plan = this.#plan!;
+    const { terms } = context;
+    if (isRead)
+      return this.#session.executor.reads.withReader(key.id(), operation, terms, (reader) =>
+        plan.addGet(key, reader, true),
+      );
+    const observer = this.#session.observer();
+    const add = (more?: Pick<Execution, 'onApplied'>) =>
+      this.#addWrite(key, operation, { terms, timeoutMs: 0, ...more }) as Promise<Executed<ResultOf<O>>>;
+    if (observer === undefined) return add();
+    plan.needsOwnVersions = true;
+    return observedOperation(observer, key.id(), operation, add);
+  }
+
+  #addWrite(key: KeyRef, operation: Operation, execution: Execution): Promise<Executed> {
+    this.#results ??= new ResultLimit();
+    const memory = this.#results;
+    return new Promise((resolve, reject) => {
+      const write = this.#session.executor.groupedWrite(key, operation, execution, {
+        memory,
+        resolve,
+        reject,
+      });
+      this.#plan!.addOperation(key, write);
+    });
+  }
+
+  #admit(command: GroupedCommand, given: KeyRef, valueBytes: number, responder: Caller): KeyRef | undefined {
     assert(!this.#isRunning, 'a running group takes no items');
     const { groups } = this.#session;
     const key = this.#session.admit(command, given, valueBytes, responder);
@@ -93,7 +150,7 @@ export class Group {
   /** Forgets the items without running them. */
   clear(): void {
     if (this.#plan !== undefined) this.#session.groups.discard(this.#plan);
-    this.#plan = undefined;
+    this.#plan = this.#results = undefined;
   }
 
   /**
@@ -105,7 +162,7 @@ export class Group {
     const session = this.#session;
     const plan = this.#plan;
     assert(plan !== undefined, 'a group that runs has items');
-    this.#plan = undefined;
+    this.#plan = this.#results = undefined;
     this.#isRunning = true;
     session.groups.run(plan, {
       receiverOf: session.receiverOf,

@@ -12,12 +12,20 @@ const KEYS = 6;
 /** Each link of the coordinator has its own delay, so that a fault can fall between two of its messages. */
 const DELAYS_MS = [1, 3, 2, 4];
 const GROUP_MS = 17;
+const PREPARE_MS = 6;
 
 interface Fault {
   begin(cluster: Cluster, node: string): void;
   end(cluster: Cluster, node: string): unknown;
   /** Long enough for the inquiry, or else so short that the node returns during it. */
   readonly lastsMs: number;
+}
+
+interface Trial {
+  readonly victim: string;
+  readonly atMs: number;
+  /** Every other write is an INCR, so a prepare round precedes the group. */
+  readonly hasIncrements: boolean;
 }
 
 const restart = (lastsMs: number): Fault => ({
@@ -64,7 +72,11 @@ async function gapIn(
   return undefined;
 }
 
-async function tryFault(cluster: Cluster, fault: Fault, victim: string, atMs: number): Promise<string> {
+async function tryFault(
+  cluster: Cluster,
+  fault: Fault,
+  { victim, atMs, hasIncrements }: Trial,
+): Promise<string> {
   const keys = Array.from({ length: KEYS }, (_, i) => `${cluster.clock.monotonicMs()}:${i}`);
   const [seen, gaps] = [new Set<string>(), [] as string[]];
   const observe = async (node: string): Promise<void> => {
@@ -75,7 +87,7 @@ async function tryFault(cluster: Cluster, fault: Fault, victim: string, atMs: nu
   let results: string[] | undefined;
   void startGroup(
     sessionAt(cluster, 'a'),
-    keys.map((key) => `SET ${key} 1`),
+    keys.map((key, i) => (hasIncrements && i % 2 === 1 ? `INCR ${key}` : `SET ${key} 1`)),
   ).then((all) => {
     results = all;
   });
@@ -97,6 +109,15 @@ async function tryFault(cluster: Cluster, fault: Fault, victim: string, atMs: nu
   return results.length === KEYS ? 'taken' : 'not taken';
 }
 
+function* trialsOn(nodes: readonly string[]): Iterable<Trial> {
+  for (const victim of IS_LONG ? nodes.slice(0, 3) : ['a', 'b'])
+    for (let atMs = 0.5; atMs < GROUP_MS; atMs += IS_LONG ? 1 : victim === 'a' ? 3.5 : 7)
+      yield { victim, atMs, hasIncrements: false };
+  for (const victim of IS_LONG ? ['a', 'b'] : ['a'])
+    for (let atMs = 2.5; atMs < PREPARE_MS + GROUP_MS; atMs += IS_LONG ? 2 : 6)
+      yield { victim, atMs, hasIncrements: true };
+}
+
 for (const nodes of [
   ['a', 'b', 'c'],
   ['a', 'b', 'c', 'd', 'e'],
@@ -107,11 +128,10 @@ for (const nodes of [
       for (const [i, node] of nodes.slice(1).entries())
         cluster.network.setDelay('a', node, [DELAYS_MS[i]!, DELAYS_MS[i]!]);
       const ends = new Set<string>();
-      for (const victim of IS_LONG ? nodes.slice(0, 3) : ['a', 'b'])
-        for (let atMs = 0.5; atMs < GROUP_MS; atMs += IS_LONG ? 1 : victim === 'a' ? 3.5 : 7) {
-          const end = await tryFault(cluster, fault, victim, atMs);
-          if (['taken', 'not taken', 'unknown'].includes(end)) ends.add(end);
-          else t.fail(`${victim} at ${atMs} ms: ${end}`);
-        }
+      for (const trial of trialsOn(nodes)) {
+        const end = await tryFault(cluster, fault, trial);
+        if (['taken', 'not taken', 'unknown'].includes(end)) ends.add(end);
+        else t.fail(`${JSON.stringify(trial)}: ${end}`);
+      }
       t.ok(ends.has('taken'), [...ends].join(', '));
     });
