@@ -75,9 +75,8 @@ export class GroupBatches implements Committer {
 }
 
 /** Whether a group is likely to take the command. */
-export function mayGroup({ command, role, hasKey }: PipelineEntry): boolean {
-  const { kind, name } = command!;
-  return hasKey && (kind === 'delete' || (kind === 'set' && role === 'keyed') || name === 'get');
+export function mayGroup({ command, hasKey }: PipelineEntry): boolean {
+  return hasKey && !command!.needsView;
 }
 
 /** Adds the action of a command to the group. If the group declines it, the command stops without a reply, and later begins anew. */
@@ -107,15 +106,24 @@ class GroupRunner extends OperationRunner {
     this.isDeclined = value === undefined || !this.group.put(key, value, start, length, expiryMs, runner);
   }
 
-  /** With one key, only DEL and UNLINK come here. */
-  override writeKeys(context: CommandContext, { replyOf }: KeyWrites): void {
+  /** DEL, UNLINK or MSET with one key. */
+  override writeKeys(context: CommandContext, { writes, replyOf }: KeyWrites): void {
+    const { value } = writes[0]!;
     const responder = new PromiseResponder(this.entry.terms, (error) => context.failWith(error));
     responder.onWritten = (_token, _time, _node, existed) => context.reply(replyOf(Number(existed)));
-    this.isDeclined = !this.group.delete(this.entry.key, responder);
+    const { key } = this.entry;
+    this.isDeclined = !(value === undefined
+      ? this.group.delete(key, responder)
+      : this.group.put(key, value, 0, value.length, 0, responder));
   }
 
-  protected override execute<O extends Operation>(): Promise<Executed<ResultOf<O>>> {
-    this.isDeclined = true;
-    return new Promise(() => {});
+  protected override execute<O extends Operation>(
+    context: CommandContext,
+    _key: Uint8Array,
+    operation: O,
+  ): Promise<Executed<ResultOf<O>>> {
+    const executing = this.group.execute(this.entry.key, operation, context.callContext());
+    this.isDeclined = executing === undefined;
+    return executing ?? new Promise(() => {});
   }
 }
