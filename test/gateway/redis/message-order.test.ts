@@ -73,6 +73,25 @@ t.test('pipelined scripts on many keys publish in order, and share round trips',
   t.ok(tookMs < (200 * 20) / 3, `${tookMs} ms`);
 });
 
+for (const mode of ['STRICT', 'FENCED'])
+  t.test(`in ${mode} mode, scripts share attempts although earlier ones have not published`, async (t) => {
+    const { cluster, listener, b } = await setUp(20);
+    const { transactionCounters } = cluster.machine('b').node!.host!.service;
+    const source = `${BODY.replace('; ', '; if ARGV[1] % 3 ~= 1 then ')} end`;
+    await b.run('QUORAL', 'PIPELINE', mode);
+    await pipeline(
+      cluster,
+      b,
+      numbers(200).map((n) => ['EVAL', source, '1', `k${n}`, n]),
+    );
+    t.strictSame(
+      takePayloads(listener),
+      numbers(200).filter((n) => Number(n) % 3 !== 1),
+    );
+    t.equal(await b.run('DBSIZE'), ':200');
+    t.ok(transactionCounters.attempts < 20, `${transactionCounters.attempts} attempts`);
+  });
+
 t.test('what may delay a key', async (t) => {
   const { cluster, listener, b, c } = await setUp(1);
   const publish = (client: RespClient) => timed(cluster, () => client.run('EVAL', COUNT, '1', 'n'));

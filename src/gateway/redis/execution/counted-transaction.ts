@@ -14,6 +14,7 @@ const TOO_EARLY = Symbol('too early');
 type Options = 'watched' | 'program' | 'staysSmall' | 'inputSize' | 'keyNames' | 'publishes';
 
 /**
+ * It never settles for a script that its pipeline takes back, because that begins anew.
  * @returns undefined if a watched key has changed.
  * @throws KvError, or what `run` throws.
  */
@@ -24,13 +25,15 @@ export async function transactCounted<R>(
 ): Promise<R | undefined> {
   const { messageOrder: order, host } = session;
   const place = order.enter();
+  const { replyIndex } = context.terms;
+  const isFirst = (): boolean => order.isFirst(place) && order.line?.hasEarlier(replyIndex) !== true;
   let lastMessages: readonly Message[] = [];
   const publisher: Publisher<Counted<R>> = {
     // The arbiter's messages would reach a subscribed connection before its reply.
-    isNext: () => order.isFirst(place) && session.subscriptions?.isActive !== true,
+    isNext: () => isFirst() && session.subscriptions?.isActive !== true,
     publicationOf({ statistics: { messages } }) {
       if (messages.list.length === 0) return undefined;
-      if (!order.isFirst(place)) throw TOO_EARLY;
+      if (!isFirst()) throw TOO_EARLY;
       messages.hasPublication = true;
       lastMessages = messages.list;
       return (id) => publish(session, messages.list, id);
@@ -41,6 +44,12 @@ export async function transactCounted<R>(
   try {
     const outcome = await transactGuessing(session, counted, context).catch(async (error: unknown) => {
       if (error !== TOO_EARLY) throw error;
+      if (order.line?.hasEarlier(replyIndex) === true) {
+        order.wasPublishing = true;
+        order.leave(place);
+        order.line.takeBack(replyIndex);
+        return new Promise<never>(() => {});
+      }
       // It holds nothing meanwhile, because the earlier ones may need its keys, or the node's place for a large transaction.
       await order.reach(place);
       return transactGuessing(session, { ...counted, publishes: true }, context);

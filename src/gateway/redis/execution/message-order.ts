@@ -9,8 +9,17 @@ export interface Place {
   onFirst?: () => void;
 }
 
+/** The scripts in flight in `fenced` mode (`pipeline/script-batches.ts`), by the indexes of their replies. */
+export interface ScriptLine {
+  /** Whether it is in the line, behind a script that has not ended. That one may have no {@link Place}, because it is held. */
+  hasEarlier(replyIndex: number): boolean;
+  /** Takes back such a script, which has had no effect, and begins it again in its turn. */
+  takeBack(replyIndex: number): void;
+}
+
 export class MessageOrder {
-  /** Whether the last transaction that ended has published. */
+  line: ScriptLine | undefined;
+  /** Whether the last transaction that ended, or was taken back, had messages. */
   wasPublishing = false;
   readonly #running = new Set<Place>();
 

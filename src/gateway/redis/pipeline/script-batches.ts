@@ -5,28 +5,33 @@
  * in the parser. No other command starts until every script that was held has ended.
  *
  * A script with one declared key is held only behind one with the same key, because a long run of others is faster in parallel.
- * Scripts that publish cannot run in parallel, so they are held on any key.
+ * Scripts that publish cannot run in parallel, so they are held on any key. One that began in parallel, and then turns out to publish, is taken
+ * back and held too.
  */
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import type { Session } from '../execution/command-context.ts';
+import type { ScriptLine } from '../execution/message-order.ts';
 import type { HeldCommands } from './held-commands.ts';
 import type { Batch, BatchMember, BatchRule, PipelineEntry } from './pipeline-entry.ts';
 import type { Decision, PipelineOrder } from './pipeline-order.ts';
 import { TransactionBatches } from './transaction-batches.ts';
 
-export class ScriptBatches implements BatchRule {
-  /** The scripts that have not ended, in order. Only the first may have begun without being held. */
+export class ScriptBatches implements BatchRule, ScriptLine {
+  /** The scripts that have not ended, in order. */
   readonly line: PipelineEntry[] = [];
   readonly #session: Session;
   readonly #held: HeldCommands;
   readonly #order: PipelineOrder<PipelineEntry>;
   readonly #transactions: TransactionBatches;
+  /** The scripts that have begun beside earlier ones, and are not held. */
+  readonly #parallel = new Map<PipelineEntry, RequestArguments>();
 
   constructor(session: Session, held: HeldCommands, order: PipelineOrder<PipelineEntry>) {
     this.#session = session;
     this.#held = held;
     this.#order = order;
     this.#transactions = new TransactionBatches(session, held);
+    session.messageOrder.line = this;
   }
 
   /** Takes the place of {@link PipelineOrder.admit} while the line is not empty. */
@@ -44,16 +49,32 @@ export class ScriptBatches implements BatchRule {
   /** Takes over an admitted script in place of `begin`. */
   add(entry: PipelineEntry, args: RequestArguments, decision: Decision): void {
     const isFirst = this.#order.running === 1;
-    if (decision === 'follow' || isFirst) this.line.push(entry);
+    this.line.push(entry);
     if (decision === 'follow' || (isFirst && this.#shouldLead(entry, args)))
-      this.#held.hold(entry, args, this);
-    else entry.invocation.begin(args);
+      return this.#held.hold(entry, args, this);
+    if (!isFirst) this.#parallel.set(entry, args.clone());
+    entry.invocation.begin(args);
+  }
+
+  hasEarlier(replyIndex: number): boolean {
+    return this.#indexOf(replyIndex) > 0;
+  }
+
+  takeBack(replyIndex: number): void {
+    const entry = this.line[this.#indexOf(replyIndex)]!;
+    this.#held.hold(entry, this.#parallel.get(entry)!, this);
+    this.#parallel.delete(entry);
+  }
+
+  #indexOf(replyIndex: number): number {
+    return this.line.findIndex(({ terms }) => terms.replyIndex === replyIndex);
   }
 
   onEnd(entry: PipelineEntry): void {
     const index = this.line.indexOf(entry);
     if (index < 0) return;
     this.line.splice(index, 1);
+    this.#parallel.delete(entry);
     this.#held.offer(this.line[0]);
   }
 
@@ -77,7 +98,7 @@ export class ScriptBatches implements BatchRule {
 
   /** Whether a script that was held has not ended. */
   get #hasMembers(): boolean {
-    return this.line.at(-1)?.member !== undefined;
+    return this.line.some(({ member }) => member !== undefined);
   }
 
   #joinsOnAnyKey({ hasKey }: PipelineEntry): boolean {
