@@ -130,6 +130,10 @@ export class Service {
     });
   }
 
+  get featureLevel(): number {
+    return this.#backend.executor.coordinator.placement.featureLevel;
+  }
+
   get transactionLimits(): TransactionLimits {
     return this.#backend.transactions.limits;
   }

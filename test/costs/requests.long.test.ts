@@ -172,6 +172,14 @@ const PIPELINES: Record<string, readonly (readonly string[])[]> = {
     ['EXEC'],
   ]).flat(),
   'publishing script ×200': times(200, (i) => ['EVAL', PUBLISHING_SCRIPT, '1', `script${i}`]),
+  'fenced, publishing script after another ×200': [
+    ['QUORAL', 'PIPELINE', 'FENCED'],
+    ['EVAL', SCRIPT, '1', 'quiet', VALUE],
+    // It keeps that script out of the batch.
+    ['PING'],
+    ...times(200, (i) => ['EVAL', PUBLISHING_SCRIPT, '1', `script${i}`]),
+    ['QUORAL', 'PIPELINE', 'STRICT'],
+  ],
 };
 
 async function sendAll(commands: readonly (readonly string[])[]): Promise<void> {

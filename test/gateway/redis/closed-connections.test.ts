@@ -106,7 +106,9 @@ for (const [how, leave] of Object.entries(LEAVING)) {
       await t.test(`a client ${how}, and ${step} takes ${ms} ms for ${keyCount} keys`, async (t) => {
         const dropped = await reset();
         const undo = delay(t, step, ms);
-        const client = await send(['INCR before', ...multi(...times(keyCount, (i) => `INCR k${i}`))]);
+        const client = await send(['INCR before']);
+        await cluster.run(20);
+        client.send(bytesOf(multi(...times(keyCount, (i) => `INCR k${i}`))));
         await cluster.run(100);
         client.send(bytesOf(['INCR after']));
         await cluster.run(100);

@@ -212,7 +212,11 @@ for (const state of ['isFull', 'isOverloaded'] as const)
     t.equal(seen.runningMax, 1);
   });
 
-for (const line of ['ACL SETUSER app -eval', 'CLIENT KILL USER app'])
+// A kill also drops the running script, whose commit has not begun.
+for (const [line, count] of [
+  ['ACL SETUSER app -eval', '"1"'],
+  ['CLIENT KILL USER app', '$-1'],
+] as const)
   t.test(`held scripts do not run after ${line}`, async (t) => {
     const client = await rig.user('app', '~* +@all');
     record(t, after(1000));
@@ -222,7 +226,7 @@ for (const line of ['ACL SETUSER app -eval', 'CLIENT KILL USER app'])
     }
     await admin.lines(line);
     await cluster.run(2000);
-    t.equal(await admin.run('GET', 'n'), '"1"');
+    t.equal(await admin.run('GET', 'n'), count);
   });
 
 longTest('a batch is one program, which ends early rather than outgrow its result', async (t) => {

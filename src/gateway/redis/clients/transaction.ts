@@ -23,6 +23,11 @@ export interface QueuedCommand<Context> {
 /** The state of each stored key (in Latin-1) when it was first watched, or undefined if it could not be read. */
 export type WatchedKeys = ReadonlyMap<string, Watch | undefined>;
 
+/** A watched key that could not be read counts as changed. */
+export function areAllRead(watched: WatchedKeys): watched is ReadonlyMap<string, Watch> {
+  return ![...watched.values()].includes(undefined);
+}
+
 export interface EndedTransaction<Context> {
   readonly commands: readonly QueuedCommand<Context>[];
   readonly watched: WatchedKeys;
@@ -165,10 +170,15 @@ export class Transaction<Context = never> {
     this.#watchedBytes = 0;
   }
 
+  /** What {@link end} would return. */
+  get queued(): EndedTransaction<Context> {
+    const input = { bytes: this.#bytes - this.count * COMMAND_BYTES, heldBytes: this.bytes };
+    return { commands: this.#commands, watched: this.#watched, input, isDirty: this.#isDirty };
+  }
+
   /** Clears the transaction and the watched keys, and returns their previous state. */
   end(): EndedTransaction<Context> {
-    const input = { bytes: this.#bytes - this.count * COMMAND_BYTES, heldBytes: this.bytes };
-    const ended = { commands: this.#commands, watched: this.#watched, input, isDirty: this.#isDirty };
+    const ended = this.queued;
     this.#isOpen = false;
     this.#isDirty = false;
     this.#clearQueue();

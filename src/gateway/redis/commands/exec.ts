@@ -28,11 +28,11 @@ import type { InputSize } from '../../../transactions/request.ts';
 import { refusalOf } from '../catalog/authorization.ts';
 import { keyIndexes } from '../catalog/command.ts';
 import {
+  areAllRead,
   COMMAND_BYTES,
   discardedBecause,
   type EndedTransaction,
   type QueuedCommand,
-  type WatchedKeys,
 } from '../clients/transaction.ts';
 import { databaseAt, storedName } from '../databases.ts';
 import { CLOSED, errorText, ReplyError } from '../errors.ts';
@@ -49,7 +49,7 @@ import { RUN_BYTES_MAX } from '../execution/run-messages.ts';
 import type { Reply } from '../replies.ts';
 
 /** Redis's reply when a watched key has changed. */
-const CHANGED: Reply = (reply) => reply.nilArray();
+export const CHANGED: Reply = (reply) => reply.nilArray();
 
 /** Besides the bytes, which it copies or hashes. */
 const PREPARATION_STEPS = 1000;
@@ -117,7 +117,6 @@ async function executeInto(
       (publishesOnView && queued.command.order === 'publish') ||
       readsAllKeys(queued),
   );
-  // A watched key that could not be read counts as changed.
   if (!areAllRead(watched)) return CHANGED;
   if (commands.some(({ command }) => command.order === 'publish')) requireRoomForMessages(session);
 
@@ -280,10 +279,6 @@ function mayPublishOnView(commands: readonly PlacedCommand[]): boolean {
     else if (command.group === 'pubsub') return false;
   }
   return bytes <= RUN_BYTES_MAX;
-}
-
-function areAllRead(watched: WatchedKeys): watched is Watches {
-  return ![...watched.values()].includes(undefined);
 }
 
 /** The key on which the commands can run as a sequence, if there is one. */

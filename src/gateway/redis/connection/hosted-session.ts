@@ -37,14 +37,14 @@ export function listLoader(host: RedisHost): Loader<Caller> {
     const session = new HostedSession(host, flusher, caller);
     session.protocol = input.protocol;
     const commands: ListedCommand[] = [];
-    for (const { words, database, refusal, library } of input.commands) {
+    for (const { words, database, refusal, library, inExec } of input.commands) {
       const args = RequestArguments.of(words);
       let command = COMMANDS.resolve(args, 0);
       if (command === undefined || !isForwardable(command) || !takesArguments(command, args.count))
         throw malformedProgram();
       if (command.prepare !== undefined && refusal === undefined)
         command = await prepared(session, command, args, library);
-      commands.push({ command, args, database, refusal });
+      commands.push({ command, args, database, refusal, inExec });
     }
     const list = { commands, isPipelined: input.isPipelined };
     return (view) => {

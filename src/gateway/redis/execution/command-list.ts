@@ -29,13 +29,15 @@ export interface ListedCommand {
   readonly refusal?: string | undefined;
   /** The script that it calls, if its `begin` does not say so. */
   readonly script?: ScriptCall | undefined;
+  /** In a pipelined list: its place among the commands of an EXEC, which together are one request. */
+  readonly inExec?: 'inner' | 'last' | undefined;
   /** The view may keep a value in the buffer of `args` without a copy. */
   readonly lendsArguments?: boolean;
 }
 
 export interface CommandList<Commands = readonly ListedCommand[]> {
   readonly commands: Commands;
-  /** The commands are separate requests, which their pipeline counts. Each has its own limits, and a run may end after any of them. */
+  /** The commands are separate requests, which their pipeline counts. Each has its own limits, and a run may end after any request. */
   readonly isPipelined: boolean;
 }
 
@@ -49,23 +51,27 @@ export function runList(
   const meter = currentMeter()!;
   const stepsMax = meter.steps + session.host.service.work.limits.turnSteps;
   let bytes = 0;
-  for (const { command, args, database, refusal, lendsArguments } of commands) {
+  /** The commands of the requests before the present one. */
+  let endedCount = 0;
+  for (const { command, args, database, refusal, lendsArguments, inExec } of commands) {
     if (view.hasExceededLimit) break;
     view.database = database;
     const lent = lendsArguments === true ? args.bytes : undefined;
-    const reply = runOnView(session, view, command, args, session.protocol, { refusal, isPipelined, lent });
+    const options = { refusal, isPipelined: isPipelined && inExec === undefined, lent };
+    const reply = runOnView(session, view, command, args, session.protocol, options);
     bytes += reply.bytes.length;
     if (bytes > SEQUENCE_BYTES_MAX) throw definite('TOO_LARGE', TOO_MUCH_COPIED);
     view.keepResult(0);
     view.keep(reply.bytes.length);
     replies.push(isSameShortReply(reply, replies.at(-1)) ? replies.at(-1)! : reply);
-    if (!isPipelined) continue;
+    if (!isPipelined || inExec === 'inner') continue;
     if (view.waited?.hasOvertaken === true) {
-      countsMax.set(commands, replies.length - 1);
+      countsMax.set(commands, endedCount);
       view.discard();
       break;
     }
-    if (replies.length === countsMax.get(commands)) break;
+    endedCount = replies.length;
+    if (endedCount === countsMax.get(commands)) break;
     view.waited?.onNextRequest();
     bytes += session.runStatistics!.messages.renewLimit();
     if (bytes > PIPELINED_BYTES_MAX || meter.steps > stepsMax) break;

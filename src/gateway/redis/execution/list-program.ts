@@ -1,5 +1,6 @@
 /** A list of commands as a program, for its sender. `connection/hosted-session.ts` runs it on another node. */
 
+import { STRICT_PIPELINES_LEVEL } from '../../../membership/config/feature-level.ts';
 import { DATABASE, malformedResult, programOf, RESP_VERSION } from '../../../service/programs/encoding.ts';
 import { PROGRAM_BYTES_MAX } from '../../../transactions/program.ts';
 import type { Program } from '../../../transactions/request.ts';
@@ -27,6 +28,7 @@ export const LIST_PROGRAM = {
         database: DATABASE,
         refusal: s.optional(s.string),
         library: s.optional(s.string),
+        inExec: s.optional(s.oneOf('inner', 'last')),
       }),
     ),
     isPipelined: s.boolean,
@@ -63,6 +65,7 @@ export function listProgram(
       const result = decodeResult(bytes);
       const [count, countMax] = [result.value.length, list.commands.length];
       if (count > countMax || count < (list.isPipelined ? 1 : countMax)) throw malformedResult();
+      if (list.commands[count - 1]?.inExec === 'inner') throw malformedResult();
       return result;
     },
   };
@@ -116,11 +119,15 @@ function inputOf(
 ): s.Infer<typeof LIST_PROGRAM.input> | undefined {
   if (commands.reduce((sum, { args }) => sum + bytesOf(args), 0) > PROGRAM_BYTES_MAX) return undefined;
   if (!commands.every(({ command }) => isForwardable(command))) return undefined;
+  // An older receiver would ignore the field, and could end its run within an EXEC.
+  const hasExec = commands.some(({ inExec }) => inExec !== undefined);
+  if (hasExec && host.service.featureLevel < STRICT_PIPELINES_LEVEL) return undefined;
   return {
-    commands: commands.map(({ command, args, database, refusal, script }) => ({
+    commands: commands.map(({ command, args, database, refusal, script, inExec }) => ({
       words: wordsOf(args),
       database,
       refusal,
+      inExec,
       library: libraryOf(script ?? (command.begin as Rest<CommandContext>).script),
     })),
     isPipelined,

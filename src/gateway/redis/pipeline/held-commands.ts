@@ -115,7 +115,7 @@ export class HeldCommands {
       else each.member.refusal ??= ABORTED;
     }
     for (const member of held) this.#setHeld(member, false);
-    for (const member of held) member.entry.invocation.fail(ABORTED);
+    for (const member of held) refuse(member, ABORTED);
   }
 
   /** As for a request in the parser, the user's present rules apply, and nothing begins behind a dropped command. */
@@ -131,7 +131,7 @@ export class HeldCommands {
 
   /** @param runner undefined runs the command exactly as if it had never been held. */
   begin(member: BatchMember, runner: Runner | undefined): void {
-    if (this.isRefused(member)) member.entry.invocation.fail(member.refusal!);
+    if (this.isRefused(member)) refuse(member, member.refusal!);
     else member.entry.invocation.begin(member.args, runner);
   }
 
@@ -169,8 +169,14 @@ export function windowAfter(count: number): number {
   return Math.max(1, 2 * count);
 }
 
-export function requestBytesOf({ startOffset, endOffset }: PipelineEntry): number {
-  return endOffset - startOffset;
+export function requestBytesOf({ startOffset, endOffset, queued }: PipelineEntry): number {
+  return endOffset - startOffset + (queued?.input.bytes ?? 0);
+}
+
+/** Ends a command that has had no effect. EXEC has its own form of such errors. */
+export function refuse({ entry: { command, invocation }, args }: BatchMember, error: string): void {
+  if (command!.abort === undefined) invocation.fail(error);
+  else command!.abort(invocation, args, error);
 }
 
 function heldFrom(first: BatchMember): BatchMember[] {

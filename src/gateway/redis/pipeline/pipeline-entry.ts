@@ -14,6 +14,7 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import type { RunnableCommand, Session } from '../execution/command-context.ts';
 import { Invocation } from '../execution/invocation.ts';
 import { DirectRunner, type OrderedExchange } from './direct-runner.ts';
+import type { Queued } from './held-exec.ts';
 import type { Decision, OrderedStep } from './pipeline-order.ts';
 import type { Role } from './pipeline-rule.ts';
 import type { UnknownOutcome } from './unknown-outcomes.ts';
@@ -100,6 +101,8 @@ export class PipelineEntry implements OrderedStep, OrderedExchange, ReadOwner {
   /** Its neighbors among the commands in flight of a `strict` connection. */
   earlier: PipelineEntry | undefined;
   later: PipelineEntry | undefined;
+  /** Set for an EXEC that may be held. */
+  queued: Queued | undefined;
   /** Set if it was admitted for a batch. */
   member: BatchMember | undefined;
   /** The earlier read whose result it shares. */

@@ -17,6 +17,7 @@ import { recordCommand } from './command-timing.ts';
 import { traceCommand } from './command-trace.ts';
 import { FencedOrdering } from './fenced-ordering.ts';
 import { HeldCommands } from './held-commands.ts';
+import { heldExec, holdableIn } from './held-exec.ts';
 import { feedCommand } from './monitored.ts';
 import { type EntryOwner, type Ordering, PipelineEntry } from './pipeline-entry.ts';
 import type { Decision } from './pipeline-order.ts';
@@ -67,6 +68,7 @@ export class Pipeline implements EntryOwner {
     }
     // Its key would otherwise pin the buffer of a large request for as long as the connection is idle.
     entry.retainKey();
+    if (entry.queued !== undefined) entry.queued = entry.command = undefined;
     if (this.#pool.length < ENTRY_POOL_MAX) this.#pool.push(entry);
   };
 
@@ -117,6 +119,7 @@ export class Pipeline implements EntryOwner {
     const argumentBytes = host.service.memory.ledger.argumentBytes(args.count + transaction.extraArguments);
     const requestBytes = entry.endOffset - entry.startOffset + argumentBytes + transaction.bytes;
     if (requestBytes > UNRESERVED_BYTES_MAX) this.#beginLargeRequest(entry, requestBytes);
+    if (entry.queued !== undefined) transaction.end();
     if (!command.usesData) this.#beginKeyless(entry, args);
     else if (decision !== 'abort') this.#ordering.begin(entry, args, decision);
     else if (command.abort === undefined) entry.invocation.fail(ABORTED);
@@ -159,6 +162,8 @@ export class Pipeline implements EntryOwner {
     entry.endOffset = this.#input.parser.endOffset;
     entry.receivedOffset = this.#input.receivedOffset;
     entry.hasKey = false;
+    entry.queued = command.fullName === 'exec' ? this.#holdableFor(entry) : undefined;
+    if (entry.queued !== undefined) entry.command = heldExec(command, entry.queued);
     if (role === 'immediate' || role === 'publish' || role === 'alone') return undefined;
     const start = args.start(command.keys!.first);
     const length = args.length(command.keys!.first);
@@ -170,6 +175,13 @@ export class Pipeline implements EntryOwner {
     return undefined;
   }
 
+  /** An EXEC without neighbours gains nothing from the line. */
+  #holdableFor({ endOffset, receivedOffset }: PipelineEntry): PipelineEntry['queued'] {
+    const hasNeighbours = this.replies.running > 0 || endOffset < receivedOffset;
+    const { pipelineMode, transaction } = this.#session;
+    return hasNeighbours && pipelineMode === 'strict' ? holdableIn(transaction) : undefined;
+  }
+
   handOver(leader: PipelineEntry, sharer: PipelineEntry): void {
     (this.#ordering as FencedOrdering).order.handOver(leader, sharer);
   }
@@ -177,7 +189,7 @@ export class Pipeline implements EntryOwner {
   /** For a request that is answered without running a command. */
   startWithoutCommand(): Pick<CommandContext, 'reply' | 'fail'> {
     const entry = this.#pool.pop() ?? new PipelineEntry(this.#session, this);
-    entry.command = undefined;
+    entry.command = entry.queued = undefined;
     entry.usesData = false;
     this.#enqueue(entry);
     return entry.invocation;

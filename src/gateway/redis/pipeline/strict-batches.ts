@@ -9,6 +9,7 @@
 import type { Session } from '../execution/command-context.ts';
 import { GroupBatches, mayGroup } from './group-batches.ts';
 import type { HeldCommands } from './held-commands.ts';
+import { isOnOneKey } from './held-exec.ts';
 import { KeyBatches, SETS_MIN } from './key-batches.ts';
 import type { Batch, BatchMember, PipelineEntry } from './pipeline-entry.ts';
 import { TransactionBatches } from './transaction-batches.ts';
@@ -94,7 +95,8 @@ function fsyncsOf(run: readonly BatchMember[], hasGroups: boolean): number {
     isGroupCounted &&= isGrouped;
     if (kind === 'get' || order === 'publish' || isGroupCounted) continue;
     isGroupCounted = isGrouped;
-    count += needsView || !entry.hasKey ? TRANSACTION_FSYNCS : isAtomic(entry) ? 2 : 1;
+    if (entry.queued !== undefined && isOnOneKey(entry.queued)) count += 2;
+    else count += needsView || !entry.hasKey ? TRANSACTION_FSYNCS : isAtomic(entry) ? 2 : 1;
   }
   return count;
 }

@@ -6,7 +6,8 @@
  * (`strict-batches.ts`). Two kinds need no batch, because their mechanisms keep the order in which they begin: a read joins a line of reads
  * that have begun, and a message joins a line of messages.
  *
- * A command that uses or changes the state of its connection, or that may block, has the line to itself.
+ * A command that uses or changes the state of its connection, or that may block, has the line to itself. MULTI only opens a queue, and so passes the
+ * line, and a small EXEC enters it like a command on several keys (`held-exec.ts`).
  */
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import type { HeldCommands, OrderingParts } from './held-commands.ts';
@@ -45,9 +46,10 @@ export class StrictOrdering implements Ordering, BatchRule, Committer {
     }
     if (cause !== undefined || !last.command!.sharesLine) return 'wait';
     const isConcurrent = last === this.#lastConcurrent && last.role === entry.role;
-    if (!isConcurrent && !this.#mayHold(entry)) return 'wait';
+    const beginsNow = isConcurrent || entry.command!.fullName === 'multi';
+    if (!beginsNow && !this.#mayHold(entry)) return 'wait';
     this.#append(entry);
-    return isConcurrent ? 'start' : 'follow';
+    return beginsNow ? 'start' : 'follow';
   }
 
   begin(entry: PipelineEntry, args: RequestArguments, decision: Decision): void {
