@@ -2,6 +2,8 @@
 import t from 'tap';
 import { IS_LONG } from '../support/long.ts';
 import { checkRules } from './check-rules.ts';
+import { DELETE_RULES, groupDeleteModel } from './group-delete.ts';
+import { CUT_RULES, CUTOVER_RULES, cutModel, cutoverModel } from './group-readers.ts';
 import { groupModel, ONE_FAILURE_RULES, READ_RULES, TWO_FAILURE_RULES } from './groups.ts';
 
 const THREE_NODES = [0b111, 0b111] as const;
@@ -21,3 +23,6 @@ if (IS_LONG)
   checkRules(t, 'a read in a group', READ_RULES, (without) =>
     groupModel({ owners: FOUR_NODES, second: 'GET', failuresMax: 1 }, without),
   );
+checkRules(t, 'a delete in a group beside an atomic one', DELETE_RULES, groupDeleteModel);
+checkRules(t, 'a group beside a cutover', CUTOVER_RULES, cutoverModel);
+checkRules(t, 'a group beside a backup', CUT_RULES, cutModel);

@@ -3,7 +3,7 @@ import type { ByteSlice } from '../../base/bytes.ts';
 import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
 import { GROUPS_LEVEL } from '../../membership/config/feature-level.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
-import { slotOf } from '../../ring/slot.ts';
+import { ALL_SLOTS, slotOf } from '../../ring/slot.ts';
 import type { MemoryBudget } from '../../scheduling/memory/budget.ts';
 import type { RequestTerms } from '../../scheduling/request-terms.ts';
 import type { CommitStatus } from '../../wire/group-messages.ts';
@@ -12,7 +12,7 @@ import type { AdmissionControl } from '../coordinator/admission/admission-contro
 import type { RequestContext } from '../coordinator/request.ts';
 import type { InFlight } from '../coordinator/request-table.ts';
 import { hasShortage, noRoomForValueError } from '../coordinator/room.ts';
-import type { ReplicaPeer } from '../peer.ts';
+import type { Placement, ReplicaPeer } from '../peer.ts';
 import { GroupOperations } from './group-operations.ts';
 import { GroupPlan } from './group-plan.ts';
 import { type GroupContext, type GroupEnd, GroupRequest } from './group-request.ts';
@@ -43,6 +43,9 @@ export class Groups {
   readonly #options: GroupsOptions;
   readonly #context: GroupContext;
   readonly #plans: GroupPlan[] = [];
+  /** The last placement that was examined, and whether it allows groups. */
+  #placement: Placement | undefined;
+  #isPossible = false;
 
   constructor(options: GroupsOptions) {
     const { context, holder, self, admission } = options;
@@ -63,10 +66,14 @@ export class Groups {
     };
   }
 
-  /** Whether all members know groups, and these quorums are exactly majorities. 0 stands for the cluster's default. */
+  /** Whether the cluster can run groups, and these quorums are exactly majorities. 0 stands for the cluster's default. */
   allows(r: number, w: number): boolean {
     const { placement } = this.#options.context;
-    if (placement.featureLevel < GROUPS_LEVEL) return false;
+    if (placement !== this.#placement) {
+      this.#placement = placement;
+      this.#isPossible = placement.featureLevel >= GROUPS_LEVEL && keepsPrefixes(placement);
+    }
+    if (!this.#isPossible) return false;
     const replicas = placement.owners(0).length;
     const needed = majority(replicas);
     return (
@@ -181,4 +188,13 @@ export class Groups {
     const request = this.#options.find(id);
     if (request instanceof GroupRequest) request.onCommitted(peer, status);
   }
+}
+
+/** A key's only replica has no spare. If it crashed during a group, the other participants would keep the later writes. */
+function keepsPrefixes(placement: Placement): boolean {
+  const owners = ALL_SLOTS.map((slot) => placement.owners(slot));
+  return (
+    owners.every(({ length }) => length > 1) ||
+    owners.every((each) => each.length === 1 && each[0] === owners[0]![0])
+  );
 }

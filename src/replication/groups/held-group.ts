@@ -5,7 +5,7 @@ import { slotOf } from '../../ring/slot.ts';
 import type { CommitWriter } from '../../storage/commit/group-committer.ts';
 import { type CommitStatus, isInOutcome, type StageReader, VOTES } from '../../wire/group-messages.ts';
 import type { Hints } from '../hints/hints.ts';
-import { isReplicaOf, type Placement } from '../peer.ts';
+import { isBehind, isReplicaOf, type Placement } from '../peer.ts';
 import type { Hold } from '../replica/holds.ts';
 import type { Parts } from '../replica/local-parts.ts';
 import { ReplicaClient } from '../replica/replica-client.ts';
@@ -119,10 +119,20 @@ export class HeldGroup extends ReplicaClient {
       if (isCounted) this.#isConfirmed = false;
       return;
     }
+    if (now !== before && this.#hasExcusedParticipant(slot, now)) this.#isConfirmed = false;
     if (missed !== 0) hints.keep(key, before.owners(slot), missed);
     if (!isHeld) return replica.inbox.apply(key, record, false, UNCOUNTED, 0);
     if (isCounted) this.#repliesLeft++;
     replica.applyStaged(key, record, isCounted ? this : UNCOUNTED, 0);
+  }
+
+  /** Its confirmation and one from after the fence must not form a majority (`src/docs/outages.md`). */
+  #hasExcusedParticipant(slot: number, now: Placement): boolean {
+    const before = this.#placement;
+    const excused = before
+      .owners(slot)
+      .filter((peer) => isBehind(now, peer, slot) && !isBehind(before, peer, slot));
+    return excused.some(({ name }) => name === this.sender.name || this.stage.participants().includes(name));
   }
 
   /** Records that the answers have reported may be lost, so the replica neither stores nor confirms anything. */
