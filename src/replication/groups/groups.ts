@@ -183,8 +183,9 @@ export class Groups {
 
   /** GROUP_COMMITTED. */
   onCommitted(peer: ReplicaPeer, id: number, status: CommitStatus): void {
-    // A receipt shows nothing of the replica's disk.
-    if (status !== 'received') peer.replyTimes.onReply(id);
+    // A receipt shows that the replica would answer the next group, but nothing of its disk.
+    if (status === 'received') peer.replyTimes.onAnswer();
+    else peer.replyTimes.onReply(id);
     const request = this.#options.find(id);
     if (request instanceof GroupRequest) request.onCommitted(peer, status);
   }

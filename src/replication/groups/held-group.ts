@@ -27,6 +27,7 @@ export interface HeldGroupParts extends Parts<'replica' | 'holds'> {
   readonly writer: CommitWriter;
   readonly hints: Pick<Hints, 'keep'>;
   readonly placement: () => Placement;
+  readonly onReleased: () => void;
   /** The records are in the log, or have failed. */
   readonly onLogged: (group: HeldGroup, isConfirmed: boolean) => void;
 }
@@ -41,10 +42,14 @@ const UNCOUNTED = new UncountedReplies();
 export class HeldGroup extends ReplicaClient {
   /** Unique among the groups of all coordinators. */
   readonly name: string;
+  /** A time from its coordinator's hybrid clock, so a higher one is younger. */
+  readonly number: number;
   readonly sender: GroupSender;
   readonly stage: StageReader<KeyRef>;
   /** It has answered an inquiry, or has begun one. From then on, only another participant can tell it to store records. */
   isFenced = false;
+  /** It has been neither committed nor dropped. */
+  isUndecided = true;
   /** Set once it is committed. */
   outcome: Uint8Array | undefined;
   /** The id of the GROUP_COMMIT that awaits a reply, or 0. */
@@ -64,6 +69,7 @@ export class HeldGroup extends ReplicaClient {
     super();
     this.#parts = parts;
     this.name = name;
+    this.number = stage.group;
     this.sender = sender;
     this.stage = stage;
     this.#placement = parts.placement();
@@ -75,7 +81,7 @@ export class HeldGroup extends ReplicaClient {
     staging.begin();
     if (this.#placement !== this.#parts.placement()) return;
     for (stage.rewind(); stage.nextKey();) {
-      this.#holds.push(staging.answer(stage));
+      this.#holds.push(staging.answer(stage, this.number));
       this.#answers.push(staging.flags);
     }
     this.#readSeq = staging.readSeq;
@@ -85,6 +91,7 @@ export class HeldGroup extends ReplicaClient {
   commit(outcome: Uint8Array): void {
     const { writer } = this.#parts;
     this.outcome = outcome;
+    this.isUndecided = false;
     this.#repliesLeft = 1;
     if (this.#isConfirmed) {
       if (outcome.length > 0) writer.together(() => this.#storeAll(outcome));
@@ -144,6 +151,7 @@ export class HeldGroup extends ReplicaClient {
     const held = this.#holds;
     this.#holds = [];
     for (const hold of held) if (hold !== undefined) this.#parts.holds.release(hold);
+    this.#parts.onReleased();
   }
 
   override onReply(_id: number, { kind }: Reply): void {

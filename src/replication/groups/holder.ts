@@ -23,6 +23,7 @@ import { type GroupSender, HeldGroup, type HeldGroupParts } from './held-group.t
 import { inquiryWaitMs, outcomeWaitMs } from './limits.ts';
 import { GROUP_INQUIRE } from './rpcs.ts';
 import { Staging, type StagingParts } from './staging.ts';
+import { WaitingGroups } from './waiting-groups.ts';
 
 /** Waits are counted in these steps, so that a stall of this node is not held against a coordinator. */
 const SWEEP_MS = 50;
@@ -33,7 +34,7 @@ const NO_ANSWERS = new RecordRef();
 export interface GroupHolderOptions
   extends StagingParts,
     Parts<'storage'>,
-    Omit<HeldGroupParts, 'writer' | 'onLogged'> {
+    Omit<HeldGroupParts, 'writer' | 'onReleased' | 'onLogged'> {
   /** This node's name. */
   readonly name: string;
   readonly members: RpcMembers;
@@ -47,6 +48,7 @@ export class GroupHolder {
   readonly #groupParts: HeldGroupParts;
   readonly #staging: Staging;
   readonly #open = new Map<string, HeldGroup>();
+  readonly #waiting: WaitingGroups;
   readonly #ended: EndedGroups;
   #stagedBytes = 0;
   #sweepTimer: Timer | undefined;
@@ -56,10 +58,12 @@ export class GroupHolder {
   constructor(options: GroupHolderOptions) {
     this.#options = options;
     this.#staging = new Staging(options);
+    this.#waiting = new WaitingGroups(options);
     this.#ended = new EndedGroups(options.clock, options.roundTrips);
     this.#groupParts = {
       ...options,
       writer: options.storage.mirror(this),
+      onReleased: () => this.#waiting.onReleased(),
       onLogged: (group, isConfirmed) => this.#end(group, isConfirmed ? 'confirmed' : 'unconfirmed'),
     };
   }
@@ -85,7 +89,7 @@ export class GroupHolder {
     this.#open.set(name, group);
     this.#stagedBytes += body.length;
     holds.onOpened(group);
-    if (!sender.isSelf) this.#sweepTimer ??= clock.setTimer(SWEEP_MS, this.#sweep);
+    this.#sweepTimer ??= clock.setTimer(SWEEP_MS, this.#sweep);
     const cold = store.isCold ? this.#coldKeysOf(group) : [];
     if (cold.length === 0) this.#hold(group, id);
     else void this.#holdWhenLoaded(group, id, cold);
@@ -100,15 +104,15 @@ export class GroupHolder {
   async #holdWhenLoaded(group: HeldGroup, id: number, keys: readonly KeyRef[]): Promise<void> {
     await this.#options.replica.inbox.load(keys);
     // Outside the promise, so that an exception ends the node as in any other request.
-    this.#options.clock.defer(() => {
-      if (this.#isUndecided(group)) this.#hold(group, id);
-      else group.sender.onStaged(id, NO_ANSWERS);
-    });
+    this.#options.clock.defer(() => this.#hold(group, id));
   }
 
   #hold(group: HeldGroup, id: number): void {
-    group.hold(this.#staging);
-    group.sender.onStaged(id, this.#staging.writer.answers);
+    this.#waiting.add(group, () => {
+      if (!group.isUndecided) return group.sender.onStaged(id, NO_ANSWERS);
+      group.hold(this.#staging);
+      group.sender.onStaged(id, this.#staging.writer.answers);
+    });
   }
 
   /**
@@ -139,7 +143,7 @@ export class GroupHolder {
   /** The local coordinator has not learned the outcome of its group. */
   drop(sender: GroupSender, number: number): void {
     const group = this.#open.get(nameOf(sender.name, number));
-    if (group !== undefined && this.#isUndecided(group)) this.#drop(group, 'dropped');
+    if (group?.isUndecided === true) this.#drop(group, 'dropped');
   }
 
   onInquire({ coordinator, group: number }: RequestOf<typeof GROUP_INQUIRE>): ReplyOf<typeof GROUP_INQUIRE> {
@@ -160,8 +164,9 @@ export class GroupHolder {
   #onSweep(): void {
     const { clock, roundTrips } = this.#options;
     this.#sweepTimer = undefined;
+    this.#waiting.onSweep(clock.monotonicMs());
     for (const group of [...this.#open.values()]) {
-      if (group.sender.isSelf || !this.#isUndecided(group)) continue;
+      if (group.sender.isSelf || !group.isUndecided) continue;
       group.waitedMs += SWEEP_MS;
       if (group.isFenced) {
         if (group.waitedMs > inquiryWaitMs(roundTrips)) this.#drop(group, 'dropped');
@@ -177,11 +182,11 @@ export class GroupHolder {
     group.isFenced = true;
     group.waitedMs = 0;
     this.#options.onInquiry();
-    const request = { coordinator: group.sender.name, group: group.stage.group };
+    const request = { coordinator: group.sender.name, group: group.number };
     const others = group.stage.participants().filter((name) => name !== self);
     let [left, isCertain] = [others.length, true];
     const onAnswer = (answer: ReplyOf<typeof GROUP_INQUIRE> | undefined): void => {
-      if (!this.#isUndecided(group)) return;
+      if (!group.isUndecided) return;
       if (answer?.outcome !== undefined) return group.commit(new Uint8Array(answer.outcome));
       isCertain &&= answer?.fenced === true;
       if (--left === 0) this.#drop(group, isCertain ? 'aborted' : 'dropped');
@@ -195,11 +200,8 @@ export class GroupHolder {
         .then((answer) => clock.defer(() => onAnswer(answer)));
   }
 
-  #isUndecided(group: HeldGroup): boolean {
-    return this.#open.get(group.name) === group && group.outcome === undefined;
-  }
-
   #drop(group: HeldGroup, status: 'aborted' | 'dropped'): void {
+    group.isUndecided = false;
     this.#end(group, status);
     group.release();
   }
@@ -218,7 +220,7 @@ export class GroupHolder {
   /** For shutdown. To the other participants, this replica has failed. */
   close(): void {
     this.#isClosed = true;
-    for (const group of [...this.#open.values()]) if (this.#isUndecided(group)) this.#drop(group, 'dropped');
+    for (const group of [...this.#open.values()]) if (group.isUndecided) this.#drop(group, 'dropped');
     if (this.#sweepTimer !== undefined) this.#options.clock.clearTimer(this.#sweepTimer);
     this.#sweepTimer = undefined;
   }

@@ -6,6 +6,11 @@ export const GROUP_BYTES_MAX = 1024 * 1024;
 /** The read of a larger record ends the prefix. */
 export const READ_BYTES_MAX = 64 * 1024;
 
+/** How long a group may wait on a replica for older ones. Its coordinator must not take that replica for failed. */
+export function holdWaitMs(roundTrips: RoundTrips): number {
+  return roundTrips.waitMs(50, 2);
+}
+
 /** How long a coordinator waits for every replica. After that, a silent one counts as failed. */
 export function spareWaitMs(roundTrips: RoundTrips): number {
   return roundTrips.waitMs(200, 4);

@@ -1,4 +1,4 @@
-/** A replica's answer for one staged key: it grants a hold or refuses at once, and never waits (`src/docs/groups.md`). */
+/** A replica's answer for one staged key: it grants a hold, refuses, or abstains (`src/docs/groups.md`). */
 import type { KeyRef } from '../../ring/key-ref.ts';
 import { slotOf } from '../../ring/slot.ts';
 import { COMMITTED, CORRUPT, type FindState, MISSING, QUEUED } from '../../storage/records/record-store.ts';
@@ -60,12 +60,12 @@ export class Staging {
   }
 
   /** Answers for the reader's current key. @returns the hold, if it is granted. */
-  answer(stage: StageReader<KeyRef>): Hold | undefined {
+  answer(stage: StageReader<KeyRef>, group: number): Hold | undefined {
     const { holds, replica, store } = this.#parts;
     replica.requests++;
     const isWrite = stage.nextRecord();
     const flags = this.#judge(stage, isWrite);
-    const hold = (flags & HELD) === 0 ? undefined : holds.tryTake(stage.key, isWrite);
+    const hold = (flags & HELD) === 0 ? undefined : holds.tryTake(stage.key, isWrite, group);
     this.flags = hold === undefined ? flags & ABSTAINS : flags;
     if (hold === undefined) this.writer.add(this.flags, 0, 0);
     else {

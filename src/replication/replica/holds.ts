@@ -6,6 +6,7 @@
  * because a collision costs only time.
  */
 import { assert } from '../../base/errors.ts';
+import { FLOAT_ZERO } from '../../base/float-zero.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import { KeyEntry, RecentKeys } from '../recent-keys.ts';
 
@@ -16,6 +17,10 @@ const REQUEST_BYTES = 512;
 export class Hold extends KeyEntry {
   groups = 0;
   isExclusive = false;
+  /** The highest number of a group that has taken it. */
+  youngest = FLOAT_ZERO;
+  /** One for each group that waits for it. */
+  wakers: (() => void)[] | undefined;
   /** Oldest first. While there are any, the key gets no further hold, so that they cannot starve. */
   waiting: { readonly bytes: number; readonly deliver: () => void }[] | undefined;
 }
@@ -33,15 +38,31 @@ export class Holds {
   isPaused = false;
 
   /** @returns undefined if the key is not free. */
-  tryTake({ hashHi, hashLo }: KeyRef, isExclusive: boolean): Hold | undefined {
+  tryTake({ hashHi, hashLo }: KeyRef, isExclusive: boolean, group: number): Hold | undefined {
     const known = this.#holds.get(hashHi, hashLo);
     if (known !== undefined && (isExclusive || known.isExclusive || known.waiting !== undefined))
       return undefined;
     const hold = known ?? this.#holds.add(hashHi, hashLo);
+    hold.youngest = known === undefined ? group : Math.max(hold.youngest, group);
     hold.groups++;
     hold.isExclusive = isExclusive;
     this.size = this.#holds.size;
     return hold;
+  }
+
+  /**
+   * Lets a group wait for a key, if only older groups hold it. A reader does not overtake a waiting writer.
+   * @param wake called when the key is free. It must not use the replica.
+   * @returns false if the group need not wait, or may not.
+   */
+  tryWait({ hashHi, hashLo }: KeyRef, isExclusive: boolean, group: number, wake: () => void): boolean {
+    const hold = this.#holds.get(hashHi, hashLo);
+    if (hold === undefined || hold.youngest >= group) return false;
+    if (!isExclusive && !hold.isExclusive && hold.waiting === undefined && hold.wakers === undefined)
+      return false;
+    hold.wakers ??= [];
+    hold.wakers.push(wake);
+    return true;
   }
 
   release(hold: Hold): void {
@@ -56,7 +77,8 @@ export class Holds {
         deliver();
         this.#isDelivering = false;
       }
-    hold.waiting = undefined;
+    if (hold.wakers !== undefined) for (const wake of hold.wakers) wake();
+    hold.waiting = hold.wakers = undefined;
     this.#holds.delete(hold);
     this.size = this.#holds.size;
   }

@@ -110,6 +110,20 @@ t.test('requests, listings and other groups meet the holds of a frozen coordinat
   t.equal(leftovers(cluster), 0);
 });
 
+t.test('groups on the same keys take turns, oldest first', async (t) => {
+  const cluster = await Cluster.formed();
+  const groups = numbered(8, String).map((i) =>
+    startGroup(sessionAt(cluster, 'a'), ['GET x', `SET x ${i}`, `SET y ${i}`]),
+  );
+  const results = await cluster.until(Promise.all(groups));
+  t.strictSame(
+    results.map(String),
+    numbered(8, (i) => `${i === 0 ? 'nil' : i - 1},OK,OK`),
+  );
+  await cluster.run(20);
+  t.equal(leftovers(cluster), 0);
+});
+
 t.test('exactly one of concurrent deletes finds the key', async (t) => {
   const cluster = await Cluster.formed();
   for (let round = 0; round < 60; round++) {
