@@ -22,6 +22,7 @@ import type {
   WatchOptions,
   WriteOptions,
 } from '../src/client/index.ts';
+import type { ReadKey } from '../src/client/requests/many-keys.ts';
 import type { StoreLimits } from '../src/client/requests/store-limits.ts';
 import type { OwnersView, RepairView, RingView } from '../src/client/requests/views.ts';
 import type { Collection, ValueType } from '../src/collections/collection.ts';
@@ -67,6 +68,9 @@ export interface CliClient
     | 'readParts'
     | 'writeParts'
     | 'compareAndExpire'
+    | 'setTogether'
+    | 'existTogether'
+    | 'usesMajorities'
     | 'writeRevocably'
     | 'setBounded'
     | 'revoke'
@@ -77,6 +81,12 @@ export interface CliClient
   /** The default timeout of an operation. */
   readonly timeoutMs: number;
   getAny(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;
+  /** The entries at one instant; null unless the keys of `earlier` are unchanged then. */
+  getTogether(
+    keys: readonly Uint8Array[],
+    earlier: readonly ReadKey[],
+    options: RequestOptions,
+  ): Promise<(AnyEntry | null)[] | null>;
   /** An entry without its value. */
   getHeader(key: Uint8Array, options?: RequestOptions): Promise<AnyEntry | null>;
   type(key: Uint8Array, options?: RequestOptions): Promise<ValueType | null>;

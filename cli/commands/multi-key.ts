@@ -1,10 +1,12 @@
 /**
- * Multi-key commands: mget, mset, del and exists. All keys are requested concurrently. Failures are reported per key
- * and do not affect the other keys.
+ * Multi-key commands. mget, mset and exists are one transaction, unless a quorum other than its majority is asked for. Otherwise, and for
+ * del, all keys are requested concurrently. Failures are then reported per key, and do not affect the other keys.
  */
 
+import { hasReason } from '../../src/base/errors.ts';
 import type { SetOptions } from '../../src/client/index.ts';
-import type { AnyEntry, CliClient } from '../client.ts';
+import type { Pair } from '../../src/client/requests/many-keys.ts';
+import type { AnyEntry, CliClient, RequestOptions } from '../client.ts';
 import { type Effect, viewError, writeError } from '../output/error-view.ts';
 import { writeJson, writeLine } from '../output/output.ts';
 import { renderTable } from '../output/table.ts';
@@ -20,9 +22,10 @@ import {
 } from '../session.ts';
 import { decodeArgument, jsonBytes, shortKey, showBytes } from '../text/byte-encoding.ts';
 import { showValue } from '../text/typed-value.ts';
-import { readEntry } from '../transfer/cluster-values.ts';
+import { hasCode, readEntry } from '../transfer/cluster-values.ts';
 import { UsageError } from '../usage-error.ts';
 import { checkSize, entryJson, keyOf, ttlOption } from './arguments.ts';
+import { readLargeSnapshot } from './large-snapshot.ts';
 import { needsDownload, printLarge } from './print-value.ts';
 
 /** `mset KEY VALUE [KEY VALUE…] [--ttl T]`. */
@@ -32,9 +35,13 @@ export async function setMany(session: Session, args: readonly string[], ttlMs?:
   const options: SetOptions = { ...writeOptions(settings, session.signal), ...ttlOption(ttlMs, session) };
   const client = await session.client();
   const keys = pairs.map(({ key }) => key);
-  const outcomes = await forEachKey(keys, (_, i) =>
-    client.set(keys[i]!, pairs[i]!.value, options).then(() => true),
-  );
+  const isStored = isTransaction(client, keys, options) && (await trySetTogether(client, pairs, options));
+  const outcomes = isStored
+    ? outcomesOf(
+        keys,
+        keys.map(() => true),
+      )
+    : await forEachKey(keys, (key, i) => client.set(key, pairs[i]!.value, options).then(() => true));
   for (const { key, result } of outcomes) {
     if (settings.json && result !== undefined)
       await writeJson(output, { ...jsonBytes('key', key), done: true });
@@ -44,10 +51,30 @@ export async function setMany(session: Session, args: readonly string[], ttlMs?:
   return reportFailures(session, outcomes, 'writes');
 }
 
+/** @returns false if only plain writes can store the values: they exceed a transaction's limits, or a key is corrupt. */
+async function trySetTogether(
+  client: CliClient,
+  pairs: readonly Pair[],
+  options: SetOptions,
+): Promise<boolean> {
+  try {
+    await client.setTogether(pairs, options);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'TOO_LARGE') || hasReason(error, 'corruptRecord')) return false;
+    throw error;
+  }
+}
+
+function isTransaction(client: CliClient, keys: readonly Uint8Array[], { r, w }: RequestOptions): boolean {
+  return keys.length > 1 && !r && !w && client.usesMajorities();
+}
+
 /** `del KEY…`: exits 1 if any key was missing. */
 export function remove(session: Session, keyTexts: readonly string[]): Promise<ExitCode> {
-  const request = (client: CliClient, key: Uint8Array) =>
-    client.delete(key, writeOptions(session.settings, session.signal));
+  const options = writeOptions(session.settings, session.signal);
+  const request = (client: CliClient, keys: readonly Uint8Array[]) =>
+    forEachKey(keys, (key) => client.delete(key, options));
   return checkEachKey(session, keyTexts, {
     request,
     effect: 'writes',
@@ -59,8 +86,11 @@ export function remove(session: Session, keyTexts: readonly string[]): Promise<E
 
 /** `exists KEY…`: exits 1 if any key is missing. */
 export function exists(session: Session, keyTexts: readonly string[]): Promise<ExitCode> {
-  const request = (client: CliClient, key: Uint8Array) =>
-    client.exists(key, readOptions(session.settings, session.signal));
+  const options = readOptions(session.settings, session.signal);
+  const request = async (client: CliClient, keys: readonly Uint8Array[]) =>
+    isTransaction(client, keys, options)
+      ? outcomesOf(keys, await client.existTogether(keys, options))
+      : forEachKey(keys, (key) => client.exists(key, options));
   return checkEachKey(session, keyTexts, {
     request,
     effect: 'reads',
@@ -76,7 +106,9 @@ export async function getMany(session: Session, keyTexts: readonly string[]): Pr
   const keys = keyTexts.map((text) => keyOf(text, settings));
   const client = await session.client();
   const options = readOptions(settings, session.signal);
-  const outcomes = await forEachKey(keys, (key) => readEntry(client, key, options));
+  const outcomes = isTransaction(client, keys, options)
+    ? outcomesOf(keys, await readTogether(client, keys, options))
+    : await forEachKey(keys, (key) => readEntry(client, key, options));
   const succeeded = outcomes.filter(({ result }) => result !== undefined);
   const entries = succeeded.map(({ key, result }) => ({ key, entry: result ?? null }));
   if (!settings.json && output.isTerminal && entries.length > 0) {
@@ -88,11 +120,24 @@ export async function getMany(session: Session, keyTexts: readonly string[]): Pr
   return reportFailures(session, outcomes, 'reads');
 }
 
+async function readTogether(client: CliClient, keys: readonly Uint8Array[], options: RequestOptions) {
+  try {
+    return (await client.getTogether(keys, [], options))!;
+  } catch (error) {
+    if (!hasCode(error, 'TOO_LARGE')) throw error;
+    return readLargeSnapshot(client, keys, options);
+  }
+}
+
 interface Outcome<T> {
   readonly key: Uint8Array;
   /** Undefined if the request failed. */
   readonly result?: T;
   readonly error?: unknown;
+}
+
+function outcomesOf<T>(keys: readonly Uint8Array[], results: readonly T[]): Outcome<T>[] {
+  return keys.map((key, i) => ({ key, result: results[i]! }));
 }
 
 /** Sends the requests for all keys at once. The client library limits the number in flight. */
@@ -111,7 +156,7 @@ async function checkEachKey(
   session: Session,
   keyTexts: readonly string[],
   spec: {
-    request: (client: CliClient, key: Uint8Array) => Promise<boolean>;
+    request: (client: CliClient, keys: readonly Uint8Array[]) => Promise<Outcome<boolean>[]>;
     effect: Effect;
     /** The name of the result field in JSON output. */
     field: string;
@@ -122,7 +167,7 @@ async function checkEachKey(
   const { output, settings } = session;
   const keys = keyTexts.map((text) => keyOf(text, settings));
   const client = await session.client();
-  const outcomes = await forEachKey(keys, (key) => spec.request(client, key));
+  const outcomes = await spec.request(client, keys);
   for (const { key, result } of outcomes) {
     if (result === undefined) continue;
     const answer = result ? spec.yes : spec.no;
@@ -149,11 +194,11 @@ function reportFailures(
 }
 
 /** Parses alternating keys and values. The writes are unordered, so only the last value of a repeated key is kept. */
-function pairsOf(args: readonly string[], settings: Settings): { key: Uint8Array; value: Uint8Array }[] {
+function pairsOf(args: readonly string[], settings: Settings): Pair[] {
   if (args.length % 2 !== 0) {
     throw new UsageError(`mset expects KEY VALUE pairs; "${args.at(-1)}" has no value`);
   }
-  const pairs = new Map<string, { key: Uint8Array; value: Uint8Array }>();
+  const pairs = new Map<string, Pair>();
   for (let i = 0; i < args.length; i += 2) {
     const value = checkSize(decodeArgument(args[i + 1]!, settings.values, 'value'));
     pairs.set(args[i]!, { key: keyOf(args[i]!, settings), value });

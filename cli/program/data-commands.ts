@@ -61,7 +61,7 @@ export function addDataCommands(program: Command, action: ActionMaker): void {
     .action(action('reads', getMany));
   program
     .command('mset <key-value...>')
-    .description('set several keys, given as KEY VALUE pairs; not atomic')
+    .description('set several keys atomically, given as KEY VALUE pairs')
     .addOption(ttlOption())
     .action(action<Ttl>('writes', (session, words, { ttl: ttlMs }) => setMany(session, words, ttlMs)));
   program

@@ -23,6 +23,13 @@ import {
   isExistsError,
 } from './requests/command-request.ts';
 import { collectionOf, type GivenCollection } from './requests/given-collection.ts';
+import {
+  existTogetherRequest,
+  getTogetherRequest,
+  type Pair,
+  type ReadKey,
+  setTogetherRequest,
+} from './requests/many-keys.ts';
 import { getRequest, setRequest } from './requests/operations.ts';
 import { readAnyEntry, readHeader, readType } from './requests/replies.ts';
 import {
@@ -128,6 +135,25 @@ export class CollectionClient extends AtomicClient {
     };
     const { timeoutMs = this.targetOf(key, options).timeoutMs, signal } = options;
     return (await this.runRequest(() => commitRequest(commit, undefined, { timeoutMs, signal }))) === true;
+  }
+
+  /** For kvcli: stores all values in one transaction. */
+  setTogether(pairs: readonly Pair[], options: SetOptions): Promise<unknown> {
+    return this.runRequest(() => setTogetherRequest(pairs, options, this.timeoutMs));
+  }
+
+  /** For kvcli: the entries at one instant. Resolves with null unless the keys of `earlier` are unchanged then. */
+  getTogether(
+    keys: readonly Uint8Array[],
+    earlier: readonly ReadKey[],
+    options: OperationOptions,
+  ): Promise<(AnyEntry | null)[] | null> {
+    return this.runRequest(() => getTogetherRequest({ keys, earlier }, options, this.timeoutMs));
+  }
+
+  /** For kvcli: whether each key exists, at one instant. */
+  existTogether(keys: readonly Uint8Array[], options: OperationOptions): Promise<boolean[]> {
+    return this.runRequest(() => existTogetherRequest(keys, options, this.timeoutMs));
   }
 
   /** For kvcli: stores a value atomically, or deletes the key for null. Resolves with whether the condition held. */

@@ -6,7 +6,12 @@ import { definite, KvError } from '../base/errors.ts';
 import type { TopReport } from '../base/load-report.ts';
 import type { CollectionType } from '../collections/collection.ts';
 import type { ChangePlan } from '../membership/changes/change-plan.ts';
-import { effectiveReadQuorum, effectiveReplicas, majority } from '../membership/config/cluster-config.ts';
+import {
+  effectiveReadQuorum,
+  effectiveReplicas,
+  effectiveWriteQuorum,
+  majority,
+} from '../membership/config/cluster-config.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Network } from '../ports/network.ts';
 import type { Random } from '../ports/random.ts';
@@ -473,6 +478,14 @@ export class KvClient extends MessagingClient {
   /** One step of `kvcli restore`. Not for applications: the steps may change between releases. */
   restoreStep(body: Body, options: RestoreStepOptions = NONE): Promise<Body> {
     return this.#run(() => restoreRequest(body, options));
+  }
+
+  /** For kvcli: whether the cluster's R and W are at least a majority, which a transaction always needs. */
+  usesMajorities(): boolean {
+    const { config } = this.#pool;
+    if (config === undefined) return true;
+    const quorum = Math.min(effectiveReadQuorum(config), effectiveWriteQuorum(config));
+    return quorum >= majority(effectiveReplicas(config));
   }
 
   /** Sends all new operations to one node, or routes them again. For kvcli, not for applications: it may change between releases. */

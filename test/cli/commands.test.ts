@@ -143,11 +143,14 @@ test('several keys', async (t) => {
   t.equal(client.peek('b')!.expiresAtMs, client.clock.wallMs() + 60_000);
 });
 
-test('one key that fails does not hide the others', async (t) => {
+test('with a W of its own, one key of mset that fails does not hide the others', async (t) => {
   const client = new FakeClient(new AutoClock());
   client.writeFault = (key) =>
     key === 'b' ? { error: indefinite('QUORUM_TIMEOUT', '1 of 2 acks'), isApplied: false } : undefined;
-  const { exitCode, output } = await kvcli(['mset', 'a', '1', 'b', '2'], { client, isTerminal: true });
+  const { exitCode, output } = await kvcli(['mset', 'a', '1', 'b', '2', '-w', '2'], {
+    client,
+    isTerminal: true,
+  });
   t.equal(exitCode, 2);
   t.equal(output.text, 'stored 1 of 2\n');
   t.matchStrict(output.notes, [

@@ -111,6 +111,15 @@ export class FakeClient implements CliClient {
     return this.#entryOf(key);
   }
 
+  usesMajorities = () => true;
+  getTogether: CliClient['getTogether'] = (keys, _earlier, options) =>
+    Promise.all(keys.map((key) => this.getAny(key, options)));
+  existTogether: CliClient['existTogether'] = (keys, options) =>
+    Promise.all(keys.map((key) => this.exists(key, options)));
+  /** Not atomic. `many-keys.test.ts` has real nodes. */
+  setTogether: CliClient['setTogether'] = (pairs, options) =>
+    Promise.all(pairs.map(({ key, value }) => this.set(key, value, options)));
+
   async type(key: Uint8Array, options: RequestOptions = {}): Promise<ValueType | null> {
     await this.#read('type', key, options);
     return this.#entryOf(key)?.type ?? null;

@@ -60,7 +60,15 @@ t.test('a plausible mistake is refused with its cause', async (t) => {
 const NOT_FOR_APPLICATIONS = [
   ...['call', 'runCommand', 'runOperation', 'runRequest', 'targetOf', 'stopRenewals', 'learn', 'end'],
   ...['top', 'space', 'pinTo', 'restoreStep', 'beginBackup', 'readParts', 'writeParts', 'compareAndExpire'],
-  ...['writeRevocably', 'setBounded', 'revoke'],
+  ...[
+    'writeRevocably',
+    'setBounded',
+    'revoke',
+    'setTogether',
+    'getTogether',
+    'existTogether',
+    'usesMajorities',
+  ],
 ];
 const WRONG = inLong<unknown[]>([undefined, null, 5n, 'x', [null], {}], [null]);
 const ARGUMENT_LISTS = [[], ['k'], [['k']], ['k', 'v'], ['k', 0, 1]].flatMap((first) =>

@@ -24,6 +24,7 @@ const CLIENT_ONLY = {
   administration: ['ring', 'status', 'owners', 'repair', 'logLevel', 'changeCluster', 'planChange'],
   'reports for kvcli': ['top', 'events', 'space', 'storeLimits', 'getHeader'],
   'transfers for kvcli': ['restoreStep', 'beginBackup', 'readParts', 'writeParts', 'compareAndExpire'],
+  'several keys for kvcli': ['setTogether', 'getTogether', 'existTogether', 'usesMajorities'],
   'imports for kvcli': ['writeRevocably', 'setBounded', 'revoke'],
   internal: ['learn', 'pinTo', 'runRequest', 'stopRenewals'],
 } as const;

@@ -139,7 +139,7 @@ function grantOf({ reservation, waited, claimed = false }: ReplyOf<typeof RESERV
 }
 
 /** @throws KvError `TOO_LARGE`, because a node closes the connection at an oversized frame. */
-function transactRequest<Q, R>(
+export function transactRequest<Q, R>(
   call: Call<Q, R>,
   steps: readonly Step[],
   { timeoutMs, signal }: RequestLimits,
