@@ -90,6 +90,10 @@ export const TRANSACTION_COUNTERS = {
     'transaction_split_deletes_total',
     'DEL and UNLINK commands that ran key by key, because their transaction was refused.',
   ),
+  splitSets: counter(
+    'transaction_split_sets_total',
+    'MSET commands that were not one transaction, because they exceeded its limits or overwrote a corrupt key.',
+  ),
   aborts: counter(
     'transaction_aborts_total',
     'Times that a transaction left an attempt without a commit: after a conflict, a changed WATCH or a failure.',

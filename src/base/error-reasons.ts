@@ -41,6 +41,11 @@ export const REASONS = {
     pattern: /; split its work, or raise --max-script-steps$/,
   },
   scriptKilled: { code: 'BAD_REQUEST', text: () => 'Script killed by user with SCRIPT KILL...' },
+  corruptRecord: {
+    code: 'STORAGE_FAILED',
+    text: () => 'the record stored on this replica fails its checksum',
+    pattern: /the record stored on this replica fails its checksum$/,
+  },
 
   // Clients decide on these. The library puts the request after the text.
   invalidCursor: { code: 'BAD_REQUEST', text: () => 'invalid cursor', pattern: /^invalid cursor/ },

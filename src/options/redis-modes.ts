@@ -8,6 +8,9 @@ export const INITIAL_PIPELINE_MODES = ['auto', ...PIPELINE_MODES] as const;
 
 /** Whether MSET, DEL and UNLINK on several keys are a transaction of their own, outside MULTI and scripts. */
 export const MULTI_KEY_MODES = ['independent', 'atomic'] as const;
-/** With `atomic-deletes`, only DEL and UNLINK are, and they delete key by key if their transaction is refused. */
-export const INITIAL_MULTI_KEY_MODES = ['atomic-deletes', ...MULTI_KEY_MODES] as const;
+/**
+ * With `auto` they are, but write key by key where only that can succeed. With `atomic-deletes`, that holds for DEL and UNLINK, and MSET
+ * always writes key by key.
+ */
+export const INITIAL_MULTI_KEY_MODES = ['auto', 'atomic-deletes', ...MULTI_KEY_MODES] as const;
 export type MultiKeyMode = (typeof INITIAL_MULTI_KEY_MODES)[number];

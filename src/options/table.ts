@@ -182,8 +182,8 @@ const TABLE = {
   }),
   /** Whether MSET, DEL and UNLINK on several keys are atomic on new Redis connections. */
   redisMultikey: option(oneOf('mode', INITIAL_MULTI_KEY_MODES), {
-    fallback: 'atomic-deletes',
-    help: 'how Redis MSET, DEL and UNLINK write several keys: atomic-deletes, independent or atomic',
+    fallback: 'auto',
+    help: 'how Redis MSET, DEL and UNLINK write several keys: auto, atomic, atomic-deletes or independent',
   }),
   /** Whether CLIENT LIST, KILL and UNBLOCK cover all nodes or this node. */
   redisClientList: option(oneOf('scope', ['node', 'cluster']), {

@@ -18,6 +18,7 @@ import { ClientClaims } from './client-claims.ts';
 import type { ReadyCheck } from './cluster/readiness.ts';
 import type { CommandFeed } from './command-feed/command-feed.ts';
 import type { Collections } from './execution/collections.ts';
+import { mayDeleteExactly } from './execution/exact-delete.ts';
 import type { FaultBoundary } from './fault-boundary.ts';
 import type { ClientLoad } from './load/client-load.ts';
 import type { RuntimeConfig } from './load/runtime-config.ts';
@@ -197,6 +198,12 @@ export class Service {
   writesToMajority(session: ServiceSession): boolean {
     const replicas = this.#backend.executor.coordinator.placement.owners(0).length;
     return this.copiesPerWrite(session) >= majority(replicas);
+  }
+
+  /** Whether a transaction can take the place of the session's plain writes. It needs a majority, and promises no more. */
+  mayWriteAtomically({ w }: ServiceSession): boolean {
+    const { placement } = this.#backend.executor.coordinator;
+    return w === majority(placement.owners(0).length) || mayDeleteExactly(w, placement);
   }
 
   /** @returns the number of replicas that keys are to have, if a quorum exceeds it. No later attempt could succeed then. */

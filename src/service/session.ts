@@ -313,7 +313,7 @@ export class ServiceSession extends ClusterSession {
       );
     const execution = { terms: responder.terms, timeoutMs, wantsVersion, reservesNothing: true };
     const write = { key, value: value.subarray(start, start + length), expiryMs, execution };
-    putAtomically(this.#backend.forwarding, this.#backend.executor.clock, write, responder, token);
+    putAtomically(this.#backend.forwarding, this.#backend.executor, write, responder, token);
   }
 
   /** {@link put} as a promise. */

@@ -44,7 +44,7 @@ test('defaults', async (t) => {
     sentinelAdvertise: '',
     disconnectWhenCutOff: false,
     redisPipeline: 'auto',
-    redisMultikey: 'atomic-deletes',
+    redisMultikey: 'auto',
     clusterSecretFile: '',
     passwordFile: '',
     tlsCert: '',

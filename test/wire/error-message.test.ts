@@ -79,6 +79,7 @@ t.test('an error with a reason keeps its pinned code and text', async (t) => {
     errorFor('stepLimit', 10, true),
     errorFor('stepLimit', 10, false),
     errorFor('scriptKilled'),
+    errorFor('corruptRecord'),
     errorFor('invalidCursor'),
     errorFor('groupExists'),
     errorFor('unknownOperation', 'x'),

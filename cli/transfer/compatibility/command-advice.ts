@@ -26,7 +26,7 @@ const DIFFERING = anyOf('mset swapdb wait debug config|rewrite acl|save acl|load
 export const MSET: Advice = {
   topic: 'multikey',
   subject: 'MSET',
-  problem: 'which by default is atomic here only inside MULTI or a script',
+  problem: 'which these nodes run atomically only inside MULTI or a script',
   remedy: 'if readers must see all of its keys or none, start the nodes with --redis-multikey atomic',
 };
 

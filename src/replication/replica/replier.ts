@@ -2,6 +2,7 @@
  * Builds and sends a replica's replies. A reply that depends on a queued record waits for its commit, so that a crash
  * cannot falsify it.
  */
+import { REASONS } from '../../base/error-reasons.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import { type FindState, QUEUED, type RecordStore } from '../../storage/records/record-store.ts';
@@ -19,7 +20,7 @@ const REFUSALS = {
     'STORAGE_FAILED',
     'storage has failed on this replica; it serves no requests until storage is reopened',
   ],
-  corrupt: ['STORAGE_FAILED', 'the record stored on this replica fails its checksum'],
+  corrupt: ['STORAGE_FAILED', REASONS.corruptRecord.text()],
   collected: ['STORAGE_FAILED', 'the version is below the tombstone GC watermark of this replica'],
   nonVoting: [
     'SYNCING',

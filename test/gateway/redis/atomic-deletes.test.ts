@@ -33,7 +33,6 @@ async function start(options: ClusterOptions = { nodes: ['a'] }) {
 t.test('the mode decides whether DEL is a transaction, and absent keys get no tombstone', async (t) => {
   const { cluster, client, fill, remove } = await start();
   await fill(keysOf(2));
-  t.equal(countersOn(cluster, 'a').commits, 0, 'MSET is none');
   t.equal(await remove(['k0', 'k1', 'k0', 'none']), ':2 atomic');
   t.equal(await remove(['none', 'other']), ':0');
   await client.lines('QUORAL MULTIKEY INDEPENDENT', 'MSET k0 1 k1 1');
@@ -138,6 +137,8 @@ longTest('a slow DEL replies before its releases, and the counts wait for them',
   const other = await RespClient.connect(cluster, 'b');
   const keys = keysOf(300);
   await fill(keys);
+  // Its own releases end first.
+  await cluster.run(3000);
   const releases = t.capture(Steps.prototype, 'release', Steps.prototype.release);
   const counting = client.ask('DEL', ...keys).then(() => {
     t.ok(releases().length < keys.length);

@@ -265,7 +265,9 @@ t.test('a partly applied multi-key command is indeterminate', async (t) => {
   const partly = /^-QUORUM_UNAVAILABLE .*\(1 of 2 keys done\); it may have happened$/;
   t.matchStrict(await client.run('DEL', kept, lost), partly);
   t.equal(await client.run('GET', kept), '$-1', 'one key is gone');
+  await client.lines('QUORAL MULTIKEY INDEPENDENT');
   t.matchStrict(await client.run('MSET', kept, 'v', lost, 'v'), partly);
+  await client.lines('RESET');
   t.equal(await client.run('GET', kept), '"v"', 'one key is set');
   t.notMatch(await client.run('DEL', 'none', lost), /may have happened/, 'nothing was there to delete');
 });

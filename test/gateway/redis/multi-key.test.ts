@@ -186,11 +186,11 @@ t.test('QUORAL MULTIKEY selects the mode until RESET', async (t) => {
   await check(
     t,
     client,
-    `QUORAL MULTIKEY => "independent"
+    `QUORAL MULTIKEY => "atomic"
     QUORAL MULTIKEY other => -ERR syntax error
-    QUORAL MULTIKEY atomic => +OK
-    QUORAL MULTIKEY => "atomic"
+    QUORAL MULTIKEY independent => +OK
+    QUORAL MULTIKEY => "independent"
     RESET => +RESET
-    QUORAL MULTIKEY => "independent"`,
+    QUORAL MULTIKEY => "atomic"`,
   );
 });

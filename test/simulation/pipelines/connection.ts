@@ -66,7 +66,6 @@ export class PipelineConnection {
     const greeting = client.pipeline([
       ['SELECT', `${DATABASE}`],
       ['QUORAL', 'PIPELINE', options.pipelineMode ?? 'strict'],
-      ['QUORAL', 'MULTIKEY', 'ATOMIC'],
       ...(quorum === 0 ? [] : [['QUORAL', 'LEVEL', `${quorum}`, '0']]),
     ]);
     const replies = await within(cluster.clock, TIMEOUT_MS / 20, greeting);

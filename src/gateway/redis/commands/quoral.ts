@@ -151,7 +151,7 @@ function modeCommand<Mode extends string>(
 
 /** Released programs know only these two modes. */
 function modeOfMset({ session }: CommandContext): 'independent' | 'atomic' {
-  return session.multiKeyMode === 'atomic' ? 'atomic' : 'independent';
+  return session.multiKeyMode === 'atomic' || session.multiKeyMode === 'auto' ? 'atomic' : 'independent';
 }
 
 function getWith(context: CommandContext, args: RequestArguments): void {

@@ -23,16 +23,12 @@ export const STRING_COMMANDS: readonly Command[] = [
     syntax: 'key [key ...]',
     flags: ['readonly', 'fast'],
     group: 'string',
-    summary: 'Returns the values of several keys. Never shows part of a transaction.',
+    summary: 'Returns the values of several keys at one instant.',
     since: '1.0.0',
     complexity: 'O(N) where N is the number of keys',
     begin: (context, args) => context.readKeys(args, 'values', replyValues),
   },
-  pairsCommand(
-    'mset',
-    'Sets several keys. By default, each key is written independently.',
-    (context, pairs) => context.writeKeys(pairs, OK),
-  ),
+  pairsCommand('mset', 'Atomically sets several keys.', (context, pairs) => context.writeKeys(pairs, OK)),
   {
     ...pairsCommand(
       'msetnx',

@@ -1,6 +1,6 @@
 /** Runs commands as operations: in a sequence (`key-sequence.ts`), or each as its own request to the service. */
 
-import { assert, isHeldError } from '../../../base/errors.ts';
+import { assert } from '../../../base/errors.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { Executed } from '../../../service/execution/executor.ts';
 import type { Message } from '../../../service/pubsub/topics.ts';
@@ -11,17 +11,10 @@ import type { Counters } from '../statistics/statistics.ts';
 import { replyOfBuffered } from './buffered-exchange.ts';
 import type { CommandContext, Session, ViewRequest } from './command-context.ts';
 import { transactCounted } from './counted-transaction.ts';
-import {
-  asTransaction,
-  type Keys,
-  type KeyWrites,
-  writeAll,
-  writeKey,
-  writeOperation,
-} from './key-writes.ts';
+import { type Keys, type KeyWrites, writeKey, writeOperation } from './key-writes.ts';
 import { commandProgram, scriptProgram } from './list-program.ts';
 import type { ManyValues } from './many-values.ts';
-import { isRefusal } from './refusal.ts';
+import { type ManyWrites, writeMany } from './many-writes.ts';
 import { countLookUp, getByOperation, type Runner } from './runner.ts';
 import { runOnView } from './view-runner.ts';
 
@@ -92,28 +85,12 @@ export class OperationRunner implements Runner {
   }
 
   writeKeys(context: CommandContext, request: KeyWrites, args: RequestArguments | undefined): void {
-    const { multiKeyMode, host, store } = this.#session;
     const { writes, replyOf } = request;
     const call = context.callContext();
     if (writes.length === 1) return context.replyWith(writeKey(this.#keys, writes[0]!, call).then(replyOf));
-    if (multiKeyMode === 'atomic') return this.transact(context, asTransaction(request), args);
-    const writeEach = () =>
-      writeAll(writes, (write) => writeKey(this.#keys, write, call).then(Boolean)).then(replyOf);
-    const isAtomicDelete =
-      multiKeyMode === 'atomic-deletes' &&
-      writes[0]!.value === undefined &&
-      host.service.writesToMajority(store);
-    if (!isAtomicDelete) return context.replyWith(writeEach());
-    const deleting = this.#transact(context, { ...asTransaction(request), isSplittableDelete: true }, args);
-    context.replyWith(
-      deleting.catch((error: unknown) => {
-        // After an indeterminate error, a second delete could remove values that were written after the first. After a wait that
-        // was cut short, single deletes would remove only the keys that are not locked.
-        if (!isRefusal(this.#session, error) || isHeldError(error)) throw error;
-        host.service.transactionCounters.splitDeletes++;
-        return writeEach();
-      }),
-    );
+    const transact: ManyWrites['transact'] = (transaction, isWhole) =>
+      this.#transact(context, transaction, isWhole ? args : undefined);
+    context.replyWith(writeMany({ session: this.#session, call, transact }, request));
   }
 
   transact(context: CommandContext, request: ViewRequest<Reply>, args: RequestArguments | undefined): void {
