@@ -26,6 +26,7 @@ const LONG_RUN = 12;
 const CALM_PIPELINES = 8;
 const TIMEOUT_MS = 40_000;
 const DELIVERY_MS = 2000;
+const FENCED = ['QUORAL', 'PIPELINE', 'FENCED'];
 
 /** Its keys are declared, or follow the id among its arguments. */
 const SCRIPT = `local counts = {}
@@ -89,7 +90,7 @@ export class Publishers {
 
   async #subscribe(): Promise<{ client: RespClient; ids: string[] } | undefined> {
     const node = pick(this.#context.cluster.names, this.#random);
-    const client = await this.#open(node, 'SUBSCRIBE', CHANNEL);
+    const client = await this.#open(node, [['SUBSCRIBE', CHANNEL]]);
     if (client === undefined) return undefined;
     const ids: string[] = [];
     client.onReply = (reply) => {
@@ -109,7 +110,8 @@ export class Publishers {
       if (client === undefined || client.isClosed) {
         const node = cluster.names[(options.seed + index + pipelines) % cluster.names.length]!;
         connection = `p${++this.#connections}@${node}`;
-        client = await this.#open(node, 'SELECT', DATABASE);
+        const isFenced = options.pipelineMode === 'fenced' || index === 0;
+        client = await this.#open(node, [['SELECT', DATABASE], ...(isFenced ? [FENCED] : [])]);
       }
       if (client !== undefined)
         await this.#sendPipeline(client, connection, `${connection}/${pipelines}`, phase);
@@ -133,7 +135,7 @@ export class Publishers {
     );
     const asked = client.pipeline(transactions.flatMap(({ commands }) => commands));
     const replies = (await within(cluster.clock, TIMEOUT_MS, asked)) ?? [];
-    // Only the first scripts of a connection run in parallel, before the node knows that they publish.
+    // Only the first scripts of a `fenced` connection run in parallel, before the node knows that they publish.
     if (replies.length === 0 || random.below(2) === 0) client.close();
     for (const { id, keys, commands } of transactions) {
       const outcome = outcomeOf(keys, replies.splice(0, commands.length));
@@ -147,12 +149,12 @@ export class Publishers {
     }
   }
 
-  /** @returns undefined unless the first command succeeds. */
-  async #open(node: string, ...words: string[]): Promise<RespClient | undefined> {
+  /** @returns undefined unless the commands succeed. */
+  async #open(node: string, commands: readonly string[][]): Promise<RespClient | undefined> {
     const { cluster } = this.#context;
     const client = await RespClient.open(cluster, node, 'publisher').catch(() => undefined);
-    const reply = client && (await within(cluster.clock, TIMEOUT_MS, client.ask(...words)));
-    if (reply !== undefined && reply.kind !== 'error') return client;
+    const replies = client && (await within(cluster.clock, TIMEOUT_MS, client.pipeline(commands)));
+    if (replies?.every((reply) => reply !== undefined && reply.kind !== 'error')) return client;
     client?.close();
     return undefined;
   }

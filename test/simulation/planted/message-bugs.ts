@@ -1,10 +1,12 @@
 /** Rules that make messages follow the order of their commits. */
 import { MessageOrder } from '../../../src/gateway/redis/execution/message-order.ts';
+import { ScriptBatches } from '../../../src/gateway/redis/pipeline/script-batches.ts';
 import { Publishing } from '../../../src/transactions/sharing/publishing.ts';
+import type { GivenOptions } from '../options.ts';
 import { simulated } from './finders.ts';
-import { type PlantedBug, patch } from './planted-bug.ts';
+import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
 
-const CALM = simulated({
+const CALM: GivenOptions = {
   pubsub: true,
   nodes: 5,
   replicas: 3,
@@ -17,19 +19,23 @@ const CALM = simulated({
   changeEveryMs: 0,
   virtualSeconds: 1,
   faults: [],
-});
+};
 
 export const MESSAGE_BUGS: readonly PlantedBug[] = [
   {
     name: 'messages: a transaction publishes after its release, without a turn',
-    run: CALM,
+    run: simulated(CALM),
     violation: /^messages: .* against the order of the commits/,
     plant: () => patch(Publishing.prototype, { async takeTurn() {}, async send() {} }),
   },
   {
     name: 'messages: a pipelined script publishes before an earlier one has ended',
-    run: CALM,
+    run: simulated({ ...CALM, pipelineMode: 'fenced' }),
     violation: /^messages: .* against the order of connection/,
-    plant: () => patch(MessageOrder.prototype, { isFirst: () => true }),
+    plant: () =>
+      undoAll(
+        patch(MessageOrder.prototype, { isFirst: () => true }),
+        patch(ScriptBatches.prototype, { hasEarlier: () => false }),
+      ),
   },
 ];
