@@ -24,6 +24,9 @@ import type { AtomicQueues, Borrower, Loan } from './queues.ts';
 /** A group sends a whole record for each change, so larger values run alone. */
 export const GROUPED_RECORD_BYTES_MAX = 64 * 1024;
 
+/** After a timeout, the command runs alone and may wait once more. */
+const SHARE_OF_TIMEOUT = 1 / 2;
+
 const NO_CLIENT = new PromiseResponder(NODE_TERMS, () => {});
 
 export interface ReservationContext extends ProposerContext {
@@ -79,7 +82,7 @@ export class Reservation extends Request implements Borrower {
     this.state = 'preparing';
     this.#hasAskedForPromises = false;
     this.#shared.begin(this);
-    this.init(this.key, context.roundTrips.requestTimeoutMs, NO_CLIENT, 0);
+    this.init(this.key, context.roundTrips.requestTimeoutMs * SHARE_OF_TIMEOUT, NO_CLIENT, 0);
     context.counters.atomics++;
     this.#objections.reset();
     this.#prepare.reset();
@@ -168,19 +171,21 @@ export class Reservation extends Request implements Borrower {
 
   /** Ends it although a replica may hold a record of the key, or may yet store one. The promises must then stay. */
   endIndeterminate(): void {
-    this.hasFailed = true;
     this.#end(false);
   }
 
-  /** Ends it if no replica can ever store a record of the key under this version. Calling it again does nothing. */
-  release(): void {
+  /**
+   * Ends it if no replica can ever store a record of the key under this version. Calling it again does nothing.
+   * @param hasSucceeded the group has confirmed a result that changed nothing. Other requests get more time only while some succeed.
+   */
+  release(hasSucceeded = false): void {
     if (this.state === 'queued') this.#shared.queues.withdraw(this.key);
     if (this.isActive && this.#hasAskedForPromises) {
       // After a move, the nodes that are still replicas accept the release only under the new epoch.
       this.epoch = this.context.placement.since(this.slot);
       this.#prepare.release();
     }
-    this.#end(true);
+    this.#end(hasSucceeded);
   }
 
   #refuse(): void {
@@ -191,6 +196,7 @@ export class Reservation extends Request implements Borrower {
   #end(hasSucceeded: boolean): void {
     const loan = this.#loan;
     this.state = 'refused';
+    this.hasFailed = !hasSucceeded;
     this.#loan = undefined;
     this.#prepare.close();
     if (this.isActive) this.finish();

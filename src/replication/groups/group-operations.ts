@@ -159,8 +159,9 @@ export class GroupOperations implements ItemSealer {
   end(end: GroupEnd): void {
     if (end !== 'not taken')
       for (const [{ isInPrefix, chosen }, { reservation, step }] of this.#runs) {
-        if (step === undefined || !isInPrefix || chosen === undefined) continue;
-        if (end === 'unknown') reservation!.endIndeterminate();
+        if (step === undefined || !isInPrefix) continue;
+        if (chosen === undefined) reservation!.release(end === 'confirmed');
+        else if (end === 'unknown') reservation!.endIndeterminate();
         else reservation!.endCommitted(foundIn(this.#plan.sliceOf(chosen.record), step.next));
       }
     this.#reservations.close();

@@ -198,6 +198,23 @@ t.test('the promises of a group with an unknown outcome stay', async (t) => {
   t.equal(promises.slotsWithOutstanding().size, 1);
 });
 
+t.test('a prepare round without replies gives up early, and does not count as progress', async (t) => {
+  const cluster = await Cluster.formed();
+  const { admission, roundTrips } = cluster.machine('a').parts!.coordinator;
+  await cluster.run(1000);
+  for (const node of ['b', 'c']) cluster.pause(node);
+  const startMs = cluster.clock.monotonicMs();
+  const session = sessionAt(cluster, 'a');
+  t.strictSame(await cluster.until(startGroup(session, ['INCR k', 'SET later 1'])), []);
+  t.ok(
+    cluster.clock.monotonicMs() - startMs < roundTrips.requestTimeoutMs,
+    'the command has time to run alone',
+  );
+  void startAlone(session, 'INCR k');
+  await cluster.run(300);
+  t.ok(admission.writeLoad.succeededAtMs < startMs, 'no request gets more time because of it');
+});
+
 t.test('a flush that begins during the prepare round ends the prefix', async (t) => {
   const cluster = await Cluster.formed();
   const running = startGroup(sessionAt(cluster, 'a'), ['SET first 1', 'INCR k']);
