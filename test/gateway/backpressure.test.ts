@@ -37,7 +37,7 @@ async function crowd(cluster: Cluster): Promise<void> {
 }
 
 t.test('a stampede on a node with a standing queue gets no error', async (t) => {
-  const { cluster, clients, native, put } = await slowNode(150, 30);
+  const { cluster, clients, native, put } = await slowNode(150, 60);
   await crowd(cluster);
   const commands = (i: number) => [
     ...times(4, (j) => `SET a${i}:${j} v`),
@@ -76,6 +76,13 @@ t.test('a full node serves connections in turn, and refuses only at a timeout of
   t.notOk(isLongDone, 'a long pipeline does not go first');
   await cluster.eventually(() => isLongDone);
   t.equal(await probe.run('GET', 'late'), '$-1', 'a request that has left the line never runs');
+});
+
+t.test('a held command waits for room on a full node', async (t) => {
+  const { cluster, clients } = await slowNode(50, 8, 1);
+  const commands = (i: number) => [`SET a${i} v`, `GET a${i}`];
+  const replies = await cluster.until(Promise.all(clients.map((client, i) => ask(client, commands(i)))));
+  t.strictSame(new Set(replies.flat()), new Set(['+OK', '"v"']));
 });
 
 t.test('a command that waits during a flush does not build on the old key', async (t) => {

@@ -41,6 +41,7 @@ export class HeldCommands {
   readonly #hasCurrentKey = (next: RequestArguments): boolean => isSameAt(this.#keyAt, this.#current!, next);
   /** A closure in {@link offer} would make every command allocate a scope. */
   readonly #onMicrotask = (): void => this.#startReady();
+  readonly #onTurn = (): void => this.#session.faults.run(this.#onMicrotask);
   /** The size of all members' requests. */
   bytes = 0;
 
@@ -144,12 +145,20 @@ export class HeldCommands {
   #startReady(): void {
     const { service } = this.#session.host;
     for (const first of this.#ready) {
-      // Like a request in the parser, a batch waits for the connection's running commands rather than be refused.
-      if (this.#replies.running > this.#heldCount && (service.isFull || service.isOverloaded)) break;
+      if ((service.isFull || service.isOverloaded) && !this.#takeTurn(first)) break;
       this.#ready.delete(first);
       this.#start(first);
     }
     this.#isScheduled = false;
+  }
+
+  /** Like a request in the parser, a batch on a busy node waits rather than be refused: for the connection's running commands, or else in the line for admission. */
+  #takeTurn({ entry }: BatchMember): boolean {
+    if (this.#replies.running > this.#heldCount) return false;
+    const { admission } = this.#session.host.service;
+    if (admission.admits(entry.command!.kind, 0, this.#onTurn)) return true;
+    admission.join(entry.command!.kind, 0, this.#onTurn);
+    return false;
   }
 
   #start(first: BatchMember): void {
