@@ -5,7 +5,8 @@ import { ColdCluster, VALUE } from '../support/cold-cluster.ts';
 import { RespClient } from '../support/resp-client.ts';
 import { disksOf } from './meter.ts';
 
-const cold = await ColdCluster.start({ pageBytes: 256 });
+// After a setup in groups, the write to the large hash would read no file even while they are warm.
+const cold = await ColdCluster.start({ pageBytes: 256, redisPipeline: 'fenced' });
 const { cluster } = cold;
 const redis = await RespClient.connect(cluster, 'a');
 const KEYS = Array.from({ length: 40 }, (_, i) => `key${i}`);
@@ -21,6 +22,7 @@ await run([
   ['HSET', 'paged', ...FIELDS],
 ]);
 await cold.store(KEYS);
+await run([['QUORAL', 'PIPELINE', 'strict']]);
 
 async function costOf(commands: string[][], isCold: boolean, afterMs = 50) {
   await cold.evict();
@@ -42,6 +44,14 @@ const CASES: Record<string, (key: string, other: string) => [commands: string[][
   'a transaction': (key, other) => [
     [['MULTI'], ['APPEND', key, 'x'], ['APPEND', other, 'y'], ['EXEC']],
     /101.*101/,
+  ],
+  'a group': (key, other) => [
+    [
+      ['APPEND', key, 'x'],
+      ['GET', other],
+      ['DEL', other],
+    ],
+    /^:1$/,
   ],
   'a script with an undeclared key': (key) => [
     [['EVAL', "return redis.call('STRLEN', ARGV[1])", '0', key]],

@@ -33,12 +33,18 @@ for (const [kind, ttl] of Object.entries({ 'without a TTL': [], 'with a TTL': ['
       t.strictSame(await readsOf(VALUE, 'GET'), ONE_PER_KEY, 'get');
     });
 
-t.test('gets from the page cache share one message and one reply', async (t) => {
+t.test('gets from the page cache share one message and one reply in each pass', async (t) => {
   setPageCacheShare(1);
-  await cold.store(KEYS);
   const redis = await RespClient.connect(cluster, 'a');
-  const { peerMessages } = await costsOf(cluster, () => redis.pipeline(KEYS.map((key) => ['GET', key])));
-  t.equal(peerMessages, 2);
+  for (const [mode, passes] of [
+    ['fenced', 1],
+    ['strict', 2],
+  ] as const) {
+    await cold.store(KEYS);
+    await redis.run('QUORAL', 'PIPELINE', mode);
+    const { peerMessages } = await costsOf(cluster, () => redis.pipeline(KEYS.map((key) => ['GET', key])));
+    t.equal(peerMessages, 2 * passes, mode);
+  }
 });
 
 t.test('a set after a plain delete reads no file', async (t) => {

@@ -11,6 +11,8 @@ import { costsOf, steadyCluster } from './meter.ts';
 const KEYS = 128;
 const cluster = await steadyCluster();
 const redis = await RespClient.connect(cluster, 'a');
+// An eviction is compared with sets that are requests of their own.
+await redis.run('QUORAL', 'PIPELINE', 'fenced');
 const { putWithin } = LogBatch.prototype;
 let entries = 0;
 LogBatch.prototype.putWithin = function (key, value) {

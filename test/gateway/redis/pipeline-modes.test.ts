@@ -179,13 +179,13 @@ longTest('strict: reads of two keys see the writes of another pipeline in order'
   );
 });
 
-t.test('strict: reads of 100 keys, half of them absent, take two rounds', async (t) => {
+t.test('strict: reads of 100 keys, half of them absent, take one round', async (t) => {
   t.equal(
     await roundsOf(
       'strict',
       times(100, (i) => `GET k${i}`),
     ),
-    2,
+    1,
   );
 });
 

@@ -189,8 +189,8 @@ t.test("a script has its caller's permissions, and a denial is logged once", asy
   t.matchStrict(await reader.run('EVAL_RO', 'return 1', '0'), /^-NOPERM .* 'eval_ro'/);
 });
 
-t.test('in a pipeline, a script is a fence, except within a long run of one script', async (t) => {
-  const slow = await Cluster.formed({ delayMs: [10, 10] });
+t.test('in a fenced pipeline, a script is a fence, except within a long run of one script', async (t) => {
+  const slow = await Cluster.formed({ delayMs: [10, 10], options: { redisPipeline: 'fenced' } });
   const client = await RespClient.connect(slow, 'a');
   let keys = 0;
   const elapsedMs = async (scriptAt: (i: number) => string): Promise<number> => {
