@@ -12,8 +12,10 @@ import { RecordRef } from '../../src/version/record-ref.ts';
 import { packTime } from '../../src/version/version.ts';
 import { decodeBody, encodeBody } from '../../src/wire/body.ts';
 import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
+import * as group from '../../src/wire/group-messages.ts';
 import {
   ERROR,
+  GROUP_STAGE,
   REPLICA_APPLY,
   REPLICA_READ,
   RESULT,
@@ -195,4 +197,34 @@ t.test('a record or a key that was damaged on the way is not listed', async (t) 
   t.strictSame(await listed(1, 0, true), ['k=v']);
   t.strictSame(await listed(0, 1, true), ['k=v']);
   t.strictSame(await listed(0, 1, false), ['k=']);
+});
+
+t.test('a group with a damaged record holds nothing, and one without a commit stores nothing', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.crash('c');
+  await cluster.run(50);
+  const peer = await impostor(cluster);
+  await cluster.until(peer.connect());
+  const stage = async (wrongBits: number): Promise<number> => {
+    const record = forged(cluster, 'k', wrongBits);
+    const key = { bytes: Uint8Array.of(0x6b), start: 0, length: 1, hashHi: hasher.hi, hashLo: hasher.lo };
+    const { epoch } = cluster.machine('a').node!.config!;
+    const header = { clock: 0, epoch, group: 1 + wrongBits, participants: 'a' };
+    const recordsBytes = group.STAGED_RECORD_BYTES + record.length;
+    const length = group.stageHeaderBytes(header) + group.STAGED_KEY_BYTES + key.length + recordsBytes;
+    const frame = written((outbox) => {
+      const writer = new group.StageWriter(outbox, outbox.begin(GROUP_STAGE, 0, 1, 0, length), header);
+      writer.addKey(key, 0, 0, recordsBytes);
+      writer.addRecord(0, record);
+    });
+    await cluster.until(peer.sendRaw(frame));
+    await cluster.run(20);
+    return cluster.gauges('a')!.heldKeys!;
+  };
+  t.equal(await stage(1), 0);
+  t.equal((await cluster.requests('a')).damagedRecords, 1);
+  t.equal(await stage(0), 1);
+  await cluster.run(600);
+  t.equal(cluster.gauges('a')!.heldKeys, 0);
+  t.equal(cluster.storedBytes('a', 'k'), undefined);
 });

@@ -115,6 +115,18 @@ t.test('grouping', async (t) => {
     t.strictSame(engine.last.operations, ['b=v', 'c=v', 'd=v']);
   });
 
+  t.test('the writes of `together` stretch the batch of the first, also when calls nest', async (t) => {
+    const { put, committer } = setUp('never', 2);
+    const batches = [put('a'), put('b')];
+    committer.together(() => {});
+    committer.together(() => {
+      batches.push(put('c'));
+      committer.together(() => batches.push(put('d'), put('e')));
+      batches.push(put('f'));
+    });
+    t.strictSame([...batches, put('g')], [1, 1, 2, 2, 2, 2, 3]);
+  });
+
   t.test('a batch holds no more than batchOpsMax, and the rest follows in order', async (t) => {
     const { clock, engine, put, committer, listener, events } = setUp('never', 2);
     t.strictSame(['a', 'b', 'c', 'd', 'e'].map(put), [1, 1, 2, 2, 3]);

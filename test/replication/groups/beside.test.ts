@@ -20,14 +20,14 @@ class Writer {
   #isStopped = false;
   readonly #running: Promise<void>;
 
-  constructor(cluster: Cluster, node: string) {
-    this.#running = this.#run(cluster, node);
+  constructor(cluster: Cluster, node: string, prefix = '') {
+    this.#running = this.#run(cluster, node, prefix);
   }
 
-  async #run(cluster: Cluster, node: string): Promise<void> {
+  async #run(cluster: Cluster, node: string, prefix: string): Promise<void> {
     const session = sessionAt(cluster, node);
     for (let round = 1; !this.#isStopped; round++) {
-      const lines = KEYS.flatMap((key) => [`GET ${key}`, `SET ${key} ${round}`]);
+      const lines = KEYS.flatMap((key) => [`GET ${prefix}${key}`, `SET ${prefix}${key} ${round}`]);
       const results: string[] = [];
       while (results.length < lines.length) {
         const taken = await startGroup(session, lines.slice(results.length));
@@ -49,17 +49,23 @@ class Writer {
 }
 
 t.test('groups keep their results and most of their size while slots move', async (t) => {
-  const cluster = await Cluster.formed({ delayMs: [1, 8] });
-  const writer = new Writer(cluster, 'a');
+  const cluster = await Cluster.formed();
+  // The coordinator is far away, so that the others make a cutover while they hold its keys.
+  for (const node of ['a', 'b', 'd']) cluster.network.setDelay('c', node, [20, 30]);
+  const writers = [new Writer(cluster, 'c')];
+  await cluster.run(25);
+  writers.push(new Writer(cluster, 'c', 'other'));
   cluster.add('d');
   await cluster.until(cluster.start('d'));
   await cluster.linked();
   await cluster.settled();
   t.equal(await cluster.change('a', 'leave', { name: 'b' }), 'done');
   await cluster.eventually(() => cluster.isRemoved('b'));
-  await cluster.until(writer.stop());
-  t.strictSame(writer.problems, []);
-  t.ok(writer.grouped > 20 * writer.alone, `${writer.grouped} commands in groups, ${writer.alone} alone`);
+  await cluster.until(Promise.all(writers.map((writer) => writer.stop())));
+  for (const { problems, grouped, alone } of writers) {
+    t.strictSame(problems, []);
+    t.ok(grouped > 10 * alone, `${grouped} commands in groups, ${alone} alone`);
+  }
   await cluster.run(100);
   t.equal(leftovers(cluster), 0);
 });
