@@ -127,6 +127,11 @@ export class AtomicBatch implements Responder {
     return this.#waiting.some(({ operation }) => operation.wantsFoundVersion === true);
   }
 
+  get ignoresLag(): boolean {
+    for (const { operation } of this.#waiting) if (operation.ignoresLag !== true) return false;
+    return true;
+  }
+
   get isBounded(): boolean {
     return this.#waiting.some(({ operation }) => operation.timeMax !== undefined);
   }

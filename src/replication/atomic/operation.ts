@@ -48,6 +48,8 @@ export interface AtomicOperation {
    * below the bound.
    */
   readonly timeMax?: number | undefined;
+  /** It takes the fast path although a replica lags, because only a conflict would wait for that replica, and it rarely has one. */
+  readonly ignoresLag?: boolean;
   /** It does not count as a use of its key. */
   readonly isBackground?: boolean;
   /** The result is an intent whose transaction checks for itself that the replicas have room. */

@@ -71,13 +71,13 @@ export class Proposal implements StepPages {
    * replica can report whether it accepted it.
    * @param timeMin the lowest version time that the proposal may have.
    */
-  fastBase(epoch: number, timeMin: number): FastPathBase | undefined {
+  fastBase(epoch: number, timeMin: number, ignoresLag = false): FastPathBase | undefined {
     const { key } = this.#request;
     const base = this.#fastPath.baseOf(key, epoch);
     if (base === undefined || isMoving(this.#context.placement, slotOf(key.hashHi))) return undefined;
     if (base.version.time < timeMin) return undefined;
     if (this.#flushFences.between(key, base.version.time) !== undefined) return undefined;
-    return this.#request.maySkipFirstRound() ? base : undefined;
+    return this.#request.maySkipFirstRound(ignoresLag) ? base : undefined;
   }
 
   /** The time of a flush's fence between the base and the ballot. This node's own fences count too. */

@@ -166,7 +166,7 @@ export class Proposer extends Request {
   #tryFastPath(): boolean {
     const { replica } = this.context;
     const { fastPath } = this.#shared;
-    const base = this.#proposal.fastBase(this.epoch, this.#batch.highestStamp());
+    const base = this.#proposal.fastBase(this.epoch, this.#batch.highestStamp(), this.#batch.ignoresLag);
     if (base === undefined) return false;
     const held = replica.acceptor.heldAt(this.key, base.version);
     if (held === undefined) return false;

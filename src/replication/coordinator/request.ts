@@ -290,14 +290,15 @@ export abstract class Request implements InFlight {
   /**
    * Whether a record may be sent without a version query or prepare round. If it then meets a conflict, its outcome is
    * known only once every replica has reported whether it accepted the record.
+   * @param ignoresLag that may take as long as a lagging replica needs.
    */
-  maySkipFirstRound(): boolean {
+  maySkipFirstRound(ignoresLag = false): boolean {
     const { owners } = this;
     let hasSlow = false;
     for (let i = 0; i < owners.length; i++) {
       const peer = owners[i]!;
       if (!peer.isLive || peer.shortage !== undefined || peer.unsureUntilMs > this.startMs) return false;
-      if (peer.replyTimes.isSlow) hasSlow = true;
+      if (ignoresLag ? peer.replyTimes.isStalled : peer.replyTimes.isSlow) hasSlow = true;
     }
     if (hasSlow && this.#hasTimeForTwoRounds()) return false;
     return !this.context.overwritten.has(this.key);

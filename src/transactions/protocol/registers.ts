@@ -30,6 +30,8 @@ export interface StepOptions extends ReadOptions {
   readonly wantsFoundVersion?: boolean;
   /** The update passes on full replicas. The caller uses {@link Registers.requireRoom} instead. */
   readonly skipsRoomCheck?: boolean;
+  /** The update takes the fast path although a replica lags. */
+  readonly ignoresLag?: boolean;
 }
 
 export class Registers {
@@ -133,6 +135,7 @@ export class Registers {
           seesIntents: options.waitsForIntents !== true,
           wantsFoundVersion: options.wantsFoundVersion === true,
           skipsRoomCheck: options.skipsRoomCheck === true,
+          ignoresLag: options.ignoresLag === true,
           apply(found, nowMs) {
             const outcome = update(found, nowMs);
             result = outcome.result;

@@ -46,7 +46,9 @@ export interface CommitOptions {
 
 /** A release that times out is repeated by other nodes, which only adds to the load if its value is large. */
 export const SLOW_BYTES = 1024 * 1024;
-const SLOW_STEP: StepOptions = { timeoutMs: REQUEST_TIMEOUT_MS_MAX };
+/** A large attempt can make its slowest replica lag, and would then add a prepare round for each key to that replica's work. */
+const RELEASE: StepOptions = { ignoresLag: true };
+const SLOW_RELEASE: StepOptions = { ...RELEASE, timeoutMs: REQUEST_TIMEOUT_MS_MAX };
 
 const ignore = (): void => {};
 
@@ -202,7 +204,7 @@ export class Steps {
     written: WrittenState | undefined,
     isSlow = false,
   ): Promise<boolean> {
-    const options = isSlow || heldBytesOf(written?.value) > SLOW_BYTES ? SLOW_STEP : undefined;
+    const options = isSlow || heldBytesOf(written?.value) > SLOW_BYTES ? SLOW_RELEASE : RELEASE;
     return this.registers.update(
       key,
       (found) => {
