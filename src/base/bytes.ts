@@ -251,6 +251,12 @@ export function u64At(bytes: Uint8Array, offset: number): number {
   return u32At(bytes, offset) * TWO_32 + u32At(bytes, offset + 4);
 }
 
+/** Writes a non-negative safe integer as a u64; see {@link u32At}. */
+export function setU64At(bytes: Uint8Array, offset: number, value: number): void {
+  setU32At(bytes, offset, Math.floor(value / TWO_32));
+  setU32At(bytes, offset + 4, value >>> 0);
+}
+
 /** Whether `bytes[start, start + length)` starts with `prefix`. */
 export function hasPrefix(
   bytes: Uint8Array,

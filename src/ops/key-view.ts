@@ -90,16 +90,18 @@ export function foundIn(
   version: Version,
   watermark?: number,
 ): FoundKey {
-  const found: FoundKey =
-    version.time === 0 || isTombstone(bytes, start)
-      ? { value: undefined, expiryMs: 0, version, watermark }
-      : { value: typedValue(bytes, start, length), expiryMs: recordExpiryMs(bytes, start), version };
-  if (version.time === 0 || !hasTransactionFields(bytes, start)) return found;
+  if (version.time === 0) return { value: undefined, expiryMs: 0, version, watermark };
+  const value = isTombstone(bytes, start) ? undefined : typedValue(bytes, start, length);
+  const expiryMs = value === undefined ? 0 : recordExpiryMs(bytes, start);
+  if (!hasTransactionFields(bytes, start))
+    return value === undefined ? { value, expiryMs, version, watermark } : { value, expiryMs, version };
   const keptVersion = recordKeptVersion(bytes, start);
   const holdsProvisional = isProvisional(bytes, start);
   return {
-    ...found,
+    value,
+    expiryMs,
     version: keptVersion ?? version,
+    watermark: value === undefined ? watermark : undefined,
     isProvisional: holdsProvisional,
     endsWithRoot: holdsProvisional && holdsRoot(bytes, start),
     mark: recordMark(bytes, start),

@@ -33,6 +33,8 @@ export class ProvisionalIndex {
   readonly #byKey = new Map<string, ProvisionalGroup>();
   readonly #byId = new Map<string, ProvisionalGroup>();
   readonly #groups = new Set<ProvisionalGroup>();
+  /** The intents of a transaction arrive together, and a new string would have to be hashed again. */
+  #lastId = '';
 
   /** The number of keys. */
   get size(): number {
@@ -74,9 +76,10 @@ export class ProvisionalIndex {
   #set(key: KeyRef, bytes: Uint8Array, start: number): void {
     const name = key.id();
     const isRecord = isSystemKey(key.bytes, key.start, key.length);
-    const id = isRecord ? '' : idIn(bytes, start);
-    if (!isRecord && this.#byKey.get(name)?.id === id) return;
-    this.delete(name);
+    const id = isRecord ? '' : this.#idIn(bytes, start);
+    const before = this.#byKey.get(name);
+    if (!isRecord && before?.id === id) return;
+    if (before !== undefined) this.delete(name);
     let group = this.#byId.get(id);
     if (group === undefined) {
       group = new ProvisionalGroup(id, isRecord ? key.copy() : undefined);
@@ -86,10 +89,14 @@ export class ProvisionalIndex {
     group.slots.set(name, slotOf(key.hashHi));
     this.#byKey.set(name, group);
   }
-}
 
-/** The record may be corrupt. A wrong id only puts the key in another group. */
-function idIn(bytes: Uint8Array, start: number): string {
-  const at = valueStart(bytes, start);
-  return at + ID_BYTES <= bytes.length ? latin1(bytes, at, ID_BYTES) : 'malformed';
+  /** The record may be corrupt. A wrong id only puts the key in another group. */
+  #idIn(bytes: Uint8Array, start: number): string {
+    const at = valueStart(bytes, start);
+    if (at + ID_BYTES > bytes.length) return 'malformed';
+    let same = 0;
+    while (same < ID_BYTES && bytes[at + same] === this.#lastId.charCodeAt(same)) same++;
+    if (same < ID_BYTES) this.#lastId = latin1(bytes, at, ID_BYTES);
+    return this.#lastId;
+  }
 }

@@ -37,7 +37,8 @@ export class Turn {
 interface Line {
   /** In the order of service. Only the first can be granted. */
   readonly full: Turn[];
-  readonly brief: Set<Turn>;
+  /** Most lines never have one. */
+  brief: Set<Turn> | undefined;
 }
 
 export class TurnTable {
@@ -56,8 +57,13 @@ export class TurnTable {
     const turn = new Turn(hashes, isBrief, rank);
     const staysAhead = (other: Turn): boolean => other.rank <= rank || other.state === 'granted';
     for (const hash of turn.hashes) {
-      const line = this.#lines.getOrInsertComputed(hash, () => ({ full: [], brief: new Set() }));
-      if (isBrief) line.brief.add(turn);
+      const line = this.#lines.get(hash);
+      if (line === undefined)
+        this.#lines.set(
+          hash,
+          isBrief ? { full: [], brief: new Set([turn]) } : { full: [turn], brief: undefined },
+        );
+      else if (isBrief) line.brief = (line.brief ?? new Set<Turn>()).add(turn);
       else line.full.splice(line.full.findLastIndex(staysAhead) + 1, 0, turn);
     }
     this.#tryGrant(turn);
@@ -74,20 +80,21 @@ export class TurnTable {
     for (const hash of turn.hashes) {
       const { full, brief } = this.#lines.get(hash)!;
       assert(
-        turn.isBrief ? brief.has(turn) : full.includes(turn),
+        turn.isBrief ? brief?.has(turn) === true : full.includes(turn),
         'a turn is in the line of each of its keys',
       );
       assert(
         !wasGranted || (turn.isBrief ? full[0]?.state !== 'granted' : full[0] === turn),
         'a full turn shares its keys with no other turn',
       );
-      if (turn.isBrief) brief.delete(turn);
+      if (turn.isBrief) brief!.delete(turn);
       else {
-        full.splice(full.indexOf(turn), 1);
-        for (const each of brief) next.add(each);
+        if (full[0] === turn) full.shift();
+        else full.splice(full.indexOf(turn), 1);
+        if (brief !== undefined) for (const each of brief) next.add(each);
       }
       if (full.length > 0) next.add(full[0]!);
-      else if (brief.size === 0) this.#lines.delete(hash);
+      else if (!brief?.size) this.#lines.delete(hash);
     }
     for (const each of next) this.#tryGrant(each);
   }
@@ -96,7 +103,7 @@ export class TurnTable {
     if (turn.state !== 'waiting') return;
     for (const hash of turn.hashes) {
       const { full, brief } = this.#lines.get(hash)!;
-      const isFree = turn.isBrief ? full[0]?.state !== 'granted' : full[0] === turn && brief.size === 0;
+      const isFree = turn.isBrief ? full[0]?.state !== 'granted' : full[0] === turn && !brief?.size;
       if (!isFree) return;
     }
     turn.grant();

@@ -7,7 +7,7 @@
  *     'v' · u32 number · u32 index   a chunk of a value
  */
 
-import { latin1, setU32At, u32At, u64At, viewOf, writeU64 } from '../../base/bytes.ts';
+import { latin1, setU32At, setU64At, u32At, u64At } from '../../base/bytes.ts';
 import {
   type Collection,
   isCollection,
@@ -26,7 +26,7 @@ const NUMBER_AT = EXPIRY_AT + 8;
 const VALUE_AT = NUMBER_AT + 4;
 
 /** A field in Latin-1, and its value in one or two pieces. */
-export type TreeEntry = readonly [field: string, first: Uint8Array, second?: Uint8Array];
+export type TreeEntry = readonly [field: string, first: Uint8Array, second?: Uint8Array | undefined];
 
 /** The value of a key's entry. */
 export interface Head {
@@ -73,7 +73,7 @@ export async function listEntries(
       (isCollection(value) ? IS_COLLECTION : 0) |
       (isChunked ? IS_CHUNKED : 0) |
       (hasPages(value) ? HAS_PAGES : 0);
-    writeU64(viewOf(head), EXPIRY_AT, expiryMs);
+    setU64At(head, EXPIRY_AT, expiryMs);
     setU32At(head, NUMBER_AT, number);
     if (hasPages(value)) paged.push([number, value as Collection]);
     if (isChunked) {
@@ -81,7 +81,8 @@ export async function listEntries(
       chunked.push([number, value!]);
     }
     number++;
-    await add(bytes === undefined || isChunked ? [KEY_FIELD + name, head] : [KEY_FIELD + name, head, bytes]);
+    const pause = add([KEY_FIELD + name, head, isChunked ? undefined : bytes]);
+    if (pause !== undefined) await pause;
   }
   for (const [number, value] of paged) {
     const pages = value.freshPagesByName;

@@ -169,8 +169,7 @@ export class Series {
   }
 
   #addRun(participant: Participant, run: Run): void {
-    let bytes = 0;
-    for (const [name, state] of run.writes) bytes += bytesOf(name, state);
+    const [bytes, totalBytes] = this.#bytesWith(run.writes);
     const { keys, attemptKind, limits } = participant.job;
     const { writtenBytesMax } = limits;
     // It tries again at the front, because the size of a paged collection includes the new pages of earlier participants.
@@ -179,21 +178,25 @@ export class Series {
     // A job on one key runs alone, because it then needs no record.
     else if (bytes > writtenBytesMax && keys.size === 1 && attemptKind === 'shared') participant.leave(ALONE);
     else if (bytes > writtenBytesMax) this.#advance(participant, overLimit('writtenBytesMax'));
-    else if (this.#bytesWith(run.writes) > writtenBytesMax) participant.leave(DEFERRED);
+    else if (totalBytes > writtenBytesMax) participant.leave(DEFERRED);
     else {
       this.runs.set(participant, run);
-      this.#append(run.writes);
+      this.#append(run.writes, totalBytes);
     }
   }
 
-  #bytesWith(writes: ViewWrites): number {
-    let bytes = this.#bytes;
-    for (const [name, state] of writes) bytes += bytesOf(name, state) - bytesOf(name, this.writes.get(name));
-    return bytes;
+  /** The size of these writes, and that of the series with them. */
+  #bytesWith(writes: ViewWrites): [own: number, total: number] {
+    let [own, replaced] = [0, 0];
+    writes.forEach((state, name) => {
+      own += bytesOf(name, state);
+      replaced += bytesOf(name, this.writes.get(name));
+    });
+    return [own, this.#bytes + own - replaced];
   }
 
-  #append(writes: ViewWrites): void {
-    this.#bytes = this.#bytesWith(writes);
+  #append(writes: ViewWrites, totalBytes = this.#bytesWith(writes)[1]): void {
+    this.#bytes = totalBytes;
     for (const [name, state] of writes) this.writes.set(name, state);
   }
 }
