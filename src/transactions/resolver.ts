@@ -172,6 +172,7 @@ export class Resolver {
 
   async #inWindow<T>(name: string, step: () => Promise<T>, writtenBytes = 0): Promise<T> {
     this.#window ??= new ValueWindow(this.steps.registers, WINDOW_BYTES, PARALLEL);
+    this.#window.measure(name);
     this.#windowSteps++;
     try {
       return await this.#window.run(name, step, writtenBytes);

@@ -14,7 +14,7 @@ import { OutOfMemory } from '../../ports/worker.ts';
 import { EXPIRED, type ExpiredState } from '../expiry.ts';
 import type { Job } from '../job.ts';
 import { heldBytesOf } from '../pages/sizes.ts';
-import type { Holder, Observation } from '../protocol/steps.ts';
+import type { Holder, LockResult, Observation } from '../protocol/steps.ts';
 import { NO_WRITES, type Writes } from '../protocol/transaction-record.ts';
 import type { Resolver } from '../resolver.ts';
 import { CONFLICT } from '../run-end.ts';
@@ -33,7 +33,7 @@ export interface LargeLockParts extends LockParts {
 }
 
 /** The concurrent steps. Another client's request waits for about this many on each node that it passes. */
-const WIDTH = 2 * PARALLEL;
+const WIDTH = 4 * PARALLEL;
 /** The large values in flight. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 /** A step that failed without effect is repeated while the deadline allows, after growing pauses. */
@@ -96,9 +96,7 @@ export class LargeLocks extends Locks {
       !this.states.has(name) ||
       this.#invalid.has(name) ||
       (this.#observationOf(name) !== undefined && needsLock(name));
-    const acquire = async (name: string) => {
-      if (needsLock(name) || !(await this.#observe(name))) await this.#lock(name);
-    };
+    const acquire = (name: string) => (needsLock(name) ? this.#lock(name) : this.#observe(name));
     await this.#claim();
     // The watch of an absent key fires once the GC watermark has passed it.
     await this.#forEach(watched.keys(), acquire, isWanted);
@@ -173,11 +171,9 @@ export class LargeLocks extends Locks {
       if (touched.delete(name)) leading.push(name);
     }
     for (const each of [this.states, this.predicted, this.#observations]) each.clear();
-    const release = (name: string) => {
-      const step = () =>
-        this.steps.release(latin1Bytes(name), this.owner.id, writes, this.window.slow.has(name));
-      return this.window.run(name, step, heldBytesOf(writes.get(name)?.value));
-    };
+    const step = (name: string) =>
+      this.steps.release(latin1Bytes(name), this.owner.id, writes, this.window.slow.has(name));
+    const release = (name: string) => this.window.run(name, step, heldBytesOf(writes.get(name)?.value));
     const first = this.#inParallel(leading, release);
     // The window runs these one at a time.
     const slowReleases = slow.map(release);
@@ -239,14 +235,17 @@ export class LargeLocks extends Locks {
   ): Promise<void> {
     const { clock } = this.#parts;
     const { deadline } = this.#job;
-    const take = (name: string): Promise<void> =>
-      this.window.run(name, async () => {
-        this.batch.dropAbandoned();
-        if (this.#participant.hasLeft) return;
-        if (this.#parts.isOutOfMemory()) throw new OutOfMemory();
-        await step(name);
-        deadline.onProgress();
-      });
+    const checkedStep = (name: string): Promise<void> => {
+      this.batch.dropAbandoned();
+      if (this.#participant.hasLeft) return Promise.resolve();
+      if (this.#parts.isOutOfMemory()) throw new OutOfMemory();
+      return step(name).then(onProgress);
+    };
+    const onProgress = () => deadline.onProgress();
+    const take = (name: string): Promise<void> => {
+      if (!this.states.has(name)) this.window.measure(name);
+      return this.window.run(name, checkedStep);
+    };
     for await (const slice of slicesOf(names, clock)) {
       if (clock.monotonicMs() - this.#checkedMs >= RECORD_CHECK_MS) await this.#checkRecord();
       for (let [pending, repeats] = [slice.filter(isWanted), 1]; pending.length > 0; repeats++) {
@@ -272,8 +271,8 @@ export class LargeLocks extends Locks {
     if (isAborted) this.#participant.leave(CONFLICT);
   }
 
-  /** @returns false if the key needs a lock. Only an intent keeps a value from expiring, and keeps the pages of a root. */
-  async #observe(name: string): Promise<boolean> {
+  /** Locks the key if that is not enough. Only an intent keeps a value from expiring, and keeps the pages of a root. */
+  async #observe(name: string): Promise<void> {
     let first = await this.steps.observe(latin1Bytes(name), this.#readOn(name));
     if (
       first === undefined ||
@@ -281,14 +280,13 @@ export class LargeLocks extends Locks {
       isTimedHash(first.state.value) ||
       isPaged(first.state.value)
     )
-      return false;
+      return this.#lock(name);
     if (first.record.time === 0) {
       first = this.#absences.get(first.state.watermark) ?? first;
       this.#absences.set(first.state.watermark, first);
     }
     const state = this.#keep(name, first.state);
     this.#observations.set(state, state === first.state ? first : { ...first, state });
-    return true;
   }
 
   async #lock(name: string): Promise<void> {
@@ -297,12 +295,15 @@ export class LargeLocks extends Locks {
     while (!this.#participant.hasLeft) {
       const options = { timeoutMs: deadline.costlyStep().timeoutMs, skipsRoomCheck: room === 'unneeded' };
       this.#touched.add(name);
-      const result = await this.steps.lock(key, this.owner, options).catch((cause) => {
+      let result: LockResult;
+      try {
+        result = await this.steps.lock(key, this.owner, options);
+      } catch (cause) {
         const error = asKvErrorOrCrash(this.clock, cause);
         // This id must never lock the key again.
         if (!error.definite) this.#participant.leave({ kind: 'failed', error });
         throw error;
-      });
+      }
       if (result.kind === 'locked') {
         const first = this.#observationOf(name);
         if (first !== undefined && first.record.time !== 0) this.#observations.delete(first.state);
@@ -345,7 +346,7 @@ export class LargeLocks extends Locks {
       this.#participant.leave({ kind: 'failed', error: asKvErrorOrCrash(this.clock, error) });
       throw error;
     }
-    this.window.latestBytes = heldBytesOf(state.value);
+    this.window.learn(name, heldBytesOf(state.value));
     if (!isSame) {
       this.hasChanged = true;
       this.hasMispredicted ||= predicted !== undefined;

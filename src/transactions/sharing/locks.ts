@@ -19,7 +19,7 @@ import type { Job } from '../job.ts';
 import { mayExceed } from '../job-state.ts';
 import { LimitError } from '../limits.ts';
 import { heldBytesOf } from '../pages/sizes.ts';
-import type { Holder, Observation, Steps } from '../protocol/steps.ts';
+import type { Holder, LockResult, Observation, Steps } from '../protocol/steps.ts';
 import type { Writes } from '../protocol/transaction-record.ts';
 import { ALONE, type Blocker, CONFLICT, DEFERRED, type Setback } from '../run-end.ts';
 import { ValueWindow } from '../value-window.ts';
@@ -37,11 +37,13 @@ export interface LockParts {
 /** Participants that have all their keys wait about this long for those of the others. */
 const STRAGGLER_MS = 400;
 const STRAGGLER_ROUND_TRIPS = 6;
-/** The concurrent steps of an attempt for several requests, or for a DEL. Those beyond it start a few at a time, and so share few socket writes. */
-const SHARED_PARALLEL = 4 * PARALLEL;
+/** The concurrent steps of an attempt. They share socket writes and an fsync. */
+const WIDTH = 4 * PARALLEL;
 /** The large values in flight, once an attempt has more keys than this. */
 const WINDOW_BYTES = 16 * 1024 * 1024;
 const UNWINDOWED_KEYS_MAX = 8;
+
+type Step<T> = (name: string) => Promise<T>;
 
 export class Locks {
   readonly owner: Holder;
@@ -68,6 +70,8 @@ export class Locks {
   readonly #touched = new Map<string, Uint8Array>();
   /** The participants that need a lost key, and so get no further locks. */
   readonly #stopped = new Set<Participant>();
+  readonly #mayPay = (user: Participant): boolean => !user.hasLeft && !this.#stopped.has(user);
+  #window: ValueWindow | undefined;
   #bytes = 0;
   #isReleased = false;
 
@@ -88,7 +92,7 @@ export class Locks {
   async acquire(): Promise<void> {
     const wanted = this.#wanted();
     if (wanted.size === 0) return;
-    const locking = this.#forEach([...wanted.keys()], (name) => this.#acquire(name, wanted.get(name)!));
+    const locking = this.#forEach([...wanted.keys()], (name) => this.#acquire(name, wanted.get(name)!), true);
     if (!this.batch.isShared) return locking;
     const { clock, roundTrips } = this.#parts;
     const locked = locking.then(() => true);
@@ -211,7 +215,7 @@ export class Locks {
   }
 
   async #acquire(name: string, users: readonly Participant[]): Promise<void> {
-    const payer = users.find((user) => !user.hasLeft && !this.#stopped.has(user));
+    const payer = users.find(this.#mayPay);
     if (payer === undefined || this.#lost.has(name)) return;
     const key = payer.job.keys.get(name)!;
     try {
@@ -219,12 +223,13 @@ export class Locks {
       const readsFirst =
         isOnlyRead || (this.#avoidsTombstone(name, key, users) && this.mayBeAbsent?.(key) === true);
       const first = readsFirst ? await this.steps.observe(key, this.batch.deadline.step()) : undefined;
-      if (first === undefined || (!isOnlyRead && first.state.value !== undefined))
-        await this.#lock(name, key, payer);
-      else {
+      if (first !== undefined && (isOnlyRead || first.state.value === undefined)) {
         this.#keep(name, first.state, payer);
         if (this.states.has(name))
           this.#observed.set(name, { state: first.state, record: first.record, payer });
+      } else {
+        const locking = this.#lock(name, key, payer);
+        if (locking !== undefined) this.#onLock(name, key, payer, await locking);
       }
     } catch (error) {
       const cause = asKvErrorOrCrash(this.clock, error);
@@ -241,20 +246,23 @@ export class Locks {
    * A watched key always gets a lock.
    */
   #avoidsTombstone(name: string, key: Uint8Array, users: readonly Participant[]): boolean {
-    if (users.every(({ job }) => job.isSplittableDelete)) return true;
-    return this.steps.registers.hasShortReplica(key) && !users.some(({ job }) => job.watched.has(name));
+    if (users.every(isDelete)) return true;
+    return this.steps.registers.hasShortReplica(key) && !isWatched(name, users);
   }
 
-  async #lock(name: string, key: Uint8Array, payer: Participant): Promise<void> {
+  /** @returns undefined if the key is lost without a lock. */
+  #lock(name: string, key: Uint8Array, { job }: Participant): Promise<LockResult> | undefined {
     // The attempt may have ended during a straggler's read.
-    if (this.#lost.has(name)) return;
+    if (this.#lost.has(name)) return undefined;
     assert(!this.#isReleased, 'no lock follows the releases');
     assert(!this.#touched.has(name), 'a small attempt never repeats a lock that may have taken effect');
-    if (this.#isClaimed(key, payer.job)) return this.#lose(name, CONFLICT);
+    if (this.#isClaimed(key, job)) return void this.#lose(name, CONFLICT);
     const { timeoutMs } = this.batch.deadline.step();
     this.#touched.set(name, key);
-    const skipsRoomCheck = payer.job.room === 'unneeded';
-    const result = await this.steps.lock(key, this.owner, { timeoutMs, skipsRoomCheck });
+    return this.steps.lock(key, this.owner, { timeoutMs, skipsRoomCheck: job.room === 'unneeded' });
+  }
+
+  #onLock(name: string, key: Uint8Array, payer: Participant, result: LockResult): void {
     if (result.kind === 'locked') return this.#keep(name, result.previous, payer);
     this.#touched.delete(name);
     this.#lose(name, { kind: 'conflict', blockers: [{ key, holder: result.holder }] });
@@ -289,22 +297,32 @@ export class Locks {
     payer.job.deadline.onProgress();
     payer.lockedBytes += bytes;
     this.#bytes += bytes;
+    this.#window?.learn(name, bytes);
     this.states.set(name, previous);
   }
 
   /** Takes one step for each key, and gives up the keys whose step fails. */
-  async #forEach(names: readonly string[], step: (name: string) => Promise<void>): Promise<void> {
-    const { failures } = await this.#inWindow(names, step);
+  async #forEach(names: readonly string[], step: Step<void>, isFirst = false): Promise<void> {
+    const { failures } = await this.#inWindow(names, step, isFirst);
     for (const { index, error } of failures)
       this.#lose(names[index]!, { kind: 'failed', error: asKvErrorOrCrash(this.clock, error) });
   }
 
-  #inWindow(names: readonly string[], step: (name: string) => Promise<unknown>) {
-    const { isPipelined, isSplittableDelete } = this.batch.first.job;
-    const width = this.batch.isShared || isPipelined || isSplittableDelete ? SHARED_PARALLEL : PARALLEL;
-    if (names.length <= UNWINDOWED_KEYS_MAX) return forEachKey(names, step, width, false);
-    const window = new ValueWindow(this.steps.registers, WINDOW_BYTES, width);
-    return forEachKey(names, (name) => window.run(name, () => step(name)), width, false);
+  /** @param isFirst the sizes of these keys are not known yet. */
+  #inWindow(names: readonly string[], step: Step<unknown>, isFirst = false) {
+    if (names.length <= UNWINDOWED_KEYS_MAX) return forEachKey(names, step, WIDTH, false);
+    const window = this.#window ?? this.#openWindow();
+    const run = (name: string) => {
+      if (isFirst) window.measure(name);
+      return window.run(name, step);
+    };
+    return forEachKey(names, run, WIDTH, false);
+  }
+
+  #openWindow(): ValueWindow {
+    this.#window = new ValueWindow(this.steps.registers, WINDOW_BYTES, WIDTH);
+    for (const [name, { value }] of this.states) this.#window.learn(name, heldBytesOf(value));
+    return this.#window;
   }
 
   #lose(name: string, setback: Setback): void {
@@ -331,4 +349,12 @@ export class Locks {
     }
     return blockers === undefined ? other : { kind: 'conflict', blockers };
   }
+}
+
+function isDelete({ job }: Participant): boolean {
+  return job.isSplittableDelete;
+}
+
+function isWatched(name: string, users: readonly Participant[]): boolean {
+  return users.some(({ job }) => job.watched.has(name));
 }
