@@ -17,10 +17,10 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import { isInOrder, type Step, Witness } from '../../replication/coordinator/witness.ts';
+import type { Responder } from '../../replication/peer.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import { holdsRoot } from '../../version/record.ts';
 import { COMPARED_MAX } from '../../wire/comparison-messages.ts';
-import type { ServiceSession } from '../session.ts';
 import { answerInOrder, type Offer, type Reader, runAhead } from './in-order.ts';
 import { prefetchFor } from './operation-read.ts';
 import { QueuedRead, type ReadQueue } from './queued-read.ts';
@@ -33,9 +33,16 @@ import { answerTogether, type Budgets } from './shared-read.ts';
 const WINDOW_MAX = COMPARED_MAX;
 const WINDOW_MIN = 4;
 
+/** A connection's service session. */
+interface Store {
+  readonly r: number;
+  readonly faults: { run(work: () => void): unknown; readonly onFault: (error: unknown) => void };
+  get(key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void;
+}
+
 export class OrderedReads implements ReadQueue {
   readonly witness = new Witness();
-  readonly #store: Pick<ServiceSession, 'get' | 'r' | 'faults'>;
+  readonly #store: Store;
   readonly #budgets: Budgets;
   #first: QueuedRead | undefined;
   #last: QueuedRead | undefined;
@@ -59,7 +66,7 @@ export class OrderedReads implements ReadQueue {
   #isStartDue = false;
   readonly #onStartDue = () => this.#store.faults.run(() => this.#startMore());
 
-  constructor(store: Pick<ServiceSession, 'get' | 'r' | 'faults'>, budgets: Budgets) {
+  constructor(store: Store, budgets: Budgets) {
     this.#store = store;
     this.#budgets = budgets;
   }

@@ -6,7 +6,6 @@ import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
 import type { Step } from '../../../src/replication/coordinator/witness.ts';
 import { KeyRef } from '../../../src/ring/key-ref.ts';
 import { NODE_TERMS } from '../../../src/scheduling/request-terms.ts';
-import type { FaultBoundary } from '../../../src/service/fault-boundary.ts';
 import { OrderedReads } from '../../../src/service/reads/ordered-reads.ts';
 import type { Budgets } from '../../../src/service/reads/shared-read.ts';
 import { PromiseResponder, type Responder } from '../../../src/service/session.ts';
@@ -21,7 +20,7 @@ interface Started {
   reply(result: Result, step?: Step): void;
 }
 
-const faults = { run: (work: () => void) => work(), onFault: assert.ifError } as FaultBoundary;
+const faults = { run: (work: () => void) => work(), onFault: assert.ifError };
 
 class Connection {
   readonly started: Started[] = [];
