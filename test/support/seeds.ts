@@ -13,6 +13,7 @@ export type SeedFile =
   | 'queues'
   | 'fields'
   | 'pubsub'
+  | 'pipelines'
   | 'large'
   | 'outages'
   | 'regions'

@@ -2,7 +2,7 @@
 import type { SeededRandom } from '../../../src/base/seeded-random.ts';
 import { pause, within } from '../../../src/ports/pause.ts';
 import type { Command } from '../../support/pipelines/commands.ts';
-import { SentPipeline } from '../../support/pipelines/sent-pipeline.ts';
+import { type Ending, SentPipeline } from '../../support/pipelines/sent-pipeline.ts';
 import { RespClient } from '../../support/resp-client.ts';
 import { describeTransaction } from '../../support/transaction-history.ts';
 import { errorAnswer } from '../redis-port.ts';
@@ -20,9 +20,6 @@ const GAP_MS_MAX = 5;
 const TIMEOUT_MS = 12_000;
 
 export type Context = Pick<WorkloadContext, 'options' | 'cluster' | 'history' | 'transcript'>;
-
-/** How the client goes on after its last request. */
-export type Ending = 'read' | 'half-close' | 'close';
 
 export interface Exchange {
   readonly pipeline: SentPipeline;
@@ -63,9 +60,11 @@ export class PipelineConnection {
     cluster.network.setDelay(HOST, node, DELAY_MS);
     const client = await RespClient.open(cluster, node, HOST).catch(() => undefined);
     if (client === undefined) return undefined;
+    // The default is `fenced` until an upgrade is complete.
+    const mode = options.pipelineMode ?? (options.upgrade ? 'strict' : undefined);
     const greeting = client.pipeline([
       ['SELECT', `${DATABASE}`],
-      ['QUORAL', 'PIPELINE', options.pipelineMode ?? 'strict'],
+      ...(mode === undefined ? [] : [['QUORAL', 'PIPELINE', mode]]),
       ...(quorum === 0 ? [] : [['QUORAL', 'LEVEL', `${quorum}`, '0']]),
     ]);
     const replies = await within(cluster.clock, TIMEOUT_MS / 20, greeting);
@@ -83,20 +82,22 @@ export class PipelineConnection {
   async send(commands: readonly Command[], ending: Ending = 'read'): Promise<Exchange> {
     const { clock } = this.#context.cluster;
     const statistics = this.#context.cluster.machine(this.#node).node?.host?.redis.statistics;
-    const errors = statistics?.errorReplies ?? 0;
+    // Behind a command that it drops, the node drops all others.
+    const countErrors = () =>
+      (statistics?.errorReplies ?? 0) - (statistics?.errors.get('CONNECTION_LOST') ?? 0);
+    const errors = countErrors();
     const pipeline = new SentPipeline(this.#name, commands, () => clock.monotonicMs());
     const replies = await this.#write(pipeline);
     if (ending === 'half-close') this.#client.end();
-    // A reset may overtake the requests.
-    if (ending === 'close') await pause(clock, 2 * DELAY_MS[1]);
+    if (ending === 'close') this.#client.hangUp();
     else await within(clock, TIMEOUT_MS, Promise.all(replies));
     if (ending !== 'read' || !pipeline.isAnswered) this.close();
     this.#report(pipeline, ending);
-    return { pipeline, ending, errorsSince: () => (statistics?.errorReplies ?? 0) - errors };
+    return { pipeline, ending, errorsSince: () => countErrors() - errors };
   }
 
   close(): void {
-    this.#client.close();
+    if (!this.isClosed) this.#client.hangUp();
   }
 
   /** Sends most pipelines in one write. @returns a promise for each request, which resolves once its reply is recorded or lost. */

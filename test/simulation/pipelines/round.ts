@@ -1,23 +1,27 @@
 /** One round of `--pipelines`: writers, observers and a blind writer use a few fresh keys at once, each through a random node. */
 import type { SeededRandom } from '../../../src/base/seeded-random.ts';
 import { pause } from '../../../src/ports/pause.ts';
+import { GRACE_MS } from '../../../src/scheduling/presence.ts';
 import { findDisorder, type Remainder } from '../../support/pipelines/check.ts';
 import { type Command, CommandSource, RoundKeys } from '../../support/pipelines/commands.ts';
+import type { Ending } from '../../support/pipelines/sent-pipeline.ts';
 import { describeTransaction, type Transaction } from '../../support/transaction-history.ts';
 import { pick } from '../fault.ts';
 import { roundTripMs } from '../options.ts';
 import { isFailure, recordOf, type Step, type TransactionPort } from '../transactions/port.ts';
-import { type Context, type Ending, type Exchange, PipelineConnection } from './connection.ts';
+import { type Context, type Exchange, PipelineConnection } from './connection.ts';
 import type { Failures } from './failures.ts';
 
 export const WRITERS_MAX = 3;
-export const OBSERVERS = 2;
+export const OBSERVERS = 3;
 const PIPELINES_MAX = 3;
 /** Of each observer. The search grows with the history. */
-const OBSERVATIONS_MAX = 6;
+const OBSERVATIONS_MAX = 4;
 const ENDINGS: readonly Ending[] = ['read', 'read', 'read', 'read', 'half-close', 'close'];
-/** Over slower links, a command of a healthy cluster may take the second after which the node drops a closed connection's rest. */
+/** Links that are slower get no further delay, which a group would take for a failure. */
 const FAST_ROUND_TRIP_MS = 20;
+const SLOW_LINK_MS_MAX = 80;
+const POLLS_MAX = 100;
 
 export class Round {
   readonly name: string;
@@ -26,6 +30,8 @@ export class Round {
   settledMs = Infinity;
   /** The node of each writer. */
   readonly coordinators: readonly string[];
+  /** Resolves when the round's first group is staged. */
+  readonly firstGroup: Promise<string | undefined>;
   readonly #context: Context;
   readonly #random: SeededRandom;
   readonly #keys: RoundKeys;
@@ -36,6 +42,7 @@ export class Round {
   /** The pipelines that have been sent, the latest last. */
   readonly #sent: Command[][] = [];
   readonly #firstSent = Promise.withResolvers<void>();
+  readonly #slowLinks: [from: string, to: string][] = [];
   #isWriting = true;
   #lastReadMs = Infinity;
 
@@ -44,8 +51,9 @@ export class Round {
     this.#context = context;
     this.#random = random;
     this.startMs = this.#now;
-    this.coordinators = Array.from({ length: 1 + random.below(WRITERS_MAX) }, () => this.#anyNode());
-    this.#keys = new RoundKeys(name, this.coordinators.length);
+    this.coordinators = Array.from({ length: pick([1, 1, 2, WRITERS_MAX], random) }, () => this.#anyNode());
+    this.#keys = new RoundKeys(name, this.coordinators.length, random);
+    this.firstGroup = this.#awaitGroup();
   }
 
   /** About as long as a replicated write takes. */
@@ -54,14 +62,16 @@ export class Round {
   }
 
   async play(library: TransactionPort): Promise<void> {
-    const restoreLinks = this.#skewLinks();
+    // Slow links delay the commit of the first group, or else its first round too.
+    if (this.#random.below(4) > 0) void this.firstGroup.then((node) => this.#slowLinksOf(node));
+    else this.#slowLinksOf(pick([undefined, ...this.coordinators], this.#random));
     const observers = Array.from({ length: OBSERVERS }, (_, i) => this.#observe(`o${i}`));
     const blindWriter = this.#writeBlindly(library);
     await Promise.all(this.coordinators.map((node, i) => this.#write(i, node)));
     this.#isWriting = false;
     this.#firstSent.resolve();
     await Promise.all([...observers, blindWriter]);
-    restoreLinks();
+    for (const link of this.#slowLinks) this.#context.cluster.network.setDelayOneWay(...link, undefined);
   }
 
   /** Reads every key that may have been written. @param quorum 0 for the default. @returns whether that succeeded. */
@@ -103,25 +113,46 @@ export class Round {
   #remainderOf(exchange: Exchange, failures: Failures): Remainder {
     // A definite error does not stop a pipeline.
     if (failures === 'several' || this.#mayHaveGaps.has(exchange)) return 'any';
-    const isFast = roundTripMs(this.#context.options) <= FAST_ROUND_TRIP_MS;
-    const { ending, pipeline } = exchange;
-    const hasErrors = pipeline.records.some(({ error }) => error !== undefined);
-    return CHECKS_CLOSE && failures === 'none' && isFast && ending !== 'read' && !hasErrors
-      ? 'all'
-      : 'prefix';
+    return failures === 'none' && exchange.ending !== 'read' && this.#isFast() ? 'all' : 'prefix';
   }
 
-  /** Makes one direction of a writer's links several times slower, so that replicas disagree for longer than a read takes. */
-  #skewLinks(): () => void {
+  /** Whether no command can have been near the second after which a node drops the rest of a closed connection. */
+  #isFast(): boolean {
+    const { options } = this.#context;
+    const answered = this.#exchanges
+      .flatMap(({ pipeline }) => pipeline.records)
+      .filter(({ outcome }) => outcome === 'ok');
+    return (
+      roundTripMs(options) <= FAST_ROUND_TRIP_MS &&
+      options.changeEveryMs === 0 &&
+      answered.every(
+        ({ calledAt, returnedAt }) => calledAt > this.settledMs || returnedAt - calledAt < GRACE_MS / 2,
+      )
+    );
+  }
+
+  /** @returns a writer's node that takes part in a group, or undefined once the writers have ended. */
+  async #awaitGroup(): Promise<string | undefined> {
+    const { cluster } = this.#context;
+    for (let polls = 0; this.#isWriting && polls < POLLS_MAX; polls++) {
+      await pause(cluster.clock, this.stepMs / 4);
+      const found = this.coordinators.find(
+        (name) => cluster.machine(name).parts?.coordinator.groups.holder.openGroups,
+      );
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+
+  /** Until the round ends, half of the links from this node are slow, so that replicas disagree for longer than several reads take. */
+  #slowLinksOf(from: string | undefined): void {
     const { cluster, options } = this.#context;
-    const from = pick(this.coordinators, this.#random);
-    const isFast = roundTripMs(options) <= FAST_ROUND_TRIP_MS;
-    const slow = cluster.names.filter((name) => isFast && name !== from && this.#random.below(3) === 0);
-    for (const to of slow)
-      cluster.network.setDelayOneWay(from, to, [options.delayMs[1], 4 * options.delayMs[1]]);
-    return () => {
-      for (const to of slow) cluster.network.setDelayOneWay(from, to, undefined);
-    };
+    if (from === undefined || !this.#isWriting || roundTripMs(options) > FAST_ROUND_TRIP_MS) return;
+    const slowMs = Math.min(SLOW_LINK_MS_MAX, 12 * this.stepMs);
+    for (const to of cluster.names.filter((name) => name !== from && this.#random.below(2) === 0)) {
+      cluster.network.setDelayOneWay(from, to, [slowMs / 2, slowMs]);
+      this.#slowLinks.push([from, to]);
+    }
   }
 
   async #write(index: number, node: string): Promise<void> {
@@ -152,24 +183,16 @@ export class Round {
     connection.close();
   }
 
-  /** Through the native protocol. A write that hides a pipeline's later command must not be followed by a read that misses an earlier one. */
+  /** Through the native protocol. */
   async #writeBlindly(port: TransactionPort): Promise<void> {
-    const [keys, random] = [this.#keys, this.#random];
-    const writeShare = pick([0, 0.3, 0.6], random);
+    const source = new CommandSource(this.#keys, 0, this.#random);
+    const writeShare = pick([0, 0.3, 0.6], this.#random);
     await this.#firstSent.promise;
     for (let count = 0; this.#goesOn(count); count++) {
       await this.#think();
-      if (random.next() < writeShare) await this.#runAlone(port, this.#blindWrite());
-      await this.#runAlone(port, { kind: 'get', key: pick([...keys.strings, keys.counter], random) });
+      for (const instruction of source.blindSteps(writeShare))
+        await this.#runAlone(port, instruction.kind === 'set' ? { ...instruction, ttlMs: 0 } : instruction);
     }
-  }
-
-  #blindWrite(): Step {
-    const [keys, random] = [this.#keys, this.#random];
-    const choice = random.below(6);
-    if (choice === 0) return { kind: 'increment', key: keys.counter, by: 2 + random.below(1_000_000) };
-    const key = pick(keys.shared, random);
-    return choice === 1 ? { kind: 'delete', key } : { kind: 'set', key, value: keys.uniqueValue(), ttlMs: 0 };
   }
 
   async #runAlone(port: TransactionPort, step: Step): Promise<void> {
@@ -189,7 +212,7 @@ export class Round {
 
   /** A closed connection's commands run on, so the observers do not stop at once. */
   #goesOn(count: number): boolean {
-    return count < (this.#isWriting ? OBSERVATIONS_MAX : OBSERVATIONS_MAX / 2);
+    return count < (this.#isWriting ? OBSERVATIONS_MAX : OBSERVATIONS_MAX - 1);
   }
 
   #open(name: string, node: string, quorum = 0): Promise<PipelineConnection | undefined> {
@@ -197,7 +220,7 @@ export class Round {
   }
 
   #think(): Promise<void> {
-    return pause(this.#context.cluster.clock, this.#random.next() ** 2 * this.stepMs);
+    return pause(this.#context.cluster.clock, this.#random.next() * 2 * this.stepMs);
   }
 
   #anyNode(): string {
@@ -208,6 +231,3 @@ export class Round {
     return this.#context.cluster.clock.monotonicMs();
   }
 }
-
-/** Not before a node runs the commands of a closed connection. */
-const CHECKS_CLOSE = false;

@@ -96,25 +96,37 @@ export class PipelineWorkload {
     return false;
   }
 
-  /** Strikes a writer's node, or one of the others. Some faults come in pairs. */
+  /** Some faults come in pairs. */
   #aimAt(round: Round): void {
-    const { cluster, options } = this.#context;
     const random = this.#random;
     const isCalm = this.#failures.during(round.startMs, round.startMs) === 'none';
     if (random.next() >= (isCalm ? STRIKE_CHANCE.first : STRIKE_CHANCE.further)) return;
-    for (let left = random.below(6) === 0 ? 2 : 1; left > 0; left--) {
-      const coordinator = pick(round.coordinators, random);
-      const other = shuffled(cluster.names, random).find((name) => name !== coordinator)!;
-      const aim = random.below(3) === 0 ? ([other, coordinator] as const) : ([coordinator, other] as const);
-      const single = options.faults.filter((name) => SINGLE_FAULTS.includes(name));
-      const kinds = [
-        ...single,
-        ...single.filter((name) => SUDDEN.includes(name)).flatMap((name) => [name, name, name]),
-      ];
-      const fault = random.below(8) === 0 || kinds.length === 0 ? undefined : pick(kinds, random);
-      cluster.clock.setTimer(1 + random.next() ** 2 * STRIKE_STEPS * round.stepMs, () =>
-        this.#nemesis().strikeAt(aim, fault),
-      );
-    }
+    for (let left = random.below(6) === 0 ? 2 : 1; left > 0; left--) void this.#strike(round);
+  }
+
+  /** Strikes a writer's node, or one of the others. Mostly that is while a group's commit is late on some replicas. */
+  async #strike(round: Round): Promise<void> {
+    const { cluster } = this.#context;
+    const random = this.#random;
+    const staging = random.below(4) > 0 ? await round.firstGroup : undefined;
+    const steps = staging === undefined ? random.next() ** 2 * STRIKE_STEPS : 1 + random.next() * 3;
+    await pause(cluster.clock, steps * round.stepMs);
+    const coordinator = staging ?? pick(round.coordinators, random);
+    const other = shuffled(cluster.names, random).find((name) => name !== coordinator)!;
+    this.#nemesis().strikeAt(
+      random.below(4) === 0 ? [other, coordinator] : [coordinator, other],
+      this.#drawFault(),
+    );
+    // A crash alone loses the frames of only some links.
+    if (staging !== undefined && !cluster.isRunning(staging))
+      for (const name of cluster.names) cluster.network.reset(staging, name);
+  }
+
+  /** @returns undefined for any of the run's faults. */
+  #drawFault(): string | undefined {
+    const kinds = this.#context.options.faults
+      .filter((name) => SINGLE_FAULTS.includes(name))
+      .flatMap((name): string[] => Array(SUDDEN.includes(name) ? 4 : 1).fill(name));
+    return this.#random.below(8) === 0 || kinds.length === 0 ? undefined : pick(kinds, this.#random);
   }
 }

@@ -4,6 +4,7 @@ import { runWorkload, type WorkloadOptions } from '../../support/workload.ts';
 import { runBeyond } from '../beyond/run.ts';
 import type { Shape } from '../beyond/site.ts';
 import type { GivenOptions } from '../options.ts';
+import { playScript, type Script } from '../pipelines/script.ts';
 import { play, type Scenario } from '../scenario.ts';
 import { simulate } from '../simulator.ts';
 
@@ -48,6 +49,11 @@ export function playing(scenario: Scenario): Finder {
     return failure === undefined ? [] : [failure];
   };
   return finder('scenario', problems, scenario);
+}
+
+/** A scripted race around a pipeline. */
+export function racing(script: Script): Finder {
+  return finder('script', (seed) => playScript(script, seed), script);
 }
 
 /** An exploration, whose seed chooses the order of the steps. */

@@ -61,6 +61,24 @@ export function patch<T extends object>(prototype: T, methods: Partial<T> & This
   };
 }
 
+/** Applies another patch only during each call of this method. @returns a function that restores the method. */
+export function withPatch<T extends object>(
+  prototype: T,
+  name: keyof T,
+  plant: () => () => void,
+): () => void {
+  const method = prototype[name] as (...args: unknown[]) => unknown;
+  function patched(this: unknown, ...args: unknown[]): unknown {
+    const undo = plant();
+    try {
+      return method.apply(this, args);
+    } finally {
+      undo();
+    }
+  }
+  return patch(prototype, { [name]: patched } as Partial<T>);
+}
+
 /** Reports a method's errors to the current trial. It returns the method's own promise, so the order of events stays. */
 function reporting(method: (...args: unknown[]) => unknown): typeof method {
   const report = onPatchError;

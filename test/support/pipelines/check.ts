@@ -15,7 +15,7 @@ export type Remainder = 'any' | 'prefix' | 'all';
 
 export interface CheckedPipeline {
   /** In the order sent. */
-  readonly commands: readonly Transaction[];
+  readonly commands: readonly (Transaction & { readonly error?: string | undefined })[];
   readonly remainder: Remainder;
 }
 
@@ -29,11 +29,16 @@ export interface Round {
   readonly endedAt: number;
 }
 
+const LOST = 'a closed connection has lost commands';
 const STRENGTH: readonly Remainder[] = ['any', 'prefix', 'all'];
 
 /** @returns undefined if the round is correct. Otherwise one line that begins with the weakest rule that it breaks. */
 export function findDisorder(given: Round): string | undefined {
   const round = given.hasExactDeletes ? given : withoutDeleteReplies(given);
+  const dropped = given.pipelines
+    .flatMap(({ commands, remainder }) => (remainder === 'all' ? commands : []))
+    .find((command) => command.error?.startsWith('CONNECTION_LOST'));
+  if (dropped !== undefined) return `${LOST}: ${describeTransaction(dropped)}`;
   const overtaking = round.pipelines.map(findOvertaking).find((problem) => problem !== undefined);
   // A prefix nearly always remains, and is far cheaper to search for than any subset in any order.
   if (problemOf(historyOf(round, 'prefix', 'all')) === undefined) return overtaking;
@@ -43,7 +48,7 @@ export function findDisorder(given: Round): string | undefined {
     ['a command on several keys is not atomic', all],
     ['acknowledged commands are out of order', historyOf(round, 'any', 'any')],
     ['what remains of a pipeline is no prefix', historyOf(round, 'any', 'prefix')],
-    ['a closed connection has lost commands', historyOf(round, 'any', 'all')],
+    [LOST, historyOf(round, 'any', 'all')],
   ];
   if (problemOf(rules.at(-1)![1]) === undefined) return overtaking;
   const problems = rules.map(([rule, history]) => ({ rule, ...problemOf(history) }));

@@ -6,6 +6,7 @@
 import type { Random } from '../../../src/ports/random.ts';
 import { type Reply, show } from '../../clients/resp-reply.ts';
 import { type Access, isWriting } from '../transaction-history.ts';
+import type { Instruction } from '../transaction-program.ts';
 
 export interface Command {
   /** One request, or those from MULTI to EXEC. */
@@ -22,32 +23,36 @@ const FIELDS = ['f', 'g'];
 /** Every value has this length, so the length of a list gives that of its string. */
 const VALUE_CHARS = 5;
 const SHARED_STRINGS = 3;
+const OWN_STRINGS = 4;
 const LENGTH_MAX = 10;
 
 export class RoundKeys {
-  /** The keys that all clients write, and then one for each connection. Every client reads all of them. */
+  /** The keys that all clients write, and then those of each connection. */
   readonly strings: readonly string[];
   readonly counter: string;
   /** The only key with a TTL. */
   readonly lease: string;
   readonly list: string;
   readonly hash: string;
+  /** Otherwise the writers keep to their own strings, so that conflicts do not cut their groups short. */
+  readonly #isShared: boolean;
   #values = 0;
 
-  constructor(prefix: string, connections: number) {
-    this.strings = Array.from({ length: SHARED_STRINGS + connections }, (_, i) => `${prefix}:s${i}`);
+  constructor(prefix: string, connections: number, random: Random) {
+    this.#isShared = random.below(2) === 0;
+    this.strings = Array.from(
+      { length: SHARED_STRINGS + connections * OWN_STRINGS },
+      (_, i) => `${prefix}:s${i}`,
+    );
     this.counter = `${prefix}:counter`;
     this.lease = `${prefix}:lease`;
     this.list = `${prefix}:list`;
     this.hash = `${prefix}:hash`;
   }
 
-  get shared(): readonly string[] {
-    return this.strings.slice(0, SHARED_STRINGS);
-  }
-
   writableBy(connection: number): string[] {
-    return [...this.shared, this.strings[SHARED_STRINGS + connection]!];
+    const own = this.strings.slice(SHARED_STRINGS + connection * OWN_STRINGS).slice(0, OWN_STRINGS);
+    return this.#isShared ? [...this.strings.slice(0, SHARED_STRINGS), own[0]!] : own;
   }
 
   uniqueValue(): string {
@@ -69,12 +74,15 @@ export class RoundKeys {
 export class CommandSource {
   readonly #keys: RoundKeys;
   readonly #writable: readonly string[];
+  /** Those and one of another connection. */
+  readonly #readable: readonly string[];
   readonly #random: Random;
 
   constructor(keys: RoundKeys, connection: number, random: Random) {
     this.#keys = keys;
     this.#writable = keys.writableBy(connection);
     this.#random = random;
+    this.#readable = [...new Set([...this.#writable, this.#pick(keys.strings)])];
   }
 
   /** A pipeline keeps to some kinds of command, because a node combines only similar ones. */
@@ -104,8 +112,25 @@ export class CommandSource {
     return form === 1 ? [this.#pick(reads)] : reads;
   }
 
+  /**
+   * What a client without pipelines does, one step after the other. Its write may hide a pipeline's later command, and its read must
+   * then not miss an earlier one.
+   */
+  blindSteps(writeShare: number): Instruction[] {
+    const read = { kind: 'get', key: this.#pick([...this.#writable, this.#keys.counter]) } as const;
+    return this.#random.next() < writeShare ? [this.#blindWrite(), read] : [read];
+  }
+
+  #blindWrite(): Instruction {
+    const choice = this.#random.below(6);
+    if (choice === 0)
+      return { kind: 'increment', key: this.#keys.counter, by: 2 + this.#random.below(1_000_000) };
+    const key = this.#pick(this.#writable);
+    return choice === 1 ? { kind: 'delete', key } : { kind: 'set', key, value: this.#keys.uniqueValue() };
+  }
+
   #get(): Command {
-    return get(this.#pick(this.#keys.strings));
+    return get(this.#pick(this.#readable));
   }
 
   #set(): Command {
@@ -191,11 +216,8 @@ export class CommandSource {
   }
 
   #readMany(): Command {
-    const keys = this.#distinct(this.#keys.strings);
-    if (this.#random.below(3) > 0)
-      return single(['MGET', ...keys], [], (reply) =>
-        keys.map((key, i) => read(key, textOf(itemsOf(reply)[i]!))),
-      );
+    const keys = this.#distinct(this.#readable);
+    if (this.#random.below(3) > 0) return getMany(keys);
     // Redis counts a key each time that it is named, so each key has one bit of the count.
     const counted = keys.slice(0, 3);
     const words = [this.#pick(['EXISTS', 'TOUCH']), ...counted.flatMap((key, i) => Array(2 ** i).fill(key))];
@@ -239,7 +261,7 @@ function blind(words: readonly string[], writes: Access[]): Command {
 }
 
 /** A command that writes only if its key is present, or only if it is absent. Otherwise it replies with nil or 0. */
-function conditional(words: readonly string[], needsKey: boolean, writes: Access[]): Command {
+export function conditional(words: readonly string[], needsKey: boolean, writes: Access[]): Command {
   const key = words[1]!;
   const done = [exists(key, needsKey), ...writes];
   return single(words, done, (reply) =>
@@ -249,7 +271,22 @@ function conditional(words: readonly string[], needsKey: boolean, writes: Access
   );
 }
 
-function get(key: string): Command {
+export function set(key: string, value: string): Command {
+  return blind(['SET', key, value], [write(key, value)]);
+}
+
+export function getMany(keys: readonly string[]): Command {
+  return single(['MGET', ...keys], [], (reply) =>
+    keys.map((key, i) => read(key, textOf(itemsOf(reply)[i]!))),
+  );
+}
+
+/** A listing that finds this key or none. The key must not be the start of another. */
+export function listed(key: string): Command {
+  return single(['KEYS', `${key}*`], [], (reply) => [exists(key, itemsOf(reply).length > 0)]);
+}
+
+export function get(key: string): Command {
   return single(['GET', key], [], (reply) => [read(key, textOf(reply))]);
 }
 

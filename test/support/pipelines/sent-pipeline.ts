@@ -3,6 +3,9 @@ import type { Reply } from '../../clients/resp-reply.ts';
 import { RecordedTransaction } from '../recorded-transaction.ts';
 import type { Command } from './commands.ts';
 
+/** How the client goes on after its last request. */
+export type Ending = 'read' | 'half-close' | 'close';
+
 export class SentPipeline {
   /** The connection. */
   readonly by: string;
@@ -30,6 +33,11 @@ export class SentPipeline {
 
   get isAnswered(): boolean {
     return this.#answered === this.commands.length;
+  }
+
+  /** The client could not connect. */
+  onNotSent(): void {
+    for (const record of this.records) record.conflicted();
   }
 
   /** Takes the reply to the next request. */
