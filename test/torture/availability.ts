@@ -6,6 +6,8 @@ import { changedNothing } from './model.ts';
 /** A fault, from its start until the cluster is healthy again. */
 export interface Episode {
   readonly description: string;
+  /** It harms several nodes, or one node several times. */
+  readonly hasSeveralFailures?: boolean | undefined;
   readonly startMs: number;
   readonly endMs: number;
 }

@@ -10,6 +10,8 @@ import type { ProxiedCluster } from '../support/proxied-cluster.ts';
 
 export interface Fault {
   readonly description: string;
+  /** It harms several nodes, or one node several times. */
+  readonly hasSeveralFailures?: true;
   /** Resolves when the fault has ended. The cluster may still be recovering. */
   inject(cluster: ProxiedCluster): Promise<void>;
 }
@@ -100,6 +102,7 @@ function delayAllPeers({ pick }: Draw): Fault {
   const route: Route = (from, to) => !isClient(from) && !isClient(to);
   return {
     description: `delay all peer traffic by ${ms} ms`,
+    hasSeveralFailures: true,
     inject: ({ proxy }) => healAfter(1200, proxy.delay(route, ms)),
   };
 }
@@ -146,6 +149,7 @@ function dropReplies({ node, pick }: Draw): Fault {
 function reset({ node }: Draw): Fault {
   return {
     description: `reset all connections of ${node}, 5 times`,
+    hasSeveralFailures: true,
     async inject({ proxy }) {
       for (let i = 0; i < 5; i++) await healAfter(153, () => proxy.reset((from) => from === node));
     },

@@ -10,6 +10,7 @@ import { HttpClient } from './clients/http.ts';
 import { type Library, LibraryClient } from './clients/library.ts';
 import { RedisClient } from './clients/redis.ts';
 import type { History } from './history.ts';
+import type { PipelineRound } from './pipeline-rounds.ts';
 import { groupOf } from './transaction-workloads.ts';
 import { Worker } from './worker.ts';
 import { isLockKey, type Protocol, type Workload } from './workloads.ts';
@@ -72,6 +73,15 @@ export class Load {
     }
     if (unread.length > 0) throw new Error(`${unread.length} keys cannot be read, such as ${unread[0]}`);
     await this.#readAllGroups(reader);
+  }
+
+  /** The same for the keys of pipelines. */
+  async readRounds(rounds: readonly PipelineRound[]): Promise<void> {
+    const reader = await this.#addWorker('redis');
+    for (const round of rounds)
+      for (let attempt = 1; !(await round.readAll(reader)); attempt++)
+        if (attempt === FINAL_READ_ATTEMPTS)
+          throw new Error('the keys of a round of pipelines cannot be read');
   }
 
   /** Takes a snapshot of each group of keys that transactions have used. */

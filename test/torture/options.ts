@@ -37,6 +37,8 @@ export interface Options {
   readonly nodeOptions: readonly string[];
   /** False if a build has no multi-key transactions. */
   readonly hasTransactions: boolean;
+  /** False if the nodes' default is `fenced`. */
+  readonly hasOrderedPipelines: boolean;
   readonly repeatCommand: string;
 }
 
@@ -84,6 +86,9 @@ export function parseOptions(args: string[]): Options | undefined {
     clientBuild,
     nodeOptions,
     hasTransactions: areCapable,
+    hasOrderedPipelines:
+      values['hold-feature-level'] !== true &&
+      existsSync(join(build, 'dist/src/gateway/redis/pipeline/strict-ordering.js')),
     repeatCommand: ['npm run torture --', ...seedWords, ...args].join(' '),
   };
 }

@@ -19,7 +19,7 @@ export interface Report {
 }
 
 export function reportOf(run: Run, options: Options): Report {
-  const { history, episodes, period, abortReason } = run;
+  const { history, rounds, episodes, period, abortReason } = run;
   const { operations, byKey, transactions } = history;
   const violations: (Violation & { key: string })[] = [];
   for (const [key, ofKey] of byKey) {
@@ -33,10 +33,11 @@ export function reportOf(run: Run, options: Options): Report {
   if (abortReason === undefined && options.hasTransactions)
     availability.push(checkTransactionErrors(transactions, episodes, period));
   const unserializable = findSerializabilityProblem(history.timedTransactions);
-  const summary = `${operations.length} operations on ${byKey.size} keys, ${history.pipelines.length} pipelines, ${episodes.length} faults; ${availability.map((each) => each.summary).join('; ')}`;
+  const summary = `${operations.length} operations on ${byKey.size} keys, ${history.pipelines.length} fenced pipelines, ${rounds.length} rounds of ordered ones, ${episodes.length} faults; ${availability.map((each) => each.summary).join('; ')}`;
   const problems = [
     ...violations.map(({ key, reason }) => `${key}: ${reason}`),
     ...checkPipelines(history.pipelines),
+    ...rounds.flatMap((round) => round.check(episodes)?.replace(': ', '\n    ') ?? []),
     ...(unserializable === undefined
       ? []
       : [`transactions are not strictly serializable\n    ${unserializable}`]),

@@ -13,6 +13,7 @@ import { formatTime, History } from './history.ts';
 import { awaitNoIntents } from './intents.ts';
 import { Load } from './load.ts';
 import type { Options } from './options.ts';
+import { createPipelineWorkload, type PipelineRound } from './pipeline-rounds.ts';
 import { createTransactionWorkloads } from './transaction-workloads.ts';
 import { CACHE_MB, createWorkloads } from './workloads.ts';
 
@@ -31,6 +32,7 @@ export function createCluster({ seed, build, nodeOptions, latencyMs }: Options):
 
 export class Run {
   readonly history = new History();
+  readonly rounds: PipelineRound[] = [];
   readonly episodes: Episode[] = [];
   /** When the workloads ran, after their warm-up. */
   readonly period = { startMs: 0, endMs: 0 };
@@ -63,14 +65,18 @@ export class Run {
   }
 
   async #execute(): Promise<void> {
-    const { seed, clientBuild, hasTransactions, latencyMs } = this.#options;
+    const { seed, clientBuild, hasTransactions, hasOrderedPipelines, latencyMs } = this.#options;
     const cluster = await createCluster(this.#options);
     this.#cluster = cluster;
     await cluster.form(NODES_AT_START);
     const random = new SeededRandom(seed);
     const library = await loadLibrary(clientBuild);
     this.#load = new Load({ cluster, library, history: this.history, seed: random.u32(), latencyMs });
-    await this.#load.start([...createWorkloads(), ...(hasTransactions ? createTransactionWorkloads() : [])]);
+    await this.#load.start([
+      ...createWorkloads(),
+      ...(hasTransactions ? createTransactionWorkloads() : []),
+      ...(hasOrderedPipelines ? [createPipelineWorkload(this.rounds)] : []),
+    ]);
     await this.#runWithoutFaults(WARM_UP_OPERATIONS);
     this.period.startMs = this.history.nowMs();
     await this.#injectFaults(cluster, random);
@@ -78,6 +84,7 @@ export class Run {
     await this.#load.stop();
     if (hasTransactions) await awaitNoIntents(cluster.endpoints);
     await this.#load.readAllKeys();
+    await this.#load.readRounds(this.rounds);
     await cluster.healthy();
   }
 
@@ -86,13 +93,13 @@ export class Run {
     const schedule = faultSchedule(random);
     await this.#runWithoutFaults();
     do {
-      const { description, inject } = schedule.next().value;
+      const { description, hasSeveralFailures, inject } = schedule.next().value;
       const startMs = this.history.nowMs();
       console.log(`${formatTime(startMs).padStart(9)} ${description}`);
       await inject(cluster);
       await cluster.healthy();
       await sleep(DRAIN_MS);
-      this.episodes.push({ description, startMs, endMs: this.history.nowMs() });
+      this.episodes.push({ description, hasSeveralFailures, startMs, endMs: this.history.nowMs() });
       await this.#runWithoutFaults();
     } while (this.episodes.length < faults && this.history.nowMs() < this.period.startMs + seconds * 1000);
   }

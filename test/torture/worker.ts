@@ -5,7 +5,7 @@ import { markOf } from '../support/appends.ts';
 import type { RecordedTransaction } from '../support/recorded-transaction.ts';
 import type { Program } from '../support/transaction-program.ts';
 import type { Client, Request } from './clients/client.ts';
-import type { History, Outcome, PipelineMode } from './history.ts';
+import type { History, Outcome } from './history.ts';
 import type { Command } from './model.ts';
 
 /** Relative frequencies of commands. */
@@ -49,17 +49,17 @@ export class Worker {
     return this.history.record(this.name, key, command, () => this.client.send(key, command));
   }
 
-  /** Sends the commands in one write. Only the Redis client can do that. */
-  async pipeline(mode: PipelineMode, requests: readonly Request[]): Promise<Outcome[]> {
+  /** Sends the commands in one write, in `fenced` mode. Only the Redis client can do that. */
+  async pipeline(requests: readonly Request[]): Promise<Outcome[]> {
     const { history, name } = this;
     const startMs = history.nowMs();
     // The client writes after this turn, so every operation is recorded as started before that.
-    const pending = this.client.pipeline!(mode, requests);
+    const pending = this.client.pipeline!(requests);
     const outcomes = await Promise.all(
       requests.map(({ key, command }, i) => history.record(name, key, command, () => pending[i]!)),
     );
     const steps = requests.map((request, i) => ({ ...request, outcome: outcomes[i]! }));
-    history.pipelines.push({ client: name, mode, startMs, steps });
+    history.pipelines.push({ client: name, mode: 'fenced', startMs, steps });
     return outcomes;
   }
 

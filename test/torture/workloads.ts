@@ -1,6 +1,6 @@
 /** The workloads of a run. Each has its own keys and workers. To add one, add an entry to {@link createWorkloads}. */
 import type { Request } from './clients/client.ts';
-import type { Outcome, PipelineMode } from './history.ts';
+import type { Outcome } from './history.ts';
 import type { Mix, Worker } from './worker.ts';
 
 export type Protocol = 'library' | 'redis' | 'http';
@@ -54,8 +54,7 @@ export function createWorkloads(): Workload[] {
       worker.sendOneOf(key, CONDITIONAL),
     ),
     hotKey('lock', ['library', 'library', 'library'], lockAndRelease),
-    pipelines('fenced'),
-    pipelines('strict'),
+    fencedPipelines(),
     coldKeys(['library', 'library', 'redis', 'http']),
   ];
 }
@@ -97,17 +96,17 @@ async function lockAndRelease(worker: Worker, key: string): Promise<Outcome> {
   return worker.send(key, { kind: 'release', value });
 }
 
-/** Increments and reads of two counters, in random order. In `fenced` mode, a fence orders the first half before the second. */
-function pipelines(mode: PipelineMode): Workload {
-  const workload = hotKey(mode, ['redis', 'redis', 'redis'], async (worker, prefix) => {
+/** Increments and reads of two counters, in random order. A fence orders the first half before the second. */
+function fencedPipelines(): Workload {
+  const workload = hotKey('fenced', ['redis', 'redis', 'redis'], async (worker, prefix) => {
     const { random } = worker;
     const half = () =>
       Array.from({ length: 2 }, (): Request => {
         const kind = random.below(2) === 0 ? 'increment' : 'get';
         return { key: `${prefix}:${random.below(2)}`, command: { kind } };
       });
-    const fence = mode === 'fenced' ? fenceOf(worker, `${prefix}:${worker.name}`) : [];
-    const outcomes = await worker.pipeline(mode, [...half(), ...fence, ...half()]);
+    const fence = fenceOf(worker, `${prefix}:${worker.name}`);
+    const outcomes = await worker.pipeline([...half(), ...fence, ...half()]);
     return outcomes.find(({ status }) => status === 'unknown') ?? outcomes[0]!;
   });
   return { ...workload, intervalMs: 100 };

@@ -1,12 +1,14 @@
 /** A Redis client that sends each command once, to the node that `pickAddress` names. */
+import { finished } from 'node:stream/promises';
 import { messageOf } from '../../../src/base/errors.ts';
 import type { Random } from '../../../src/ports/random.ts';
 import { encodeCommand, RespClient } from '../../clients/resp-client.ts';
 import { type Reply, show } from '../../clients/resp-reply.ts';
+import type { Ending, SentPipeline } from '../../support/pipelines/sent-pipeline.ts';
 import type { RecordedTransaction } from '../../support/recorded-transaction.ts';
 import { drawRedisForm, type Exchange, runOverRedis } from '../../support/redis-program.ts';
 import type { Program } from '../../support/transaction-program.ts';
-import type { Outcome, PipelineMode } from '../history.ts';
+import type { Outcome } from '../history.ts';
 import type { Command } from '../model.ts';
 import { type Client, errorOutcome, ok, type Request } from './client.ts';
 
@@ -41,8 +43,23 @@ export class RedisClient implements Client {
     return this.#sendAll([], [{ key, command }])[0]!;
   }
 
-  pipeline(mode: PipelineMode, requests: readonly Request[]): Promise<Outcome>[] {
-    return this.#sendAll([['QUORAL', 'PIPELINE', mode]], requests);
+  pipeline(requests: readonly Request[]): Promise<Outcome>[] {
+    return this.#sendAll([['QUORAL', 'PIPELINE', 'FENCED']], requests);
+  }
+
+  async sendInOrder(pipeline: SentPipeline, ending: Ending): Promise<void> {
+    const address = this.#pickAddress();
+    const connection = await this.#connect(address).catch(() => undefined);
+    if (connection === undefined) return pipeline.onNotSent();
+    connection.send(Buffer.concat(pipeline.requests.map((words) => encodeCommand(words))));
+    if (ending !== 'read') connection.socket.end();
+    if (ending === 'close') await finished(connection.socket, { readable: false }).catch(() => {});
+    while (ending !== 'close' && !pipeline.isAnswered) {
+      const reply = await connection.reply(this.#timeoutMs).catch(() => undefined);
+      if (reply === undefined) break;
+      pipeline.onReply(reply);
+    }
+    if (ending !== 'read' || !pipeline.isAnswered) this.#disconnect(address);
   }
 
   async transact(program: Program, record: RecordedTransaction, random: Random): Promise<void> {
