@@ -159,7 +159,7 @@ const PIPELINES: Record<string, readonly (readonly string[])[]> = {
     ['DEL', `list${i}`],
     ['RPUSH', `list${i}`, VALUE],
   ]).flat(),
-  'paged redis hset ×60': times(60, (i) => ['HSET', `paged${i % 10}`, ...FIELDS]),
+  'paged redis rpush ×60': times(60, (i) => ['RPUSH', `paged${i % 10}`, VALUE.repeat(10)]),
   'redis mset ×60': times(60, (i) => ['MSET', `x${i}`, VALUE, `y${i}`, VALUE]),
   'redis set and publish ×20': times(10, (i) => [
     ['SET', `set${i}`, VALUE],
