@@ -27,7 +27,7 @@ import { WaitingGroups } from './waiting-groups.ts';
 
 /** Waits are counted in these steps, so that a stall of this node is not held against a coordinator. */
 const SWEEP_MS = 50;
-/** The most memory of staged groups. Further groups are refused. */
+/** The most memory of staged groups. The replica abstains from further ones. */
 const STAGED_BYTES_MAX = 64 * 1024 * 1024;
 const NO_ANSWERS = new RecordRef();
 
@@ -82,9 +82,12 @@ export class GroupHolder {
     const header = new StageReader(body, new KeyRef());
     const name = nameOf(sender.name, header.group);
     if (this.#open.has(name)) return;
-    const isFull = this.#stagedBytes > 0 && this.#stagedBytes + body.length > STAGED_BYTES_MAX;
-    const isRefused = this.#isClosed || holds.isPaused || isFull || header.epoch !== placement().epoch;
+    const isRefused = this.#isClosed || holds.isPaused || header.epoch !== placement().epoch;
     if (isRefused || this.#ended.get(name) !== undefined) return sender.onStaged(id, NO_ANSWERS);
+    if (this.#stagedBytes + body.length > STAGED_BYTES_MAX) {
+      this.#staging.abstain(header);
+      return sender.onStaged(id, this.#staging.writer.answers);
+    }
     const group = new HeldGroup(this.#groupParts, name, sender, new StageReader(copyOf(body), header.key));
     this.#open.set(name, group);
     this.#stagedBytes += body.length;

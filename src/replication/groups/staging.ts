@@ -51,6 +51,12 @@ export class Staging {
     this.readSeq = 0;
   }
 
+  /** The answers of a replica that has no room for the group itself. */
+  abstain(stage: StageReader<KeyRef>): void {
+    this.begin();
+    while (stage.nextKey()) this.writer.add(ABSTAINS, 0, 0);
+  }
+
   /** Whether {@link answer} would read the key's record from a file. */
   mustRead({ key, flags }: StageReader<KeyRef>): boolean {
     const { store } = this.#parts;

@@ -224,7 +224,11 @@ export class Acceptor {
   }
 
   #releaseAfterHold(key: KeyRef, ballotTime: number, ballotNode: number): boolean {
-    return this.#parts.holds.wait(key, 0, () => this.release(key, ballotTime, ballotNode));
+    const { holds } = this.#parts;
+    return holds.wait(key, 0, () => {
+      holds.letPass(key);
+      this.release(key, ballotTime, ballotNode);
+    });
   }
 
   /** The key's record, if it is in the cache and in the log, whether or not the replica votes. Valid until the cache changes. */

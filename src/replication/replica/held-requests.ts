@@ -33,7 +33,10 @@ export class HeldRequests {
       if (!client.isConnected) return;
       if (generation.hasEnded) this.#replier.refuse(client, id, 'failed');
       else if (promises.since(slotOf(key.hashHi)) !== since) this.#replier.refuse(client, id, 'fenced');
-      else deliver(key, record);
+      else {
+        holds.letPass(key);
+        deliver(key, record);
+      }
     });
     // A refusal could deny a record that the replica has.
     if (!isWaiting) client.onReply(id, this.#replier.reply.plain('lost'));

@@ -17,6 +17,8 @@ const REQUEST_BYTES = 512;
 export class Hold extends KeyEntry {
   groups = 0;
   isExclusive = false;
+  /** See {@link Holds.letPass}. */
+  letsNextPass = false;
   /** The highest number of a group that has taken it. */
   youngest = FLOAT_ZERO;
   /** One for each group that waits for it. */
@@ -30,8 +32,6 @@ export class Holds {
   size = 0;
   readonly #holds = new RecentKeys(() => new Hold());
   #waitingBytes = 0;
-  /** The next request that asks is the one whose wait has just ended. */
-  #isDelivering = false;
   /** The groups that are staged, or whose records are not in the log yet. */
   readonly #open = new Map<object, PromiseWithResolvers<void> | undefined>();
   /** While set, the replica takes no new group. */
@@ -73,12 +73,11 @@ export class Holds {
     if (hold.waiting !== undefined)
       for (const { bytes, deliver } of hold.waiting) {
         this.#waitingBytes -= bytes;
-        this.#isDelivering = true;
         deliver();
-        this.#isDelivering = false;
       }
     if (hold.wakers !== undefined) for (const wake of hold.wakers) wake();
     hold.waiting = hold.wakers = undefined;
+    hold.letsNextPass = false;
     this.#holds.delete(hold);
     this.size = this.#holds.size;
   }
@@ -89,11 +88,11 @@ export class Holds {
 
   /** Whether a request must {@link wait}. None overtakes an earlier one. */
   delays({ hashHi, hashLo }: KeyRef, kind: 'read' | 'change'): boolean {
-    if (this.#isDelivering) {
-      this.#isDelivering = false;
+    const hold = this.#holds.get(hashHi, hashLo);
+    if (hold?.letsNextPass === true) {
+      hold.letsNextPass = false;
       return false;
     }
-    const hold = this.#holds.get(hashHi, hashLo);
     return hold !== undefined && (kind === 'change' || hold.isExclusive || hold.waiting !== undefined);
   }
 
@@ -106,6 +105,13 @@ export class Holds {
     hold.waiting ??= [];
     hold.waiting.push({ bytes, deliver });
     return true;
+  }
+
+  /** For a request whose wait has ended, just before it runs again. It then passes {@link delays}, ahead of the others that have waited. */
+  letPass({ hashHi, hashLo }: KeyRef): void {
+    const hold = this.#holds.get(hashHi, hashLo);
+    assert(hold?.groups === 0, 'a request passes only a hold that has ended');
+    hold.letsNextPass = true;
   }
 
   onOpened(group: object): void {

@@ -107,6 +107,17 @@ t.test('groups go on while one replica is full, and leave NO_SPACE to a request 
   t.strictSame(await runGroup(cluster, 'a', 'GET k0', 'DEL k1', 'SET new 1'), ['1', '1']);
 });
 
+t.test('groups go on while a slow disk has filled the memory for them on one replica', async (t) => {
+  const cluster = await Cluster.formed({ hasLargeFiles: true });
+  cluster.disk('c').delayEveryWrite();
+  cluster.disk('c').writeMs = [5000, 5000];
+  const large = 'x'.repeat(1_000_000);
+  let taken = 0;
+  for (let i = 0; i < 70; i++) taken += (await runGroup(cluster, 'a', `SET k ${large}`)).length;
+  t.equal(taken, 70);
+  t.equal(cluster.gauges('c')!.heldGroups, 67, 'it has kept 64 MiB');
+});
+
 t.test("a replica's disk fails during the commit", async (t) => {
   for (const node of ['a', 'b']) {
     const cluster = await Cluster.formed();
