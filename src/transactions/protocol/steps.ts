@@ -40,6 +40,8 @@ export interface Observation {
 
 export interface CommitOptions {
   readonly onProgress?: OnProgress;
+  /** Called once a paged record is uploaded. It may throw a definite KvError, and nothing commits then. */
+  readonly onUploaded?: () => void;
   /** Of the atomic step; 0 or absent for the default. */
   readonly timeoutMs?: number;
 }
@@ -132,7 +134,10 @@ export class Steps {
     if (!this.trees.needsTree(writes)) return this.storeCommit(id, writes, round, options?.timeoutMs);
     return this.trees.withRecord(recordKeyOf(id), writes, {
       onProgress: options?.onProgress ?? ignore,
-      commit: (root) => this.storeCommit(id, root, round, options?.timeoutMs),
+      commit: (root) => {
+        options?.onUploaded?.();
+        return this.storeCommit(id, root, round, options?.timeoutMs);
+      },
       release: (key) => this.release(key, id, writes),
     });
   }

@@ -207,6 +207,7 @@ export class Attempt {
       };
       return (await this.steps.commit(this.owner.id, series.writes, round, {
         onProgress,
+        onUploaded: () => this.#requireClients(),
         timeoutMs: this.commitTimeoutMs,
       }))
         ? { kind: 'committed', series }
@@ -216,6 +217,14 @@ export class Attempt {
       if (!cause.definite) return this.settle(series, cause);
       // Each participant tries alone, because the size of the shared record may be the cause.
       return this.batch.isShared ? ALONE : { kind: 'failed', error: cause };
+    }
+  }
+
+  /** A client may leave during the upload of a paged record, which takes most of the time of a large commit. @throws KvError, definite. */
+  #requireClients(): void {
+    for (const { job } of this.batch.participants()) {
+      const error = job.problemOfClient();
+      if (error !== undefined) throw error;
     }
   }
 

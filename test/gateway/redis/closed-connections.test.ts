@@ -2,6 +2,7 @@
 import t, { type Test } from 'tap';
 import { pause } from '../../../src/ports/pause.ts';
 import { Flushes } from '../../../src/service/flush/flushes.ts';
+import { RecordTrees } from '../../../src/transactions/protocol/record-trees.ts';
 import { Steps } from '../../../src/transactions/protocol/steps.ts';
 import { show } from '../../clients/resp-reply.ts';
 import { patch } from '../../simulation/planted/planted-bug.ts';
@@ -174,6 +175,17 @@ await t.test('a reset loses no command that waits in the node', async (t) => {
   cluster.network.reset('redis-client', 'a');
   await ended();
   t.equal(await valuesOf('x', 'y'), '10 10');
+});
+
+await t.test('a commit begins only once its paged record is uploaded', async (t) => {
+  const dropped = await reset();
+  const undo = patch(RecordTrees.prototype, {
+    needsTree: () => true,
+    uploadEarly: () => pause(cluster.clock, 1200),
+  });
+  (await send(multi(...times(3 * SMALL_KEYS_MAX, (i) => `INCR k${i}`)))).hangUp();
+  await cluster.run(2000).finally(undo);
+  t.strictSame([await valuesOf('k0', 'k23'), dropped()], ['nil nil', 1]);
 });
 
 await t.test('a pipeline of short commands has no limit in time', async (t) => {
