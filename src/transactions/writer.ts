@@ -5,6 +5,7 @@ import { PARALLEL } from '../base/key-window.ts';
 import { crashOnAssertion } from '../ports/fatal-assertion.ts';
 import type { Random } from '../ports/random.ts';
 import type { RemotePeer } from '../replication/peer.ts';
+import type { RequestTerms } from '../scheduling/request-terms.ts';
 import { Precedence } from './contention/precedence.ts';
 import type { Forwarder } from './forwarding/forwarder.ts';
 import type { Job } from './job.ts';
@@ -113,7 +114,7 @@ export class Writer {
       job.deadline.onRetry();
       if (result.kind === 'deferred' && result.until !== undefined) {
         claimant.end();
-        await contention.waits.behind(result.until, job.deadline, job.terms);
+        await contention.waits.behind(result.until, job.deadline, waitTermsOf(job));
       }
       blockers = step.kind === 'wait for holders' ? step.blockers : undefined;
       if (blockers !== undefined) this.#onConflict(participant, blockers);
@@ -143,7 +144,7 @@ export class Writer {
       if (ended === undefined) continue;
       if (large === undefined) job.onAwaitedPattern();
       claimant.end();
-      await this.#parts.contention.waits.behind(ended, job.deadline, job.terms);
+      await this.#parts.contention.waits.behind(ended, job.deadline, waitTermsOf(job));
     }
   }
 
@@ -166,19 +167,25 @@ export class Writer {
   }
 
   /** Waits for the attempts that were in the way. It holds no key meanwhile. */
-  async #waitFor(blockers: readonly Blocker[], { deadline, conflicts, terms }: Job<unknown>): Promise<void> {
+  async #waitFor(blockers: readonly Blocker[], job: Job<unknown>): Promise<void> {
+    const { deadline, conflicts } = job;
     const { contention, resolver, random, roundTrips } = this.#parts;
     for (let at = 0; at < blockers.length; at += PARALLEL)
       for (const cleared of blockers
         .slice(at, at + PARALLEL)
         .map(({ key, holder }) => resolver.clear(key, holder)))
-        await contention.waits.behind(cleared, deadline, terms).catch((error: KvError) => {
+        await contention.waits.behind(cleared, deadline, waitTermsOf(job)).catch((error: KvError) => {
           throw definite(error.code, error.message, error);
         });
     if (conflicts < BACKOFF_AFTER) return;
     const share = Math.min(1, 2 ** (conflicts - FULL_BACKOFF_AFTER));
     await deadline.sleep(random.next() * share * roundTrips.waitMs(BACKOFF_MS_MAX, BACKOFF_ROUND_TRIPS));
   }
+}
+
+/** Like a forwarded job, a batch of requests returns instead of waiting long. Those in front of the one that needs the key must not wait with it. */
+function waitTermsOf({ isPipelined, terms }: Job<unknown>): RequestTerms {
+  return isPipelined ? terms.with({ timeout: 'forwarded' }) : terms;
 }
 
 function jobStepAfter(job: Job<unknown>, reason: Run | Interrupted): JobStep {

@@ -138,11 +138,22 @@ for (const [how, leave] of Object.entries(LEAVING)) {
     const dropped = await reset();
     const setSyncMs = (ms: number) => cluster.names.map((name) => (cluster.disk(name).syncMs = ms));
     setSyncMs(1200);
-    leave(await send(['INCR new', 'INCR new', 'INCR new', 'SET after 1']));
+    leave(await send([...times(3, () => `INCR ${how}`), 'SELECT 0']));
     await cluster.run(100);
     setSyncMs(0);
     await cluster.run(3000);
-    t.strictSame([await valuesOf('new', 'after'), dropped()], ['nil nil', 4]);
+    t.strictSame([await valuesOf(how), dropped()], ['nil', 4]);
+  });
+
+  await t.test(`a client ${how}, and the commands in front of one that waits for a key run`, async (t) => {
+    const dropped = await reset();
+    const others = Object.fromEntries(times(SMALL_KEYS_MAX, (i) => [`other${i}`, '1']));
+    const resume = await leavePending(cluster, { held: '1', ...others });
+    leave(await send(['MSET e 1 f 1', 'INCR g', 'SET held 9', 'SET after 1']));
+    await cluster.run(1500);
+    resume();
+    await ended();
+    t.strictSame([await valuesOf('e', 'f', 'g', 'held', 'after'), dropped()], ['1 1 1 1 nil', 2]);
   });
 
   await t.test(`a flush goes on after its client ${how}, even if it must wait for a key`, async (t) => {

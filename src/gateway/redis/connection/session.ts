@@ -166,9 +166,11 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.#endIfDone();
   }
 
-  /** The commands in flight go on without it. */
+  /** The commands that have begun go on without it. Held ones may have yet to begin, and so still count against the memory budget. */
   #releaseIfDone(): void {
-    if (this.#state !== 'closed' || !(this.#input.isStopped || this.#input.isExhausted)) return;
+    if (this.#state !== 'closed') return;
+    const hasHeld = this.#pipeline.batchedBytes > 0 && !this.store.account.presence.hasDropped;
+    if (!this.#input.isStopped && (hasHeld || !this.#input.isExhausted)) return;
     this.#state = 'ended';
     this.faults.run(() => this.#stopRequests('gone'));
     this.memory.close();
@@ -322,6 +324,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   onOverdue(): void {
     this.#leaveLine();
     this.resumeRequests();
+    this.#releaseIfDone();
   }
 
   /** Queues the command for EXEC. */

@@ -5,7 +5,7 @@
  * An EXEC (`held-exec.ts`) adds all its commands, and the transaction never ends among those. One with watched keys can only be the first,
  * because the transaction checks its watches before any of its writes.
  */
-import { KvError } from '../../../base/errors.ts';
+import { isHeldError, KvError } from '../../../base/errors.ts';
 import { REQUEST_TIMEOUT_MS_MAX, TRANSACTION_KEYS_MAX } from '../../../base/limits.ts';
 import type { Watch } from '../../../ops/sequence.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
@@ -70,10 +70,12 @@ export class TransactionBatches implements Committer {
       // After a short batch, the next locks fewer keys in vain.
       window = buffered === undefined ? batch[0]!.window : windowAfter(replies.length);
     } catch (error) {
-      if (!isRefusal(this.#session, error)) return this.#fail(batch, error);
+      // It has met a key that stays locked, which some of its commands may not need.
+      const hasGivenWay = error instanceof KvError && error.definite && isHeldError(error);
+      if (!hasGivenWay && !isRefusal(this.#session, error)) return this.#fail(batch, error);
       // A refusal may be due to any one command, so each runs again alone. Halves find one that is too large sooner, but would repeat a long script.
       const hasScript = batch.flatMap(stepsOf).some(({ args }) => this.#prepared.has(args));
-      window = error.code === 'TOO_LARGE' && !hasScript ? batch.length >> 1 : 1;
+      window = (error as KvError).code === 'TOO_LARGE' && !hasScript ? batch.length >> 1 : 1;
     }
     const rest = batch.slice(replies.length);
     for (const member of rest) member.window = window;
