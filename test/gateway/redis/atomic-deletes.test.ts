@@ -136,9 +136,10 @@ longTest('a slow DEL replies before its releases, and the counts wait for them',
   const { cluster, client, fill } = await start({ delayMs: [40, 40] });
   const other = await RespClient.connect(cluster, 'b');
   const keys = keysOf(300);
+  // After a transaction, the locks would take the fast path, and the DEL would not be slow.
+  await client.lines('QUORAL MULTIKEY INDEPENDENT');
   await fill(keys);
-  // Its own releases end first.
-  await cluster.run(3000);
+  await client.lines('RESET');
   const releases = t.capture(Steps.prototype, 'release', Steps.prototype.release);
   const counting = client.ask('DEL', ...keys).then(() => {
     t.ok(releases().length < keys.length);
