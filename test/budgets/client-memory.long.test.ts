@@ -25,9 +25,11 @@ async function checkBudget(t: Test, { cluster, memory }: BudgetRig, disconnects 
 
 const valuesIn = (text: string): number => Math.floor(text.replace(/[^x]+/g, '').length / VALUE.length);
 const gets = (keys: readonly string[]): Words[] => keys.map((key) => ['GET', key]);
+const scripts = (count: number): Words[] =>
+  times(count, (i) => ['EVAL', "return redis.call('GET', KEYS[1])", '1', `k${i}`]);
 
 const READERS: readonly (readonly [name: string, values: number, commands: readonly Words[]])[] = [
-  ['GETs of distinct keys', 12, gets(KEYS.slice(12))],
+  ['fenced GETs', 12, [['QUORAL', 'PIPELINE', 'fenced'], ...gets(KEYS.slice(12))]],
   ['GETs that share a read', 12, gets(times(12, () => 'k0'))],
   ['GETs of a cached value', 9, gets(times(100, () => 'cached'))],
   ['strict GETs', 12, [['QUORAL', 'PIPELINE', 'strict'], ...gets(KEYS.slice(12))]],
@@ -40,7 +42,8 @@ const READERS: readonly (readonly [name: string, values: number, commands: reado
   ['an MGET above the budget', 10, [['MGET', ...KEYS.slice(14)]]],
   ['a read-only MULTI', 4, [['MULTI'], ...gets(KEYS.slice(20)), ['EXEC']]],
   ['a writing MULTI', 4, [['MULTI'], ['INCR', 'n'], ...gets(KEYS.slice(20)), ['EXEC']]],
-  ['scripts', 6, times(6, (i) => ['EVAL', "return redis.call('GET', KEYS[1])", '1', `k${i}`])],
+  ['fenced scripts', 6, [['QUORAL', 'PIPELINE', 'fenced'], ...scripts(6)]],
+  ['scripts that share a transaction', 4, scripts(4)],
 ];
 
 // With five nodes, the coordinator has no replica of some keys, and so does not know their sizes.
