@@ -54,7 +54,11 @@ export interface TransactionRequest<R> {
 }
 
 /** Sends a run's messages. Resolves when the subscribers' nodes have confirmed them, or have failed to. Never rejects. */
-export type Publication = (id?: PublicationId) => Promise<unknown>;
+export interface Publication {
+  (id?: PublicationId): Promise<unknown>;
+  /** The run has later requests of a pipeline, whose writes must stay invisible until the delivery. */
+  readonly precedesWrites?: boolean;
+}
 
 export interface Publisher<R> {
   /** Whether its messages need not wait for anything else of its client. Only then may the arbiter publish them. */

@@ -27,6 +27,8 @@ export interface ForwardedRun {
   /** It needs its sender's denial log or scan handles, and is repeated there. */
   needsSender: boolean;
   messages: readonly Message[];
+  /** See `Publication`. */
+  precedesWrites?: boolean;
 }
 
 /** The user of the password file. It always has every permission. */

@@ -3,7 +3,7 @@
 import { definite, FatalError, KvError, messageOf } from '../../base/errors.ts';
 import type { Consumer } from '../../scheduling/memory/account.ts';
 import { PROGRAM_BYTES_MAX, type ProgramHost } from '../../transactions/program.ts';
-import type { Publisher } from '../../transactions/request.ts';
+import type { Publication, Publisher } from '../../transactions/request.ts';
 import type { TransactionView } from '../../transactions/view.ts';
 import { decodeBody } from '../../wire/body.ts';
 import * as s from '../../wire/schema.ts';
@@ -70,8 +70,10 @@ export function programHost(service: Service, loaders: readonly Loader<Caller>[]
       const publisher: Publisher<Uint8Array> = {
         isNext: () => true,
         publicationOf() {
-          const { messages } = forwarded;
-          return messages.length === 0 ? undefined : (id) => service.pubsub.publishAll(messages, id);
+          const { messages, precedesWrites = false } = forwarded;
+          if (messages.length === 0) return undefined;
+          const send: Publication = (id) => service.pubsub.publishAll(messages, id);
+          return Object.assign(send, { precedesWrites });
         },
       };
       return await store.transact({ ...envelope, run, publisher });

@@ -62,6 +62,7 @@ export class Attempt {
     const decision = await this.#decide();
     const publishing = this.#publishing;
     if (decision.kind !== 'committed') publishing?.end();
+    else if (publishing?.precedesWrites === true) await publishing.send();
     else if (publishing?.coversAllKeys === false) this.#beforeRelease = publishing.send();
     else void publishing?.send();
     return decision;

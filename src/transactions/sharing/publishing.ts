@@ -44,6 +44,13 @@ export class Publishing {
     return this.#keys.length <= CLAIMED_KEYS_MAX;
   }
 
+  /** Whether no other request may resolve the intents before the messages are delivered. */
+  get precedesWrites(): boolean {
+    return this.#runs
+      .values()
+      .some((run) => run.kind === 'finished' && run.publication?.precedesWrites === true);
+  }
+
   /** Too many keys take their turns in parts, and keep only the last. Keeping one while waiting for another could deadlock. @throws KvError */
   async takeTurn(): Promise<void> {
     for (let end = this.#keys.length; end > 0; end -= CLAIMED_KEYS_MAX)

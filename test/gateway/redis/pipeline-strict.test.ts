@@ -54,6 +54,28 @@ t.test('each command of a pipeline gets the reply that it gets alone', async (t)
   }
 });
 
+/** The other replicas stall about `leadMs` before a batch would end. @returns the replies of its pipeline, and the lock that this would release. */
+async function stalled(line: (i: number) => string, leadMs: number): Promise<string[]> {
+  const cluster = await Cluster.formed({ delayMs: [1, 1] });
+  cluster.network.pieceBytesMax = 0;
+  const client = await RespClient.connect(cluster, 'a');
+  await client.lines('SET lock mine');
+  let elapsedMs = 0;
+  for (let i = 0; i < 3; i++) {
+    const startMs = cluster.clock.monotonicMs();
+    await cluster.until(pipeline(client, times(6, line)));
+    elapsedMs = cluster.clock.monotonicMs() - startMs;
+    await cluster.run(50);
+  }
+  const replying = pipeline(client, [...times(6, line), 'ECHO x', 'DEL lock']);
+  await cluster.run(Math.max(0, elapsedMs - leadMs));
+  for (const peer of ['b', 'c']) cluster.pause(peer);
+  const replies = await cluster.until(replying);
+  for (const peer of ['b', 'c']) cluster.resume(peer);
+  await cluster.linked();
+  return [...replies, await client.run('GET', 'lock')];
+}
+
 t.test('nothing overtakes a command whose outcome is indeterminate', async (t) => {
   const batches = {
     'plain writes': (i: number) => `SET k${i} v`,
@@ -61,27 +83,32 @@ t.test('nothing overtakes a command whose outcome is indeterminate', async (t) =
     'several keys': (i: number) => `MSET k${i} 1 other 1`,
   };
   for (const [name, line] of Object.entries(batches)) {
-    const cluster = await Cluster.formed({ delayMs: [1, 1] });
-    cluster.network.pieceBytesMax = 0;
-    const client = await RespClient.connect(cluster, 'a');
-    let elapsedMs = 0;
-    for (let i = 0; i < 3; i++) {
-      await client.lines('SET lock mine');
-      await cluster.run(50);
-      const startMs = cluster.clock.monotonicMs();
-      await cluster.until(pipeline(client, times(6, line)));
-      elapsedMs = cluster.clock.monotonicMs() - startMs;
-    }
-    await cluster.run(50);
-    const replying = pipeline(client, [...times(6, line), 'ECHO x', 'DEL lock']);
-    // The other replicas stall during the batch's last round trip.
-    await cluster.run(elapsedMs - 2.5);
-    for (const peer of ['b', 'c']) cluster.pause(peer);
-    t.matchStrict(await cluster.until(replying), [...times(6, () => UNKNOWN), '"x"', ABORTED], name);
-    for (const peer of ['b', 'c']) cluster.resume(peer);
-    await cluster.linked();
-    t.equal(await client.run('GET', 'lock'), '"mine"', name);
+    let outcome: string[] = [];
+    for (let leadMs = 2.5; leadMs < 10 && !UNKNOWN.test(outcome[0] ?? ''); leadMs += 2)
+      outcome = await stalled(line, leadMs);
+    t.matchStrict(outcome, [...times(6, () => UNKNOWN), '"x"', ABORTED, '"mine"'], name);
   }
+});
+
+t.test('a write behind a message in a shared transaction is visible only after its delivery', async (t) => {
+  const cluster = await Cluster.formed({ delayMs: [1, 1] });
+  cluster.network.pieceBytesMax = 0;
+  const [writer, reader, subscriber] = [
+    await RespClient.connect(cluster, 'a'),
+    await RespClient.connect(cluster, 'b'),
+    await RespClient.connect(cluster, 'c'),
+  ];
+  await subscriber.run('SUBSCRIBE', 'news');
+  await cluster.run(300);
+  cluster.network.setDelayOneWay('a', 'c', [40, 40]);
+  subscriber.replies.length = 0;
+  const replying = pipeline(writer, ['MSET x 1 y 1', 'PUBLISH news last', 'MSET done 1 z 1']);
+  const poll = async (): Promise<string[]> => {
+    while (show((await reader.ask('GET', 'done'))!) !== '"1"');
+    return [...subscriber.replies];
+  };
+  t.matchStrict((await cluster.until(poll())).join(), /last/);
+  t.strictSame(await cluster.until(replying), ['+OK', ':1', '+OK']);
 });
 
 t.test('open connections become strict under load when the feature level rises', async (t) => {

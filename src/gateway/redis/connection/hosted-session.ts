@@ -52,6 +52,7 @@ export function listLoader(host: RedisHost): Loader<Caller> {
       view.onGuess = () => {};
       const counted = runCounted(session, () => runList(session, view, list));
       caller.forwarded!.messages = counted.statistics.messages.list;
+      caller.forwarded!.precedesWrites = counted.statistics.messages.precedesWrites;
       return counted;
     };
   });

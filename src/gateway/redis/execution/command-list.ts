@@ -53,9 +53,11 @@ export function runList(
   let bytes = 0;
   /** The commands of the requests before the present one. */
   let endedCount = 0;
+  let followsMessage = false;
   for (const { command, args, database, refusal, lendsArguments, inExec } of commands) {
     if (view.hasExceededLimit) break;
     view.database = database;
+    if (followsMessage) session.runStatistics!.messages.precedesWrites = true;
     const lent = lendsArguments === true ? args.bytes : undefined;
     const options = { refusal, isPipelined: isPipelined && inExec === undefined, lent };
     const reply = runOnView(session, view, command, args, session.protocol, options);
@@ -76,6 +78,7 @@ export function runList(
     bytes += session.runStatistics!.messages.renewLimit();
     if (bytes > PIPELINED_BYTES_MAX || meter.steps > stepsMax) break;
     view.allowMoreMissing();
+    followsMessage = session.runStatistics!.messages.list.length > 0;
   }
   return replies;
 }

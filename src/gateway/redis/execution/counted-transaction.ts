@@ -36,7 +36,8 @@ export async function transactCounted<R>(
       if (!isFirst()) throw TOO_EARLY;
       messages.hasPublication = true;
       lastMessages = messages.list;
-      return (id) => publish(session, messages.list, id);
+      const { precedesWrites } = messages;
+      return Object.assign((id?: PublicationId) => publish(session, messages.list, id), { precedesWrites });
     },
   };
   const run: TransactionRequest<Counted<R>>['run'] = (view) => runCounted(session, () => request.run(view));

@@ -12,6 +12,8 @@ export class RunMessages {
   readonly list: Message[] = [];
   /** The transaction sends them itself if this run commits. */
   hasPublication = false;
+  /** Another request of a pipeline has run behind one of them. */
+  precedesWrites = false;
   #bytes = 0;
 
   /** @throws KvError `TOO_LARGE` */
