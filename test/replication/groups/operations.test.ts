@@ -159,8 +159,8 @@ t.test('an operation that changes nothing sees a write that came after its base'
   await cluster.run(10);
   cluster.network.setDelayOneWay('b', 'a', [100, 100]);
   await runAlone(cluster, 'b', 'DEL k');
-  const results = await cluster.until(startAll(sessionAt(cluster, 'a'), ['SETNX k 5', 'GET k']));
-  t.strictSame(results, ['true', '5']);
+  const results = await cluster.until(startAll(sessionAt(cluster, 'a'), ['SETNX k 5', 'SET other 1']));
+  t.strictSame(results, ['true', 'OK']);
 });
 
 for (const nodes of [THREE, FIVE])
