@@ -10,7 +10,7 @@ import type { KeyRef } from '../../ring/key-ref.ts';
 import { NODE_TERMS } from '../../scheduling/request-terms.ts';
 import { holdsRoot, isProvisional } from '../../version/record.ts';
 import type { RecordBytes } from '../../version/record-ref.ts';
-import { NO_VERSION, type Version } from '../../version/version.ts';
+import { COUNTER_LIMIT, NO_VERSION, type Version } from '../../version/version.ts';
 import { Objections } from '../coordinator/objections.ts';
 import { Request, type RequestContext } from '../coordinator/request.ts';
 import { PromiseResponder } from '../promise-responder.ts';
@@ -26,6 +26,9 @@ export const GROUPED_RECORD_BYTES_MAX = 64 * 1024;
 
 /** After a timeout, the command runs alone and may wait once more. */
 const SHARE_OF_TIMEOUT = 1 / 2;
+
+/** Well below the shortest tombstone grace period. A GC watermark that passed a staged record would refuse it, and keep the later ones. */
+const FAST_BASE_AGE_MS_MAX = 10_000;
 
 const NO_CLIENT = new PromiseResponder(NODE_TERMS, () => {});
 
@@ -91,7 +94,8 @@ export class Reservation extends Request implements Borrower {
   }
 
   #tryFastPath(): boolean {
-    const base = this.#proposal.fastBase(this.epoch, 0);
+    const timeMin = this.context.hybridClock.current() - FAST_BASE_AGE_MS_MAX * COUNTER_LIMIT;
+    const base = this.#proposal.fastBase(this.epoch, timeMin);
     const held = base && this.context.replica.acceptor.heldAt(this.key, base.version);
     if (held === undefined) return false;
     this.#prepare.base.copy(held.bytes, held.start, held.length);

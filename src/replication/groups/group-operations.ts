@@ -2,8 +2,9 @@
  * The atomic operations of one group (`src/docs/atomic-operations.md`). They run before the group is staged, and each change becomes a
  * candidate record.
  *
- * If a key's first write is an operation, the key is a *proposal*: a {@link Reservation} supplies its base, and one version for all its
- * candidates. After a SET or a DEL, an operation depends on nothing that is stored, so its record is a plain write.
+ * If an operation precedes a key's first SET, the key is a *proposal*: a {@link Reservation} supplies its base, and one version for all its
+ * candidates. After a SET, an operation depends on nothing that is stored, so its record is a plain write. A DEL is not enough: a write that
+ * the record supersedes fits neither before a DEL that has found nothing, nor behind it.
  */
 import { copyOfRange, copyRange, wholeOf } from '../../base/bytes.ts';
 import { KvError } from '../../base/errors.ts';
@@ -56,13 +57,13 @@ export class GroupOperations implements ItemSealer {
     this.#budget = { work: pool.context.work, ticket: new Ticket('write') };
   }
 
-  /** Reserves the proposals, in the order of their first operations. @returns whether the group must wait for them. */
+  /** Reserves the proposals, in the order of their first writes. @returns whether the group must wait for them. */
   reserve(): boolean {
     const { items, size } = this.#plan;
     for (let i = 0; i < size; i++) {
       const { key } = items[i]!;
       if (!key.hasOperations || key.firstWrite !== items[i]) continue;
-      const reservation = isProposal(key) ? this.#reservations.add(key.ref) : undefined;
+      const reservation = key.isProposal ? this.#reservations.add(key.ref) : undefined;
       this.#runs.set(key, { reservation, step: undefined, written: undefined, found: undefined });
     }
     return this.#reservations.wait();
@@ -71,7 +72,7 @@ export class GroupOperations implements ItemSealer {
   seal(item: GroupItem): boolean {
     const { key } = item;
     const run = this.#runs.get(key)!;
-    const version = isProposal(key) ? this.#ballotOf(key, run) : this.#issue();
+    const version = key.isProposal ? this.#ballotOf(key, run) : this.#issue();
     if (version === undefined) return false;
     if (item.kind !== 'execute') run.found = undefined;
     else if (!this.#execute(item, run, version)) return false;
@@ -166,8 +167,4 @@ export class GroupOperations implements ItemSealer {
       }
     this.#reservations.close();
   }
-}
-
-function isProposal({ firstWrite }: GroupKey): boolean {
-  return firstWrite!.kind === 'execute';
 }

@@ -82,6 +82,10 @@ export class GroupKey {
   /** Those of GROUP_STAGE. After a SET or a DEL, no item depends on what is stored. */
   flags = 0;
   hasOperations = false;
+  /** A SET is among its items so far. */
+  isSet = false;
+  /** An operation precedes its first SET. */
+  isProposal = false;
   /** The version from which its operations were computed, if they depend on what is stored. */
   base: Version | undefined;
   firstWrite: GroupItem | undefined;
@@ -148,6 +152,7 @@ export class GroupPlan {
     item.operation = operation;
     item.error = undefined;
     item.key.hasOperations = this.hasOperations = true;
+    if (!item.key.isSet) item.key.isProposal = true;
     this.#linkWrite(item);
   }
 
@@ -177,6 +182,7 @@ export class GroupPlan {
     const item = this.items[this.size++]!;
     item.kind = kind;
     item.key = this.#find(ref) ?? this.#addKey(ref, flags);
+    if (kind === 'set') item.key.isSet = true;
     item.responder = responder;
     item.record.length = 0;
     item.nextWrite = undefined;
@@ -198,7 +204,7 @@ export class GroupPlan {
     const key = this.keys[this.keyCount++]!;
     key.ref.copyFrom(ref);
     key.flags = flags;
-    key.hasOperations = false;
+    key.hasOperations = key.isSet = key.isProposal = false;
     key.firstWrite = key.lastWrite = key.base = undefined;
     key.recordsBytes = key.stored.length = 0;
     this.bytes += ref.length;

@@ -74,10 +74,13 @@ t.test('only a stored base needs a prepare round, and only without the fast path
   t.equal(await prepares('b', 'INCR k0'), 1, 'another node');
   t.equal(await prepares('a', 'INCR k0', 'INCR k1'), 1, 'the other node has written one key');
   t.equal(
-    await prepares('a', 'SET s 1', 'INCR s', 'DEL l', 'RPUSH l x', 'LRANGE other 0 -1'),
+    await prepares('a', 'SET s 1', 'INCR s', 'DEL s', 'INCR s', 'INCR s', 'LRANGE other 0 -1'),
     0,
     'no stored base',
   );
+  t.equal(await prepares('a', 'DEL l', 'RPUSH l x'), 1, 'a DEL reports what is stored');
+  await cluster.run(12_000);
+  t.equal(await prepares('a', 'INCR k2'), 1, 'the GC watermark could pass the next version of an old chain');
   t.strictSame(await runAlone(cluster, 'c', 'GET k0', 'INCR k1', 'GET s'), ['6', '6', '2']);
 });
 
@@ -213,6 +216,27 @@ t.test('a prepare round without replies gives up early, and does not count as pr
   void startAlone(session, 'INCR k');
   await cluster.run(300);
   t.ok(admission.writeLoad.succeededAtMs < startMs, 'no request gets more time because of it');
+});
+
+t.test('an operation behind the DEL of an absent key does not hide a two-phase write', async (t) => {
+  const cluster = await Cluster.formed();
+  cluster.cut('a', 'c');
+  await cluster.run(5000);
+  cluster.network.setDelay('a', 'b', [1, 1]);
+  cluster.network.setDelay('b', 'c', [4, 4]);
+  for (let atMs = 4; atMs <= 13; atMs++) {
+    const setting = startAlone(sessionAt(cluster, 'c'), `SET k${atMs} 100`);
+    await cluster.run(atMs);
+    const running = startAll(sessionAt(cluster, 'a'), [`DEL k${atMs}`, `INCR k${atMs}`]);
+    const [set, results] = await cluster.until(Promise.all([setting, running]));
+    const seen = [set, ...results, ...(await runAlone(cluster, 'b', `GET k${atMs}`))].join(' ');
+    // Of the SET's replicas, one may have accepted it, one passed it, and one is cut off.
+    t.ok(
+      ['OK 1 1 1', 'OK 0 101 101', 'OK 0 1 100', 'unknown 0 1 1'].includes(seen),
+      `after ${atMs} ms: ${seen}`,
+    );
+    await cluster.run(50);
+  }
 });
 
 t.test('a flush that begins during the prepare round ends the prefix', async (t) => {
