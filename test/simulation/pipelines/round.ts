@@ -187,7 +187,7 @@ export class Round {
   async #writeBlindly(port: TransactionPort): Promise<void> {
     const source = new CommandSource(this.#keys, 0, this.#random);
     const writeShare = pick([0, 0.3, 0.6], this.#random);
-    await this.#firstSent.promise;
+    // It does not wait for the first pipeline, so that its version can be lower than a group's that it meets.
     for (let count = 0; this.#goesOn(count); count++) {
       await this.#think();
       for (const instruction of source.blindSteps(writeShare))

@@ -2,7 +2,16 @@
  * The races that the rules of groups and of ordered reads decide. In each, node a coordinates a pipeline. The key `data` is on a, b and c,
  * and `ready` on a, d and e, so a reader can find one without asking a replica of the other.
  */
-import { type Command, conditional, get, getMany, listed, set } from '../../support/pipelines/commands.ts';
+import {
+  type Command,
+  conditional,
+  get,
+  getMany,
+  increment,
+  listed,
+  remove,
+  set,
+} from '../../support/pipelines/commands.ts';
 import { LINK_MS, MOMENT_MS, type Script, type Site } from './script.ts';
 
 interface Keys {
@@ -140,6 +149,25 @@ export const WRITE_AFTER_THE_PREPARE_ROUND: Script = {
     site.delay('a', 'bcde');
     await cluster.run(MOMENT_MS);
     await site.try('b', set(data, '1'), get(ready));
+  },
+};
+
+/** A two-phase SET takes its version before a group's, and reaches b during the hold. The group has found the key absent, and increments it. */
+export const WRITE_BELOW_A_DELETE_AND_AN_INCREMENT: Script = {
+  async play(site) {
+    const { cluster } = site;
+    const keys = Array.from({ length: 8 }, (_, i) => site.key(`counter${i}:`, 'abc'));
+    const other = site.key('other', 'abd');
+    // Without a, c writes in two phases.
+    cluster.cut('a', 'c');
+    await cluster.run(5000);
+    cluster.network.setDelay('b', 'c', [4, 4]);
+    for (const [i, key] of keys.entries()) {
+      await site.start('c', set(key, '100'));
+      await cluster.run(5 + i);
+      await site.start('a', remove(key), increment(key, 1), set(other, `${i}`));
+      await cluster.run(4 * MOMENT_MS);
+    }
   },
 };
 

@@ -85,7 +85,8 @@ t.test('each history gets the verdict of its remainder', async (t) => {
   }
 });
 
-t.test('the reply of DEL counts only where it must be exact', async (t) => {
+t.test('under failures, DEL may count a key that was absent, but not miss one', async (t) => {
   t.equal(verdictOf('a~yes a=', 'a:', 'a:', 'prefix', true), KEY);
   t.equal(verdictOf('a~yes a=', 'a:', 'a:', 'prefix', false), OK);
+  t.equal(verdictOf('a=1; a~no a=', 'a:', 'a:', 'prefix', false), ORDER);
 });

@@ -23,7 +23,7 @@ export interface Round {
   readonly pipelines: readonly CheckedPipeline[];
   /** The operations of other clients on the same keys. */
   readonly others: readonly Transaction[];
-  /** Whether DEL's reply must be right. It can be wrong while too few replicas answer. */
+  /** Whether DEL may count only a key that existed. While too few replicas answer, it counts every key. */
   readonly hasExactDeletes: boolean;
   /** By this time, a pipeline whose remainder is `all` has ended. */
   readonly endedAt: number;
@@ -103,6 +103,7 @@ function splitByKey(transaction: Transaction): Transaction[] {
 function withoutDeleteReplies(round: Round): Round {
   const isDelete = ([first, ...rest]: readonly Access[]) =>
     first?.kind === 'exists' &&
+    first.isPresent &&
     !first.key.includes('.') &&
     rest.length > 0 &&
     rest.every((access) => access.kind === 'write' && access.value === '');

@@ -34,11 +34,14 @@ export class RoundKeys {
   readonly lease: string;
   readonly list: string;
   readonly hash: string;
+  /** All clients use mainly the counter, so that a group has several commands on a key that others overwrite. */
+  readonly isOneKey: boolean;
   /** Otherwise the writers keep to their own strings, so that conflicts do not cut their groups short. */
   readonly #isShared: boolean;
   #values = 0;
 
   constructor(prefix: string, connections: number, random: Random) {
+    this.isOneKey = random.below(4) === 0;
     this.#isShared = random.below(2) === 0;
     this.strings = Array.from(
       { length: SHARED_STRINGS + connections * OWN_STRINGS },
@@ -87,6 +90,7 @@ export class CommandSource {
 
   /** A pipeline keeps to some kinds of command, because a node combines only similar ones. */
   pipeline(): Command[] {
+    if (this.#keys.isOneKey) return this.#onCounter();
     const plain = [this.#set, this.#set, this.#delete, this.#get];
     const oneKey = [...plain, this.#count, this.#lock, this.#hash, this.#list];
     const kinds = this.#pick([
@@ -117,16 +121,39 @@ export class CommandSource {
    * then not miss an earlier one.
    */
   blindSteps(writeShare: number): Instruction[] {
-    const read = { kind: 'get', key: this.#pick([...this.#writable, this.#keys.counter]) } as const;
+    const { counter: key, isOneKey } = this.#keys;
+    if (isOneKey)
+      return [
+        this.#random.below(4) === 0
+          ? { kind: 'delete', key }
+          : { kind: 'set', key, value: `${this.#amount()}` },
+        { kind: 'get', key },
+      ];
+    const read = { kind: 'get', key: this.#pick([...this.#writable, key]) } as const;
     return this.#random.next() < writeShare ? [this.#blindWrite(), read] : [read];
   }
 
   #blindWrite(): Instruction {
     const choice = this.#random.below(6);
-    if (choice === 0)
-      return { kind: 'increment', key: this.#keys.counter, by: 2 + this.#random.below(1_000_000) };
+    if (choice === 0) return { kind: 'increment', key: this.#keys.counter, by: this.#amount() };
     const key = this.#pick(this.#writable);
     return choice === 1 ? { kind: 'delete', key } : { kind: 'set', key, value: this.#keys.uniqueValue() };
+  }
+
+  /** Most begin with a write that makes the later commands independent of what is stored. Without a second key, they would form no group. */
+  #onCounter(): Command[] {
+    const key = this.#keys.counter;
+    const reset = this.#pick([
+      this.#deleteOf(key),
+      this.#deleteOf(key),
+      set(key, `${this.#amount()}`),
+      get(key),
+    ]);
+    return [reset, ...this.#some(1, 2, () => this.#count()), this.#set()];
+  }
+
+  #amount(): number {
+    return 2 + this.#random.below(1_000_000);
   }
 
   #get(): Command {
@@ -161,11 +188,7 @@ export class CommandSource {
     const choice = this.#random.below(8);
     if (choice === 0) return get(key);
     if (choice === 1) return this.#deleteOf(key);
-    const by = choice === 2 ? 1 : 2 + this.#random.below(1_000_000);
-    const access = { kind: 'increment', key, by } as const;
-    return single(by === 1 ? ['INCR', key] : ['INCRBY', key, `${by}`], [access], (reply) => [
-      { ...access, result: numberOf(reply) },
-    ]);
+    return increment(key, choice === 2 ? 1 : this.#amount());
   }
 
   #lock(): Command {
@@ -273,6 +296,20 @@ export function conditional(words: readonly string[], needsKey: boolean, writes:
 
 export function set(key: string, value: string): Command {
   return blind(['SET', key, value], [write(key, value)]);
+}
+
+export function remove(key: string): Command {
+  return single(['DEL', key], [write(key, '')], (reply) => [
+    exists(key, numberOf(reply) === 1),
+    write(key, ''),
+  ]);
+}
+
+export function increment(key: string, by: number): Command {
+  const access = { kind: 'increment', key, by } as const;
+  return single(by === 1 ? ['INCR', key] : ['INCRBY', key, `${by}`], [access], (reply) => [
+    { ...access, result: numberOf(reply) },
+  ]);
 }
 
 export function getMany(keys: readonly string[]): Command {
