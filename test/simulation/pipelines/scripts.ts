@@ -11,6 +11,7 @@ import {
   listed,
   remove,
   set,
+  setMany,
 } from '../../support/pipelines/commands.ts';
 import { LINK_MS, MOMENT_MS, type Script, type Site } from './script.ts';
 
@@ -168,6 +169,23 @@ export const WRITE_BELOW_A_DELETE_AND_AN_INCREMENT: Script = {
       await site.start('a', remove(key), increment(key, 1), set(other, `${i}`));
       await cluster.run(4 * MOMENT_MS);
     }
+  },
+};
+
+/** The writes of an MSET reach the replicas of one key long before those of the other. */
+export const READS_DURING_AN_MSET: Script = {
+  async play(site) {
+    const [data, ready] = [site.key('data', 'bcd'), site.key('ready', 'ade')];
+    site.delay('a', 'bcd');
+    await site.start(
+      'a',
+      setMany([
+        [data, '1'],
+        [ready, '1'],
+      ]),
+    );
+    await site.cluster.run(MOMENT_MS);
+    await site.try('e', getMany([data, ready]));
   },
 };
 

@@ -4,7 +4,12 @@ import { Comparison } from '../../../src/replication/coordinator/comparison.ts';
 import { Witness } from '../../../src/replication/coordinator/witness.ts';
 import { HeldVersions } from '../../../src/replication/replica/held-versions.ts';
 import { Presence } from '../../../src/scheduling/presence.ts';
-import { WRITE_THAT_TIMES_OUT, WRITES_DURING_A_COMPARISON } from '../pipelines/scripts.ts';
+import { Service } from '../../../src/service/service.ts';
+import {
+  READS_DURING_AN_MSET,
+  WRITE_THAT_TIMES_OUT,
+  WRITES_DURING_A_COMPARISON,
+} from '../pipelines/scripts.ts';
 import { racing, simulated } from './finders.ts';
 import { type PlantedBug, patch, withPatch } from './planted-bug.ts';
 
@@ -37,6 +42,12 @@ export const PIPELINE_BUGS: readonly PlantedBug[] = [
       const step = { peer: {}, number: 0 };
       return patch(Witness.prototype, { takeStep: () => step });
     },
+  },
+  {
+    name: 'pipelines: MSET writes its keys one by one',
+    run: racing(READS_DURING_AN_MSET),
+    violation: /^a command on several keys is not atomic/,
+    plant: () => patch(Service.prototype, { mayWriteAtomically: () => false }),
   },
   {
     name: 'pipelines: held commands run behind an indeterminate one',

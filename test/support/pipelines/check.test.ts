@@ -88,5 +88,5 @@ t.test('each history gets the verdict of its remainder', async (t) => {
 t.test('under failures, DEL may count a key that was absent, but not miss one', async (t) => {
   t.equal(verdictOf('a~yes a=', 'a:', 'a:', 'prefix', true), KEY);
   t.equal(verdictOf('a~yes a=', 'a:', 'a:', 'prefix', false), OK);
-  t.equal(verdictOf('a=1; a~no a=', 'a:', 'a:', 'prefix', false), ORDER);
+  t.equal(verdictOf('a=1; a~no a=', 'a:', 'a:', 'prefix', false), KEY);
 });

@@ -231,11 +231,7 @@ export class CommandSource {
   }
 
   #setMany(): Command {
-    const pairs = this.#distinct(this.#writable).map((key) => [key, this.#keys.uniqueValue()] as const);
-    return blind(
-      ['MSET', ...pairs.flat()],
-      pairs.map(([key, value]) => write(key, value)),
-    );
+    return setMany(this.#distinct(this.#writable).map((key) => [key, this.#keys.uniqueValue()]));
   }
 
   #readMany(): Command {
@@ -296,6 +292,13 @@ export function conditional(words: readonly string[], needsKey: boolean, writes:
 
 export function set(key: string, value: string): Command {
   return blind(['SET', key, value], [write(key, value)]);
+}
+
+export function setMany(pairs: readonly (readonly [key: string, value: string])[]): Command {
+  return blind(
+    ['MSET', ...pairs.flat()],
+    pairs.map(([key, value]) => write(key, value)),
+  );
 }
 
 export function remove(key: string): Command {
