@@ -1,5 +1,6 @@
 /** The rules of groups (`src/docs/groups.md`). Most need a race within one round trip, so scripts find them. */
 import { GroupOperations } from '../../../src/replication/groups/group-operations.ts';
+import { GroupPlan } from '../../../src/replication/groups/group-plan.ts';
 import { GroupRequest } from '../../../src/replication/groups/group-request.ts';
 import { HeldGroup } from '../../../src/replication/groups/held-group.ts';
 import { GroupHolder } from '../../../src/replication/groups/holder.ts';
@@ -131,6 +132,21 @@ export const GROUP_BUGS: readonly PlantedBug[] = [
           const isSealed = seal.call(this, item);
           item.key.base = undefined;
           return isSealed;
+        },
+      });
+    },
+  },
+  {
+    name: 'groups: an operation behind a DEL needs no promise',
+    run: racing(scripts.WRITE_BELOW_A_DELETE_AND_AN_INCREMENT),
+    violation: /^a key is not linearizable/,
+    plant() {
+      const { addOperation } = GroupPlan.prototype;
+      return patch(GroupPlan.prototype, {
+        addOperation(...args) {
+          addOperation.apply(this, args);
+          const { key } = this.items[this.size - 1]!;
+          key.isProposal = key.firstWrite!.kind === 'execute';
         },
       });
     },
