@@ -15,11 +15,11 @@ const POLL_MS = 100;
 
 export type Failures = 'none' | 'one' | 'several';
 
-/** A failure lasts from its fault until every node runs and votes again. */
+/** A failure lasts from its fault until every node runs and has recovered. A move is no failure. */
 export class FailureWatch {
   readonly #cluster: Cluster;
   readonly #strikes: () => readonly Strike[];
-  /** The times at which every node was seen to run and vote. */
+  /** The times at which every node was seen to run and to have recovered. */
   readonly #soundAt: number[] = [];
   /** Failures that no fault explains, such as the operator's replacement of a machine. */
   readonly #others: Strike[] = [];
@@ -62,7 +62,10 @@ export class FailureWatch {
     const atMs = this.#cluster.clock.monotonicMs();
     const unsound = this.#cluster.names.filter((name) => {
       const { node, parts } = this.#cluster.machine(name);
-      return parts === undefined || (node?.isRemoved !== true && parts.votes.nonVotingSlots().length > 0);
+      return (
+        parts === undefined ||
+        (node?.isRemoved !== true && parts.votes.unsynced.count + parts.votes.behind.count > 0)
+      );
     });
     const isWorse = unsound.some((name) => !this.#unsound.includes(name));
     if (unsound.length === 0) this.#soundAt.push(atMs);
