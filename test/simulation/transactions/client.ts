@@ -119,11 +119,7 @@ export class TransactionClient {
     return this.#record('mget', [], () => this.#port.getMany!(keys));
   }
 
-  async #record(
-    what: string,
-    steps: readonly Step[],
-    run: () => Promise<Outcome>,
-  ): Promise<Outcome> {
+  async #record(what: string, steps: readonly Step[], run: () => Promise<Outcome>): Promise<Outcome> {
     const { cluster, history, transcript } = this.#context;
     const by = `${this.#name}@${this.#port.where}`;
     const calledAt = cluster.clock.monotonicMs();
