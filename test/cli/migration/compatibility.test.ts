@@ -244,7 +244,7 @@ t.test('what cannot be checked is named', async (t) => {
   const blind = await check({});
   t.strictSame([blind.found, blind.unchecked.join(' ')], [[], `${everything} sentinel users`]);
   const rows: [source: Replies, text: RegExp][] = [
-    [{}, /^not checked: commands from before the source's last restart or CONFIG RESETSTAT, the options/],
+    [{}, /^not checked: commands from before the source's last restart or CONFIG RESETSTAT, and the options/],
     [info('uptime_in_seconds:125'), /last restart \(2m 5s ago\)/],
     [info('role:slave'), /repeat the dry run on the primary/],
     [ran('object'), /subcommands of OBJECT/],
