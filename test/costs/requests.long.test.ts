@@ -216,8 +216,8 @@ async function measure(steps: readonly Send[], keys: readonly string[], withHeap
   }
   return {
     ...(Object.fromEntries(COUNTS.map((name) => [name, medianOf(name)])) as Costs),
-    // Periodic work can fall into most of so few samples, and only ever adds to them.
-    heapBytes: withHeap ? Math.min(...(await repeat(HEAP_SAMPLES, allocated))) : null,
+    // Periodic work can fall into most of so few samples, and only ever adds to them. The first one may miss some allocations.
+    heapBytes: withHeap ? Math.min(...(await repeat(HEAP_SAMPLES, allocated)).slice(1)) : null,
     serialFsyncs: await serialFsyncsOf(cluster, () => cluster.until(send()), prepare),
   };
 }
