@@ -43,7 +43,7 @@ export class MemoryBudget implements Arbiter {
   #isClosed = false;
   readonly #freeReleased = (): void => {
     for (const account of this.#releasing.splice(0)) account.freeReleased();
-    if (this.#hasWaiters()) this.#serve();
+    if (this.hasWaiters) this.#serve();
   };
   readonly #endTurn = (): void => {
     this.#isScheduled = false;
@@ -52,7 +52,7 @@ export class MemoryBudget implements Arbiter {
         () => this.ledger.hasTooManyReplies,
         ({ replyBytes }) => replyBytes,
       );
-    if (this.#hasWaiters()) this.#serve();
+    if (this.hasWaiters) this.#serve();
   };
 
   constructor(clock: Clock, log: Log, limitBytes = clientMemoryLimit(0)) {
@@ -152,7 +152,7 @@ export class MemoryBudget implements Arbiter {
     );
   }
 
-  #hasWaiters(): boolean {
+  get hasWaiters(): boolean {
     return this.#queue.size + this.#intake.size > 0;
   }
 
@@ -193,7 +193,7 @@ export class MemoryBudget implements Arbiter {
     this.#disconnectStalled();
     this.#refuseOverdue();
     this.#timer = undefined;
-    if (this.#hasWaiters()) this.#startTimer();
+    if (this.hasWaiters) this.#startTimer();
     else this.#starvedChecks = 0;
   }
 

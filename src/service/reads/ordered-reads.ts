@@ -19,6 +19,7 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { isInOrder, type Step, Witness } from '../../replication/coordinator/witness.ts';
 import type { Responder } from '../../replication/peer.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
+import { UNRESERVED_BYTES_MAX } from '../../scheduling/memory/ledger.ts';
 import { holdsRoot } from '../../version/record.ts';
 import { COMPARED_MAX } from '../../wire/comparison-messages.ts';
 import { answerInOrder, type Offer, type Reader, runAhead } from './in-order.ts';
@@ -141,6 +142,9 @@ export class OrderedReads implements ReadQueue {
       this.#takeEffect(read);
       this.#shift().reader!.onRead(0, bytes, start, length);
       read.recycle();
+    } else if (this.#mustDrop(read, length)) {
+      read.forget();
+      this.#window = 1;
     } else if (!isUnchanged) {
       read.hold(bytes, start, length);
       if (this.#isLoading) offersOf(read).forEach(runAhead);
@@ -157,6 +161,12 @@ export class OrderedReads implements ReadQueue {
     if (this.#isRefused) this.#window = Math.max(1, Math.min(this.#window, this.#inFlight));
     else for (const reader of readersOf(read)) reader.onError(0, code, message, isDefinite);
     this.#proceed();
+  }
+
+  /** While memory is short, connections that each kept a large result could all wait for the memory to read it again. */
+  #mustDrop(read: QueuedRead, length: number): boolean {
+    if (length <= UNRESERVED_BYTES_MAX || !this.#budgets.memory.hasWaiters) return false;
+    return read !== this.#first || !this.#isProved(read);
   }
 
   #isProved({ seenTick, startTick, step }: QueuedRead): boolean {
