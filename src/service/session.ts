@@ -16,6 +16,7 @@ import type { FoundKey } from '../ops/key-view.ts';
 import { encodedBytesMax } from '../ops/sequence.ts';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.ts';
 import type { Coordinator } from '../replication/coordinator.ts';
+import { READ_BYTES_MAX } from '../replication/groups/limits.ts';
 import type { Responder } from '../replication/peer.ts';
 import { PromiseResponder } from '../replication/promise-responder.ts';
 import type { ScanPage } from '../replication/ranges/by-slot/scan-page.ts';
@@ -593,6 +594,11 @@ export class ServiceSession extends ClusterSession {
     const read = request.values ? () => this.#backend.pages.scan(context.terms, scanPage) : scanPage;
     const page = await repeatWhileHeld(context.terms, read);
     return database === 0 ? page : withUserKeys(page);
+  }
+
+  /** Whether this node knows that the key's record is too large for a group. It reads no file. */
+  hasLargeRecord(given: KeyRef): boolean {
+    return this.#coordinator.diskBytesOf(this.#storedRef(given, this.database)) > READ_BYTES_MAX;
   }
 
   /** See {@link ClusterReads.divisibleRecordsIn}. */

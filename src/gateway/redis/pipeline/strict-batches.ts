@@ -47,7 +47,11 @@ export class StrictBatches {
     const hasGroups = this.#groups.takeTurn();
     const group = hasGroups ? leading(run, mayGroup) : [];
     const fsyncsMax = TRANSACTION_FSYNCS + (hasGroups ? run.length / COMMANDS_PER_FSYNC : 0);
-    if (!isLong(group) && fsyncsOf(run, hasGroups) > fsyncsMax) return this.#transactions.select(run);
+    if (!isLong(group) && fsyncsOf(run, hasGroups) > fsyncsMax) {
+      // A transaction writes each value several times, which for a large one costs more than its own fsyncs.
+      const small = leading(run, ({ hasKey, key }) => !hasKey || !this.#session.store.hasLargeRecord(key));
+      return small.length > 1 ? this.#transactions.select(small) : onFirstKey;
+    }
     if (group.length <= onFirstKey.members.length) return onFirstKey;
     return { members: upToLastWrite(group.slice(0, this.#groups.window)), committer: this.#groups };
   }
