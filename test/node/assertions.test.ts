@@ -171,6 +171,7 @@ for (const step of ['offer', 'reply', 'abort'])
       keys: new Map(),
       watched: new Map(),
       deadline: { check() {}, remainingMs: 1000 },
+      problemOfClient() {},
       memory: { cover: () => reach('offer') },
       takeProgramToForward: () => ({ encode: () => bytes('program') }),
     };

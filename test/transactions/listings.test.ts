@@ -268,12 +268,13 @@ await t.test('a listing finishes beside fields that keep expiring', async (t) =>
 await t.test('a large transaction claims its patterns before its attempt', async (t) => {
   const { cluster, a, b } = await start({ transactionLimits: { small: { keysMax: 8 } } });
   await a.run('MSET', ...Array.from({ length: 30 }, (_, i) => [`p:${i}`, '1']).flat());
+  const filling = countersOn(cluster, 'a').large;
   const stop = repeat(cluster, b, (i) => `SET p:new${i} 1`);
   const results = beforeValidation(t, async () => {});
   const purge = "for _, key in ipairs(redis.call('KEYS', 'p:*')) do redis.call('DEL', key) end";
   t.equal(await a.run('EVAL', `${purge} return redis.call('DBSIZE')`, '0'), ':0');
   await stop();
-  t.strictSame([countersOn(cluster, 'a').large, results.length <= 2], [1, true]);
+  t.strictSame([countersOn(cluster, 'a').large - filling, results.length <= 2], [1, true]);
 });
 
 await t.test(

@@ -125,6 +125,8 @@ async function simulate(seed: number, faults: readonly Fault[]): Promise<Run> {
   const clients: CachingClient[] = [];
   for (const mode of ['', 'OPTIN', 'BCAST PREFIX k']) {
     const connection = await tracking(cluster, mode);
+    // Only in this mode can a read end before a slow command ahead of it.
+    if (seed % 2 === 0) await connection.lines('QUORAL PIPELINE FENCED');
     clients.push(new CachingClient(connection, mode));
   }
   const run = new Run(cluster, clients);

@@ -170,7 +170,8 @@ t.test('SYNC ends while writes continue, and thousands of invalidations cause no
   const { cluster, client, writer } = await rig();
   for (const peer of ['b', 'c']) cluster.network.setDelay('a', peer, [10, 10]);
   let [count, completed] = [0, -1];
-  // 20,000 writes a second.
+  // 20,000 writes a second, which one strict connection does not reach over such links.
+  await writer.lines('QUORAL PIPELINE FENCED');
   for (let step = 0; step < 60 && !client.replies.some(isReply); step++) {
     send(
       writer,

@@ -252,7 +252,8 @@ longTest(
 );
 
 longTest("one connection's many waits leave room for those of other connections", async (t) => {
-  const cluster = await formed({ clientMemoryBytes: BUDGET_BYTES });
+  // Only a fenced connection waits for several keys at once.
+  const cluster = await formed({ clientMemoryBytes: BUDGET_BYTES, redisPipeline: 'fenced' });
   const resume = await leavePending(cluster, HELD);
   const keys = Object.keys(HELD);
   const pipeline = await send(cluster, 'b', ...keys.map((key) => ['INCR', key]));
