@@ -22,7 +22,8 @@ import { COUNTS, type Costs, complete, costsOf, serialFsyncsOf, steadyCluster } 
 const TABLE = join(projectRoot(), 'test/costs/requests.tsv');
 const ADVICE = 'if the change is intended, run QUORAL_COSTS=record npm test -- costs/';
 const COUNT_SAMPLES = 21;
-const HEAP_SAMPLES = 5;
+/** Periodic work adds to about a third of them, and a few come out low. */
+const HEAP_SAMPLES = 9;
 const COLUMNS = [...COUNTS, 'heapBytes', 'serialFsyncs'] as const;
 const VALUE = 'v'.repeat(100);
 
@@ -216,8 +217,7 @@ async function measure(steps: readonly Send[], keys: readonly string[], withHeap
   }
   return {
     ...(Object.fromEntries(COUNTS.map((name) => [name, medianOf(name)])) as Costs),
-    // Periodic work can fall into most of so few samples, and only ever adds to them. The first one may miss some allocations.
-    heapBytes: withHeap ? Math.min(...(await repeat(HEAP_SAMPLES, allocated)).slice(1)) : null,
+    heapBytes: withHeap ? median(await repeat(HEAP_SAMPLES, allocated)) : null,
     serialFsyncs: await serialFsyncsOf(cluster, () => cluster.until(send()), prepare),
   };
 }
