@@ -86,6 +86,7 @@ export class Site {
     const clock = new ExploredClock(time);
     clock.skewMs = skewMs;
     this.clock = clock;
+    if (this.disk.hasUnindexedDamage) this.hasForgotten = true;
     this.engine = this.disk.engine(this.#logClock(clock));
     const node = new QuoralNode(
       { ...this.#options.node, weight },
@@ -147,7 +148,7 @@ export class Site {
   losePower(): void {
     this.#boots++;
     this.disk.losePower();
-    if (this.#options.node.fsync !== 'always') this.hasForgotten = true;
+    if (this.#options.node.fsync !== 'always' || this.disk.hasDamagedKey) this.hasForgotten = true;
   }
 
   /** It comes back with an empty disk. */

@@ -168,7 +168,8 @@ export class World {
   get isWhole(): boolean {
     const isLost = ({ name, isBuried }: Site): boolean => isBuried || this.ownership.isBeingRemoved(name);
     const lacksPages = [...this.pageAudits.values()].some((audit) => audit.findIncomplete().length > 0);
-    return !this.members.some(isLost) && !lacksPages && !this.holdings.hasDamage;
+    const hasCorruptLog = this.members.some(({ disk }) => disk.hasUnindexedDamage);
+    return !this.members.some(isLost) && !lacksPages && !hasCorruptLog && !this.holdings.hasDamage;
   }
 
   get ownership(): Ownership {

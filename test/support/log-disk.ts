@@ -425,6 +425,11 @@ export class LogDisk implements DiskConditions {
     if (this.#opened === undefined) this.#stored.delete(latin1(key));
   }
 
+  /** Whether a file has a damaged key. A power loss can tear its index file, with the effect of {@link hasUnindexedDamage}. */
+  get hasDamagedKey(): boolean {
+    return [...this.#withNameless].some((name) => this.#disk.files.has(name));
+  }
+
   /** Whether a damaged key is in a file without an index file. The next start would scan that file, and report all slots as lost. */
   get hasUnindexedDamage(): boolean {
     const { files } = this.#disk;
