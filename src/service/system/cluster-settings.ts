@@ -39,6 +39,11 @@ export class ClusterSettings {
     sync.follow(this.#record);
   }
 
+  /** False from the node's start until its first read of the settings. Until then {@link get} may return a default. */
+  get isLoaded(): boolean {
+    return Number.isFinite(this.#record.loadedAtMs);
+  }
+
   /** The newest value that this node has seen. */
   get(name: string): string {
     return this.#record.value.get(name) ?? '';

@@ -221,7 +221,7 @@ export class Rig {
   #service(): Service {
     const executor = new Executor(this.clock, hasher, this.#coordinator());
     return new Service({
-      settings: { get: () => '' } as never,
+      settings: { isLoaded: true, get: () => '' } as never,
       scanHandles: {} as never,
       redisBehavior: {} as never,
       executor,

@@ -7,6 +7,7 @@ import type { RedisHost } from '../host.ts';
 
 export const CACHE_KEYS = {
   name: CACHE_KEYS_SETTING,
+  readsSettings: true,
   read: ({ service }: RedisHost) => service.settings.get(CACHE_KEYS_SETTING),
   change: {
     problem(value: Uint8Array) {
@@ -38,6 +39,7 @@ export const MAXMEMORY = {
 /** Job queues warn of any policy but `noeviction`, so a cache in another database, or under a prefix, does not change it. */
 export const MAXMEMORY_POLICY = {
   name: 'maxmemory-policy',
+  readsSettings: true,
   read(host: RedisHost, database: number) {
     const pattern = CacheKeys.of(CACHE_KEYS.read(host)).patternOf(database);
     if (pattern === undefined) return 'noeviction';

@@ -23,6 +23,8 @@ export interface Parameter {
   /** Lower case. */
   readonly name: string;
   readonly read: (host: RedisHost, database: number) => string;
+  /** Its value comes from the cluster's settings. */
+  readonly readsSettings?: boolean;
   /** The error for a change of an immutable parameter, if there is a remedy to name. */
   readonly refusal?: string;
   /** Absent if the parameter is immutable. */
@@ -57,6 +59,7 @@ export const PARAMETERS: readonly Parameter[] = [
   fixed('requirepass', ({ service }) => (service.authenticator.hasPassword ? '(redacted)' : '')),
   {
     name: NOTIFY_SETTING,
+    readsSettings: true,
     read: ({ service }) => service.settings.get(NOTIFY_SETTING),
     change: {
       problem: (value) => flagsProblem(latin1(value)),

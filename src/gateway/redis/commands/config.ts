@@ -10,7 +10,7 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import type { CommandFlag } from '../catalog/command.ts';
 import { SYNTAX_ERROR } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
-import { OK } from '../replies.ts';
+import { OK, type Reply } from '../replies.ts';
 import { PARAMETERS, type Parameter, parameterNamed } from './config-parameters.ts';
 import { containerCommand, helpCommand } from './container.ts';
 
@@ -78,9 +78,11 @@ function get(context: CommandContext, args: RequestArguments): void {
     }
   });
   const { host, database } = context;
-  context.reply((reply) =>
-    reply.value(new Map([...found].map(([parameter, name]) => [name, parameter.read(host, database)]))),
-  );
+  const { settings } = host.service;
+  const values: Reply = (reply) =>
+    reply.value(new Map([...found].map(([parameter, name]) => [name, parameter.read(host, database)])));
+  if (settings.isLoaded || !found.keys().some(({ readsSettings }) => readsSettings)) context.reply(values);
+  else context.replyWith(settings.load().then(() => values));
 }
 
 /**
