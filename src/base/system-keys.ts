@@ -18,7 +18,7 @@ export const SETTINGS_KEY = systemKey('settings');
 /** The record with all function libraries (`service/scripts/library-record.ts`). */
 export const FUNCTIONS_KEY = systemKey('functions');
 
-/** The marker of an unfinished restore (`service/backup/marker.ts`). */
+/** The marker of an unfinished restore (`features/backup/restore/marker.ts`). */
 export const RESTORE_KEY = systemKey('restore');
 
 /** The prefix of the keys of transaction records (`transactions/protocol/transaction-record.ts`). */

@@ -1,4 +1,7 @@
 /** Builds the parts of a node and connects them: storage, replica, coordinator, membership and peer links. */
+
+import { LastBackup } from '../features/backup/views/last-backup.ts';
+import { BackupViews } from '../features/backup/views/views.ts';
 import { ConfigExchange } from '../links/config-exchange.ts';
 import { Handshake } from '../links/handshake.ts';
 import type { LinkContext } from '../links/link-context.ts';
@@ -13,8 +16,6 @@ import { ClusterState } from '../membership/cluster-state.ts';
 import { featureLevelOf, ownSupport } from '../membership/config/feature-level.ts';
 import { NO_CREDENTIALS } from '../ports/credentials.ts';
 import { messageOrCrash } from '../ports/fatal-assertion.ts';
-import { LastBackup } from '../replication/backup/last-backup.ts';
-import { BackupViews } from '../replication/backup/views.ts';
 import { hasQuorumWithRoom, noMajorityRoomError } from '../replication/coordinator/room.ts';
 import { Coordinator } from '../replication/coordinator.ts';
 import { GroupHolder } from '../replication/groups/holder.ts';

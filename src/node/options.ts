@@ -1,10 +1,10 @@
 /** The options of a node: those of `options/table.ts`, the values that `server/serve.ts` derives, and limits that tests lower. */
 
+import type { SurveyLimits } from '../features/listing/space/survey.ts';
+import type { WatchLimits } from '../features/notify/watch/limits.ts';
 import type { ServerOptions } from '../options/table.ts';
 import type { BacklogLimits } from '../replication/replica/disk-backlog.ts';
 import type { WorkLimits } from '../scheduling/work-budget.ts';
-import type { SurveyLimits } from '../service/space/survey.ts';
-import type { WatchLimits } from '../service/watch/limits.ts';
 import type { OrderedLimits } from '../storage/ordered/stored-values.ts';
 import type { TransactionLimitOptions } from '../transactions/limits.ts';
 

@@ -1,21 +1,21 @@
 /** The dispatch table of peer RPCs, collected from the components that serve them. */
 
+import type { Eviction } from '../features/eviction/cache/eviction.ts';
+import type { Flushes } from '../features/eviction/flush/flushes.ts';
+import type { ClusterReads } from '../features/listing/cluster-reads.ts';
+import type { ReplicaSpace } from '../features/listing/space/replica-space.ts';
+import type { ClusterLoad } from '../features/load/cluster-load.ts';
+import type { Blocking } from '../features/notify/blocking/blocking.ts';
 import type { RedisHost } from '../gateway/redis/host.ts';
 import type { PeerLink } from '../links/peer-link.ts';
-import { clockAdvanceHandler } from '../service/backup/clock-advance.ts';
-import type { Blocking } from '../service/blocking/blocking.ts';
+import { clockAdvanceHandler } from '../service/cluster/clock-advance.ts';
 import type { ClusterEvents } from '../service/cluster/cluster-events.ts';
-import type { ClusterReads } from '../service/cluster/cluster-reads.ts';
 import type { KeyCounts } from '../service/cluster/key-counts.ts';
 import type { ReplicaScan } from '../service/cluster/replica-scan.ts';
-import type { Eviction } from '../service/eviction/eviction.ts';
 import type { Forwarding } from '../service/execution/forwarding.ts';
 import type { ScanHandles } from '../service/execution/scan-handles.ts';
-import type { Flushes } from '../service/flush/flushes.ts';
-import type { ClusterLoad } from '../service/load/cluster-load.ts';
 import { pagePrefetchHandler } from '../service/reads/prefetch.ts';
 import type { SharedScripts } from '../service/scripts/shared-scripts.ts';
-import type { ReplicaSpace } from '../service/space/replica-space.ts';
 import type { RecordSync } from '../service/system/record-sync.ts';
 import type { RpcHandler } from '../wire/peer-rpc.ts';
 import type { BackgroundTasks } from './background/background-tasks.ts';

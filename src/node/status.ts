@@ -1,6 +1,8 @@
 /** Collects the node status from the node's parts. */
 
 import type { MemberStatus, NodeStatus } from '../base/node-status.ts';
+import type { Eviction } from '../features/eviction/cache/eviction.ts';
+import type { ClientLoad } from '../features/load/client-load.ts';
 import {
   effectiveReadQuorum,
   effectiveReplicas,
@@ -16,8 +18,6 @@ import { recurrenceOf } from '../monitoring/recurrence.ts';
 import { securityStatus } from '../monitoring/security-status.ts';
 import { hasAllQuorums } from '../service/cluster/own-reach.ts';
 import type { Repairs } from '../service/cluster/repairs.ts';
-import type { Eviction } from '../service/eviction/eviction.ts';
-import type { ClientLoad } from '../service/load/client-load.ts';
 import type { BackgroundTasks } from './background/background-tasks.ts';
 import { backlogStatus } from './backlog-status.ts';
 import type { NodeParts, RunningPorts } from './node-parts.ts';

@@ -1,10 +1,11 @@
 /** The administrative interfaces as one caller sees them: each action is authorized, and logged if it changes anything. */
+
+import type { BackupSteps } from '../features/backup/take/backups.ts';
 import { LOG_LEVELS, type LogFields } from '../ports/log.ts';
 import type { Body } from '../wire/body.ts';
 import type { CallerAccess } from './access/caller-access.ts';
 import { READ } from './access/key-access.ts';
 import * as permissions from './access/permission.ts';
-import type { BackupSteps } from './backup/backups.ts';
 import type { Administration } from './cluster/admin.ts';
 
 /** @param authorize throws if access is denied. An action that changes something has `fields` for the log. */

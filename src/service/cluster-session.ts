@@ -4,6 +4,11 @@ import type { EventsReport, EventsRequest } from '../base/cluster-event.ts';
 import { assert } from '../base/errors.ts';
 import type { TopReport } from '../base/load-report.ts';
 import { FROM_REDIS } from '../base/origin.ts';
+import { RestoreSteps } from '../features/backup/restore/restore-steps.ts';
+import type { BackupSteps } from '../features/backup/take/backups.ts';
+import type { ClusterLoad } from '../features/load/cluster-load.ts';
+import type { SlowEntry, SlowLog } from '../features/load/slow-log.ts';
+import { permissionOfTop, type TopRequest, topReport } from '../features/load/top.ts';
 import type { Body } from '../wire/body.ts';
 import type { RING_RPC } from '../wire/requests/admin.ts';
 import type { ReplyOf } from '../wire/requests/client-rpc.ts';
@@ -11,15 +16,10 @@ import { CallerAccess } from './access/caller-access.ts';
 import * as permissions from './access/permission.ts';
 import type { Caller } from './access/principal.ts';
 import { UserAdmin } from './access/user-admin.ts';
-import type { BackupSteps } from './backup/backups.ts';
-import { RestoreSteps } from './backup/restore-steps.ts';
 import { checkedAdministration, checkedBackups } from './checked-administration.ts';
 import type { Administration } from './cluster/admin.ts';
 import type { ClusterEvents } from './cluster/cluster-events.ts';
 import type { Monitor } from './cluster/monitor.ts';
-import type { ClusterLoad } from './load/cluster-load.ts';
-import type { SlowEntry, SlowLog } from './load/slow-log.ts';
-import { permissionOfTop, type TopRequest, topReport } from './load/top.ts';
 import type { TransferBackend } from './transfers/transfer-steps.ts';
 
 export interface ClusterBackend extends TransferBackend {

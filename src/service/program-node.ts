@@ -1,6 +1,8 @@
 /** What a program on the worker needs of its node: some settings, which travel with it, and a few services, which it asks for. */
 
 import { KvError } from '../base/errors.ts';
+import type { PubSub } from '../features/notify/pubsub/pubsub.ts';
+import type { ChannelKind } from '../features/notify/pubsub/topics.ts';
 import type { Availability } from '../membership/availability.ts';
 import { majority } from '../membership/config/cluster-config.ts';
 import type { WorkLimits } from '../scheduling/work-budget.ts';
@@ -8,8 +10,6 @@ import { type PlainError, plainError } from '../transactions/long/messages.ts';
 import type { Authenticator } from './access/authenticator.ts';
 import type { Collections } from './execution/collections.ts';
 import type { Executor } from './execution/executor.ts';
-import type { PubSub } from './pubsub/pubsub.ts';
-import type { ChannelKind } from './pubsub/topics.ts';
 
 export interface NodeSettings {
   readonly placement: Availability;

@@ -2,6 +2,14 @@
 
 import type { TransactionCounters } from '../base/counters.ts';
 import type { Origin } from '../base/origin.ts';
+import { PageValues } from '../features/listing/scan/page-values.ts';
+import type { ClientLoad } from '../features/load/client-load.ts';
+import type { RuntimeConfig } from '../features/load/runtime-config.ts';
+import type { SlowLog } from '../features/load/slow-log.ts';
+import type { Blocking } from '../features/notify/blocking/blocking.ts';
+import type { CommandFeed } from '../features/notify/command-feed/command-feed.ts';
+import type { PubSub } from '../features/notify/pubsub/pubsub.ts';
+import type { Tracking } from '../features/notify/tracking/tracking.ts';
 import { majority, quorumOf } from '../membership/config/cluster-config.ts';
 import type { AdmissionControl } from '../replication/coordinator/admission/admission-control.ts';
 import type { MemoryBudget } from '../scheduling/memory/budget.ts';
@@ -13,27 +21,19 @@ import type { Authenticator } from './access/authenticator.ts';
 import type { CallerAccess } from './access/caller-access.ts';
 import { KILL_CLIENT } from './access/permission.ts';
 import type { Caller } from './access/principal.ts';
-import type { Blocking } from './blocking/blocking.ts';
 import { ClientClaims } from './client-claims.ts';
 import type { ReadyCheck } from './cluster/readiness.ts';
-import type { CommandFeed } from './command-feed/command-feed.ts';
 import type { Collections } from './execution/collections.ts';
 import { mayDeleteExactly } from './execution/exact-delete.ts';
 import type { FaultBoundary } from './fault-boundary.ts';
-import type { ClientLoad } from './load/client-load.ts';
-import type { RuntimeConfig } from './load/runtime-config.ts';
-import type { SlowLog } from './load/slow-log.ts';
 import { programNodeOf } from './program-node.ts';
-import type { PubSub } from './pubsub/pubsub.ts';
 import type { Reads } from './reads/reads.ts';
 import { Reservations } from './reservations.ts';
 import { ResponderGuards } from './responder-guards.ts';
 import type { ClientRouting } from './routing/client-routing.ts';
-import { PageValues } from './scan/page-values.ts';
 import { type Backend, ServiceSession } from './session.ts';
 import type { BehaviorSetting } from './system/behavior-setting.ts';
 import type { ClusterSettings } from './system/cluster-settings.ts';
-import type { Tracking } from './tracking/tracking.ts';
 
 export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages' | 'programNode'> {
   readonly readiness: () => readonly ReadyCheck[];

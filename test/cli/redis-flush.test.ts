@@ -1,8 +1,8 @@
 /** `kvcli redis FLUSHALL` waits for as long as its node responds. */
 import t, { type Test } from 'tap';
+import { ClusterReads } from '../../src/features/listing/cluster-reads.ts';
 import { pause } from '../../src/ports/pause.ts';
-import { ClusterReads } from '../../src/service/cluster/cluster-reads.ts';
-import { listerOn, numberedKeys } from '../replication/listing/rig.ts';
+import { listerOn, numberedKeys } from '../features/listing/ranges/rig.ts';
 import { patch } from '../simulation/planted/planted-bug.ts';
 import { Cluster } from '../support/cluster.ts';
 import { RespClient } from '../support/resp-client.ts';

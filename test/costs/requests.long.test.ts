@@ -9,7 +9,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { median } from '../../bench/harness/statistics.ts';
-import { Sampler } from '../../src/service/load/sampler.ts';
+import { Sampler } from '../../src/features/load/sampler.ts';
 import { CHANGE, COMMAND } from '../../src/wire/message-type.ts';
 import { show } from '../clients/resp-reply.ts';
 import { ScriptedQueue } from '../support/bullmq-scripts.ts';
@@ -34,7 +34,7 @@ const UNMEASURED = Object.fromEntries(COLUMNS.map((column) => [column, null])) a
 /** Sends a request for each key in one write, and checks the replies. */
 type Send = (keys: readonly string[]) => Promise<void>;
 
-// The table has the cost that every request pays. Samples are limited per second, which `service/load/sampling.test.ts` checks.
+// The table has the cost that every request pays. Samples are limited per second, which `features/load/sampling.test.ts` checks.
 Sampler.prototype.selects = () => false;
 
 const cluster = await steadyCluster();

@@ -1,9 +1,9 @@
 /** MONITOR on a virtual cluster: what it shows of each protocol, what it hides, who may use it, and its bounds. */
 import t, { type Test } from 'tap';
 import { storedKey } from '../../src/base/databases.ts';
+import { MONITORS_MAX } from '../../src/features/notify/command-feed/command-feed.ts';
 import { COMMANDS } from '../../src/gateway/redis/commands/all.ts';
 import { showsArguments } from '../../src/gateway/redis/pipeline/monitored.ts';
-import { MONITORS_MAX } from '../../src/service/command-feed/command-feed.ts';
 import * as type from '../../src/wire/message-type.ts';
 import { kvcli } from '../cli/virtual-kvcli.ts';
 import { AccessRig, PASSWORD } from '../service/access/rig.ts';

@@ -3,12 +3,12 @@
 import t from 'tap';
 import { toBytes } from '../../src/base/bytes.ts';
 import { definite } from '../../src/base/errors.ts';
+import type { WatchEvent, WatchSink } from '../../src/features/notify/watch/events.ts';
 import { ConnectionMemory } from '../../src/gateway/connection-memory.ts';
 import { NativeWatches } from '../../src/gateway/native/watches.ts';
 import type { Connection } from '../../src/ports/network.ts';
 import { MemoryBudget } from '../../src/scheduling/memory/budget.ts';
 import type { ServiceSession } from '../../src/service/session.ts';
-import type { WatchEvent, WatchSink } from '../../src/service/watch/events.ts';
 import { type Body, decodeBody, encodeBody } from '../../src/wire/body.ts';
 import { FrameConnection } from '../../src/wire/frame-connection.ts';
 import { FrameDecoder } from '../../src/wire/frame-decoder.ts';

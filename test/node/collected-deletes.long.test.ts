@@ -5,7 +5,7 @@ import { RecordApplier } from '../../src/replication/anti-entropy/record-applier
 import { SlotCollection } from '../../src/replication/tombstones/slot-collection.ts';
 import { SLOT_COUNT } from '../../src/ring/slot.ts';
 import { exclusionKey, floorKey, slotOfEngineKey } from '../../src/storage/keyspace.ts';
-import { numberedKeys } from '../replication/listing/rig.ts';
+import { numberedKeys } from '../features/listing/ranges/rig.ts';
 import { patch } from '../simulation/planted/planted-bug.ts';
 import { Cluster, type ClusterOptions } from '../support/cluster.ts';
 import { startAll } from '../support/copies.ts';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../src/base/limits.ts';
 import { PROMISE_RANGE } from '../../src/storage/keyspace.ts';
-import { numberedKeys } from '../replication/listing/rig.ts';
+import { numberedKeys } from '../features/listing/ranges/rig.ts';
 import { Cluster } from '../support/cluster.ts';
 import { read, startAll, write } from '../support/copies.ts';
 import { brief } from '../support/frame-client.ts';

@@ -1,10 +1,10 @@
 /** How long each cluster-wide read takes, in virtual time, if a member has just frozen and still counts as live. */
 import t from 'tap';
-import { BACKUP_RESUME } from '../../src/replication/backup/rpcs.ts';
-import { Backups } from '../../src/service/backup/backups.ts';
+import { Backups } from '../../src/features/backup/take/backups.ts';
+import { BACKUP_RESUME } from '../../src/features/backup/views/rpcs.ts';
 import { SCAN } from '../../src/wire/message-type.ts';
+import { numberedKeys } from '../features/listing/ranges/rig.ts';
 import { HttpRig } from '../gateway/http/rig.ts';
-import { numberedKeys } from '../replication/listing/rig.ts';
 import { patch } from '../simulation/planted/planted-bug.ts';
 import { BackupClient } from '../support/backup-client.ts';
 import { RespClient } from '../support/resp-client.ts';

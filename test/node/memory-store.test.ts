@@ -1,7 +1,7 @@
 /** A node with `--storage memory`: its files, with their garbage, count against its memory limit. */
 import t from 'tap';
 import type { DiskRoom } from '../../src/ports/storage-engine.ts';
-import { CacheCluster, MIB, named } from '../service/eviction/cache-cluster.ts';
+import { CacheCluster, MIB, named } from '../features/eviction/cache/cache-cluster.ts';
 
 /** It leaves 10 MiB after the reserve. */
 const LIMIT_BYTES = 28 * MIB;

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { RecordApplier } from '../../src/replication/anti-entropy/record-applier.ts';
 import { type Resource, Space, type SpaceLevel } from '../../src/storage/space/space.ts';
-import { Rig, textsOf } from '../service/blocking/rig.ts';
+import { Rig, textsOf } from '../features/notify/blocking/rig.ts';
 import { Cluster } from '../support/cluster.ts';
 import { brief } from '../support/frame-client.ts';
 import { RespClient } from '../support/resp-client.ts';

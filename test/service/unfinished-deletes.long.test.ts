@@ -1,7 +1,7 @@
 /** Whatever skips a key because of a delete that reached one replica must first commit that delete. */
 import t from 'tap';
-import { Fence } from '../../src/service/flush/fence.ts';
-import { listerOn, numberedKeys } from '../replication/listing/rig.ts';
+import { Fence } from '../../src/features/eviction/flush/fence.ts';
+import { listerOn, numberedKeys } from '../features/listing/ranges/rig.ts';
 import { Cluster } from '../support/cluster.ts';
 import { RespClient } from '../support/resp-client.ts';
 import { writeOnly } from '../support/unfinished-writes.ts';

@@ -6,9 +6,9 @@
 import { latin1 } from '../../src/base/bytes.ts';
 import { asKvError } from '../../src/base/errors.ts';
 import { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { WatchEvent } from '../../src/features/notify/watch/events.ts';
 import type { QuoralNode } from '../../src/node/node.ts';
 import type { NodeOptions } from '../../src/node/options.ts';
-import type { WatchEvent } from '../../src/service/watch/events.ts';
 import { formatVersion, NO_VERSION } from '../../src/version/version.ts';
 import { covers, type Pattern, sessionAt, valueText, WatchRecorder } from '../support/watch-recorder.ts';
 import type { RecordedWatch, WatchedState } from './checkers/watches.ts';

@@ -1,9 +1,10 @@
 /** Evicts chosen keys from a virtual cluster, without a declaration or any pressure. */
+
+import type { Deletes, Outcome } from '../../src/features/eviction/cache/deletes.ts';
+import { Eviction } from '../../src/features/eviction/cache/eviction.ts';
+import type { Victim } from '../../src/features/eviction/cache/victims.ts';
 import { loadKeyHasher } from '../../src/ring/hash.ts';
 import { hashedKey } from '../../src/ring/key-ref.ts';
-import type { Deletes, Outcome } from '../../src/service/eviction/deletes.ts';
-import { Eviction } from '../../src/service/eviction/eviction.ts';
-import type { Victim } from '../../src/service/eviction/victims.ts';
 import { recordExpiryMs, recordKeptVersion, recordVersion } from '../../src/version/record.ts';
 import type { Cluster } from './cluster.ts';
 

@@ -4,14 +4,14 @@ import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
 import type { KvError } from '../../src/base/errors.ts';
 import { FROM_FRAME } from '../../src/base/origin.ts';
 import { isCollection } from '../../src/collections/collection.ts';
-import type { ServiceSession } from '../../src/service/session.ts';
 import type {
   StateEvent,
   Watch,
   WatchEvent,
   WatchOptions,
   WatchSink,
-} from '../../src/service/watch/events.ts';
+} from '../../src/features/notify/watch/events.ts';
+import type { ServiceSession } from '../../src/service/session.ts';
 import type { Cluster } from './cluster.ts';
 import { spelledIn } from './spelled-values.ts';
 

@@ -3,6 +3,24 @@
  * under the same title; its first word is the type's name.
  */
 import { pageName } from '../../src/collections/tree/refs.ts';
+import {
+  BACKUP_HOLD,
+  BACKUP_KEEP,
+  BACKUP_RELEASE,
+  BACKUP_RESUME,
+} from '../../src/features/backup/views/rpcs.ts';
+import { EVICT_KEYS } from '../../src/features/eviction/cache/early-expiry.ts';
+import { KEY_AGES } from '../../src/features/eviction/cache/recency.ts';
+import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/features/eviction/flush/rpcs.ts';
+import { REPLICA_LIST } from '../../src/features/listing/ranges/by-key/rpc.ts';
+import { RunWriter } from '../../src/features/listing/ranges/by-key/run.ts';
+import { SURVEY_SPACE, VALUE_SIZES } from '../../src/features/listing/space/rpc.ts';
+import { LOAD_TABLE, LOAD_WAITS } from '../../src/features/load/rpcs.ts';
+import { SERVE_WAITERS, WAITED_KEYS } from '../../src/features/notify/blocking/rpcs.ts';
+import { WATCH_POLL, WATCH_TARGETS } from '../../src/features/notify/changes/rpcs.ts';
+import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/features/notify/command-feed/rpcs.ts';
+import { AWAIT_LAPSE, CONFIRM_LAPSES, LAPSES } from '../../src/features/notify/events/rpcs.ts';
+import { INTEREST, MISSED, PUBLISH } from '../../src/features/notify/pubsub/rpcs.ts';
 import { CLIENT_END, CLIENT_KILL, CLIENT_LIST } from '../../src/gateway/redis/clients/cluster-clients.ts';
 import {
   CONFIG_ACCEPT,
@@ -32,18 +50,10 @@ import {
   TREE_KEYS,
   TREE_LEAVES,
 } from '../../src/replication/anti-entropy/rpcs.ts';
-import {
-  BACKUP_HOLD,
-  BACKUP_KEEP,
-  BACKUP_RELEASE,
-  BACKUP_RESUME,
-} from '../../src/replication/backup/rpcs.ts';
 import { GROUP_INQUIRE } from '../../src/replication/groups/rpcs.ts';
 import { HINT, HINTS_OFFER } from '../../src/replication/hints/rpcs.ts';
 import { LAGGING } from '../../src/replication/lag-detection.ts';
 import { PAGES_FETCH, PAGES_PIN } from '../../src/replication/pages/rpcs.ts';
-import { REPLICA_LIST } from '../../src/replication/ranges/by-key/rpc.ts';
-import { RunWriter } from '../../src/replication/ranges/by-key/run.ts';
 import { REMEMBER } from '../../src/replication/recovery/log-history.ts';
 import { BARRIER } from '../../src/replication/recovery/recovery-reports.ts';
 import { REPLICA_SCAN } from '../../src/replication/replica/scan-rpc.ts';
@@ -54,25 +64,15 @@ import {
   EXPIRE_SLOTS,
 } from '../../src/replication/tombstones/rpcs.ts';
 import { TREE_LEASE } from '../../src/replication/transfers/tree-leases.ts';
-import { WATCH_POLL, WATCH_TARGETS } from '../../src/replication/watch/rpcs.ts';
 import type { Slot } from '../../src/ring/slot.ts';
-import { ADVANCE_CLOCK } from '../../src/service/backup/clock-advance.ts';
-import { SERVE_WAITERS, WAITED_KEYS } from '../../src/service/blocking/rpcs.ts';
+import { ADVANCE_CLOCK } from '../../src/service/cluster/clock-advance.ts';
 import { EVENT_HISTORY } from '../../src/service/cluster/cluster-events.ts';
 import { COUNT_KEYS } from '../../src/service/cluster/key-counts.ts';
-import { MONITOR_INTEREST, MONITOR_LINES } from '../../src/service/command-feed/rpcs.ts';
-import { AWAIT_LAPSE, CONFIRM_LAPSES, LAPSES } from '../../src/service/events/rpcs.ts';
-import { EVICT_KEYS } from '../../src/service/eviction/early-expiry.ts';
-import { KEY_AGES } from '../../src/service/eviction/recency.ts';
 import { CHANGES } from '../../src/service/execution/forwarded-batch.ts';
 import { SCAN_HANDLE } from '../../src/service/execution/scan-handles.ts';
-import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../src/service/flush/rpcs.ts';
-import { LOAD_TABLE, LOAD_WAITS } from '../../src/service/load/rpcs.ts';
-import { INTEREST, MISSED, PUBLISH } from '../../src/service/pubsub/rpcs.ts';
 import { PAGES_PREFETCH } from '../../src/service/reads/prefetch.ts';
 import { SENTINEL_STATE } from '../../src/service/routing/common-master.ts';
 import { SCRIPTS } from '../../src/service/scripts/shared-scripts.ts';
-import { SURVEY_SPACE, VALUE_SIZES } from '../../src/service/space/rpc.ts';
 import { RELOAD } from '../../src/service/system/record-sync.ts';
 import { SlotTrees } from '../../src/storage/trees/slot-trees.ts';
 import { CONTEND } from '../../src/transactions/contention/rpcs.ts';

@@ -6,7 +6,7 @@ import {
   flagsProblem,
   NOTIFY_SETTING,
   parseFlags,
-} from '../../../src/service/events/flags.ts';
+} from '../../../src/features/notify/events/flags.ts';
 import { shellWord } from '../../text/shell-word.ts';
 import type { Cluster } from './cluster.ts';
 import type { Difference, Finding } from './compatibility.ts';

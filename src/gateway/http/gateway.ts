@@ -1,12 +1,12 @@
 /** The HTTP gateway: finds each request's route in `routes/all.ts`, runs it, and converts errors to responses. */
 
 import { FROM_HTTP } from '../../base/origin.ts';
+import { RequestTrace } from '../../features/load/request-trace.ts';
 import type { ConsoleFiles } from '../../ports/console-files.ts';
 import type { HttpHandler, HttpRequest, HttpResponse } from '../../ports/http.ts';
 import type { Log } from '../../ports/log.ts';
 import { ANONYMOUS, type Caller, OBSERVER } from '../../service/access/principal.ts';
 import { logFault } from '../../service/fault-boundary.ts';
-import { RequestTrace } from '../../service/load/request-trace.ts';
 import { ConsoleAssets } from './console-assets.ts';
 import { HttpContext, type HttpHost, type HttpNode, startingError } from './context.ts';
 import { hostNameOf, rejectCrossSite } from './cross-site.ts';

@@ -2,8 +2,8 @@
 
 import { definite } from '../../base/errors.ts';
 import { jsonBytes } from '../../base/text-bytes.ts';
+import type { ScanPageEntry } from '../../features/listing/scan/pages.ts';
 import type { HttpResponse } from '../../ports/http.ts';
-import type { ScanPageEntry } from '../../service/scan/pages.ts';
 import type { HttpContext } from './context.ts';
 import { linePieces, listPieces, valueFields } from './json-pieces.ts';
 import { streamedResponse, streamOf } from './json-stream.ts';

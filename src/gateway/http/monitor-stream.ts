@@ -1,9 +1,9 @@
 /** The command feed as a body of server-sent events. Lines are converted only when the client can take them, within the work budget. */
 import type { KvError } from '../../base/errors.ts';
 import { spend } from '../../base/work-meter.ts';
+import type { FeedReader } from '../../features/notify/command-feed/command-feed.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CallerAccess } from '../../service/access/caller-access.ts';
-import type { FeedReader } from '../../service/command-feed/command-feed.ts';
 import { monitorJson } from '../../wire/resp/monitor-line.ts';
 import type { HttpContext } from './context.ts';
 import { eventHead, eventOf, RETRY_FIELD } from './event-stream.ts';

@@ -5,8 +5,8 @@
 
 import type { KvError } from '../../base/errors.ts';
 import type { Value } from '../../collections/collection.ts';
+import type { Watch, WatchEvent, WatchSink } from '../../features/notify/watch/events.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
-import type { Watch, WatchEvent, WatchSink } from '../../service/watch/events.ts';
 import type { HttpContext } from './context.ts';
 import { eventOf, RETRY_FIELD } from './event-stream.ts';
 import { problemOf } from './problem.ts';

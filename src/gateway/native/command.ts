@@ -1,12 +1,12 @@
 /** Commands on collections in the native protocol: the handlers of COMMAND and BLOCK, and the operation `command`. */
 import { definite, overloadedError } from '../../base/errors.ts';
 import { FRAME_BYTES_MAX } from '../../base/limits.ts';
+import type { Blocked } from '../../features/notify/blocking/waiter.ts';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
 import type { CollectionCommand } from '../../ops/collections/command.ts';
 import { requireArity } from '../../ops/collections/operations.ts';
 import { expiryField } from '../../ops/fields.ts';
 import { permissionOfCommand } from '../../service/access/permission.ts';
-import type { Blocked } from '../../service/blocking/waiter.ts';
 import type { CommandOperation } from '../../service/execution/collections.ts';
 import {
   COLLECTION_PROGRAM,

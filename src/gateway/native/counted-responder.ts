@@ -2,11 +2,11 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import { FROM_FRAME, type Operation } from '../../base/origin.ts';
+import type { ClientLoad, RequestTotals } from '../../features/load/client-load.ts';
+import { RequestTrace } from '../../features/load/request-trace.ts';
+import type { Sender } from '../../features/load/sender.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import type { RequestTerms } from '../../scheduling/request-terms.ts';
-import type { ClientLoad, RequestTotals } from '../../service/load/client-load.ts';
-import { RequestTrace } from '../../service/load/request-trace.ts';
-import type { Sender } from '../../service/load/sender.ts';
 import type { Responder } from '../../service/session.ts';
 import { holdsPagedString } from '../../version/record.ts';
 import type { NativeCall } from './call.ts';

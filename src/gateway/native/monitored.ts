@@ -3,10 +3,10 @@
  * message types and fields that this file names appear, so a login or a restored user never does.
  */
 import { databaseOf, userKey } from '../../base/databases.ts';
+import type { CommandFeed } from '../../features/notify/command-feed/command-feed.ts';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
 import { OPERATION_NAMES } from '../../ops/table.ts';
 import type { CallerAccess } from '../../service/access/caller-access.ts';
-import type { CommandFeed } from '../../service/command-feed/command-feed.ts';
 import { arrayField, type Body, bytesField, frameBody, isMap } from '../../wire/body.ts';
 import { readExpiryField, setValueOffset } from '../../wire/client-messages.ts';
 import type { Frame } from '../../wire/frame.ts';

@@ -1,7 +1,7 @@
 /** The handler of POST, which publishes a message. */
 import { latin1 } from '../../base/bytes.ts';
+import { requireNameLength } from '../../features/notify/pubsub/topics.ts';
 import { PUBLISH } from '../../service/access/permission.ts';
-import { requireNameLength } from '../../service/pubsub/topics.ts';
 import type { ServiceSession } from '../../service/session.ts';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.ts';
 import type { POST_RPC } from '../../wire/requests/messaging.ts';

@@ -2,10 +2,10 @@
 import { DATABASE_COUNT } from '../../base/databases.ts';
 import type { RequestKind } from '../../base/origin.ts';
 import { keyIndexesIn } from '../../collections/key-positions.ts';
+import { RequestTrace } from '../../features/load/request-trace.ts';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
 import type { CollectionCommand } from '../../ops/collections/command.ts';
 import { accessOf, OPERATION_NAMES, type Operation } from '../../ops/table.ts';
-import { RequestTrace } from '../../service/load/request-trace.ts';
 import { arrayField, type Body, isMap } from '../../wire/body.ts';
 import type { Frame } from '../../wire/frame.ts';
 import {

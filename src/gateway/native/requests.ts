@@ -2,12 +2,12 @@
 
 import { copyBytes } from '../../base/bytes.ts';
 import { definite } from '../../base/errors.ts';
+import { isPartCursor } from '../../features/backup/take/backup-trees.ts';
+import { isCursor } from '../../features/listing/scan/cursor.ts';
+import type { RequestTrace } from '../../features/load/request-trace.ts';
 import { type OperationName, unknownOperation } from '../../ops/table.ts';
-import { isPartCursor } from '../../service/backup/backup-trees.ts';
 import type { ClientClaims } from '../../service/client-claims.ts';
 import { replyOf } from '../../service/execution/executor.ts';
-import type { RequestTrace } from '../../service/load/request-trace.ts';
-import { isCursor } from '../../service/scan/cursor.ts';
 import { type Body, frameBody } from '../../wire/body.ts';
 import type { Frame } from '../../wire/frame.ts';
 import {

@@ -6,15 +6,15 @@
  */
 import { latin1, latin1Bytes } from '../../base/bytes.ts';
 import { definite, type KvError, requireKvError } from '../../base/errors.ts';
-import type { Grants } from '../../service/access/grants.ts';
-import { PSUBSCRIBE, SUBSCRIBE } from '../../service/access/permission.ts';
-import type { Subscriber } from '../../service/pubsub/local-subscribers.ts';
+import type { Subscriber } from '../../features/notify/pubsub/local-subscribers.ts';
 import {
   type Message,
   requireNameLength,
   SUBSCRIBER_BYTES_MAX,
   sizeOf,
-} from '../../service/pubsub/topics.ts';
+} from '../../features/notify/pubsub/topics.ts';
+import type { Grants } from '../../service/access/grants.ts';
+import { PSUBSCRIBE, SUBSCRIBE } from '../../service/access/permission.ts';
 import type { ServiceSession } from '../../service/session.ts';
 import { writeBody } from '../../wire/body.ts';
 import { writeError } from '../../wire/error-message.ts';

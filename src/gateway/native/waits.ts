@@ -1,6 +1,6 @@
 /** The BLOCK requests of one native connection. They do not count as in flight, because no number of them may pause it. */
 import { definite, type KvError } from '../../base/errors.ts';
-import type { Blocked } from '../../service/blocking/waiter.ts';
+import type { Blocked } from '../../features/notify/blocking/waiter.ts';
 import type { Body } from '../../wire/body.ts';
 
 const UNBLOCKED = definite('ABORTED', 'the client ended the wait');

@@ -12,10 +12,10 @@
 import { definite, type KvError, requireKvError } from '../../base/errors.ts';
 import { KEY_BYTES_MAX, requireKey } from '../../base/limits.ts';
 import { isCollection, type Value } from '../../collections/collection.ts';
+import type { Watch, WatchEvent, WatchTarget } from '../../features/notify/watch/events.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { MemoryAccount } from '../../scheduling/memory/account.ts';
 import type { ServiceSession } from '../../service/session.ts';
-import type { Watch, WatchEvent, WatchTarget } from '../../service/watch/events.ts';
 import { type Body, encodeBody, writeBody } from '../../wire/body.ts';
 import { writeError } from '../../wire/error-message.ts';
 import { type Frame, HEADER_BYTES } from '../../wire/frame.ts';

@@ -3,6 +3,10 @@
  * configurations.
  */
 
+import { WatchLinks } from '../../features/notify/changes/watch-links.ts';
+import { CommandFeed } from '../../features/notify/command-feed/command-feed.ts';
+import { ExpiryReports } from '../../features/notify/events/expiry-reports.ts';
+import { PubSub } from '../../features/notify/pubsub/pubsub.ts';
 import { LevelUpgrade } from '../../membership/changes/level-upgrade.ts';
 import { VoteRecovery } from '../../membership/vote-recovery.ts';
 import type { MemberReturn } from '../../replication/absence/member-return.ts';
@@ -22,9 +26,6 @@ import { VersionAudit } from '../../replication/recovery/version-audit.ts';
 import { fetchRange } from '../../replication/remote-range.ts';
 import { TombstoneCollector } from '../../replication/tombstones/tombstone-collector.ts';
 import { hashedKey } from '../../ring/key-ref.ts';
-import { CommandFeed } from '../../service/command-feed/command-feed.ts';
-import { ExpiryReports } from '../../service/events/expiry-reports.ts';
-import { PubSub } from '../../service/pubsub/pubsub.ts';
 import { keyOfEngineKey } from '../../storage/keyspace.ts';
 import { IndexTask } from '../../storage/ordered/index-task.ts';
 import { PageListing } from '../../storage/pages/page-listing.ts';
@@ -50,7 +51,6 @@ import { RollbackDetection } from './rollback-detection.ts';
 import { SlotMoves } from './slot-moves.ts';
 import { StartConfirmation } from './start-confirmation.ts';
 import { TransactionSweeper } from './transaction-sweeper.ts';
-import { WatchLinks } from './watch-links.ts';
 
 export interface BackgroundTasks {
   readonly detection: FailureDetection;

@@ -1,4 +1,4 @@
-/** What a blocking command waits for. The command itself never waits; `service/blocking/` runs it when it may succeed. */
+/** What a blocking command waits for. The command itself never waits; `features/notify/blocking/` runs it when it may succeed. */
 import type { CollectionType } from '../../collections/collection.ts';
 import type { Workspace } from './workspace.ts';
 

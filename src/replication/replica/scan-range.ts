@@ -2,6 +2,7 @@
 
 import { copyBytes, hasPrefix, latin1 } from '../../base/bytes.ts';
 import { hasUserPrefix } from '../../base/databases.ts';
+import { TargetIndex } from '../../base/target-index.ts';
 import type { EngineIterator } from '../../ports/storage-engine.ts';
 import { isInPart } from '../../ring/scan-position.ts';
 import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
@@ -11,7 +12,6 @@ import { after, SLOT_BYTES, slotOfEngineKey, slotRange } from '../../storage/key
 import type { RecordStore } from '../../storage/records/record-store.ts';
 import { summaryOf } from '../../version/record.ts';
 import type { ReplyOf, RequestOf } from '../../wire/peer-rpc.ts';
-import { TargetIndex } from '../watch/target-index.ts';
 import { type REPLICA_SCAN, RUN_RECORDS_MAX } from './scan-rpc.ts';
 
 export type ScanRangeRequest = Omit<RequestOf<typeof REPLICA_SCAN>, 'epoch'>;

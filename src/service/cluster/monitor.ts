@@ -5,6 +5,7 @@ import { definite, messageOf } from '../../base/errors.ts';
 import type { Histogram } from '../../base/histogram.ts';
 import { type MoveStatus, readStatus } from '../../base/node-status.ts';
 import type { SlotMap } from '../../base/slot-map.ts';
+import { notAMember } from '../../features/listing/cluster-reads.ts';
 import { describePendingChanges, moveProgress } from '../../membership/changes/move-progress.ts';
 import { FLOOR_LEVEL } from '../../membership/config/feature-level.ts';
 import { MOVE_PROGRESS } from '../../membership/rpcs.ts';
@@ -13,7 +14,6 @@ import type { RequestMeter } from '../../replication/coordinator/request-meter.t
 import type { RemotePeer } from '../../replication/peer.ts';
 import type { Body } from '../../wire/body.ts';
 import { httpField } from '../../wire/http-field.ts';
-import { notAMember } from './cluster-reads.ts';
 import { Overviews, type OverviewsOptions } from './overviews.ts';
 import { hasAllQuorums } from './own-reach.ts';
 import type { ClusterParts } from './parts.ts';

@@ -5,6 +5,8 @@
 
 import { type NodeStatus, type ReportedStatus, readStatus } from '../../base/node-status.ts';
 import type { OverviewLinks } from '../../base/overview.ts';
+import { type ClusterReads, notAMember } from '../../features/listing/cluster-reads.ts';
+import type { ClientLoad } from '../../features/load/client-load.ts';
 import { ClusterTraffic } from '../../monitoring/cluster-traffic.ts';
 import { linksOf, type MemberReport, type OverviewCore, overviewOf } from '../../monitoring/overview.ts';
 import { isNumber, numberOf } from '../../monitoring/status-fields.ts';
@@ -13,8 +15,6 @@ import { TrafficHistory, type UsageReading } from '../../monitoring/traffic-hist
 import type { Clock } from '../../ports/clock.ts';
 import { NonVotingSlots } from '../../replication/replica/non-voting-slots.ts';
 import type { Body } from '../../wire/body.ts';
-import type { ClientLoad } from '../load/client-load.ts';
-import { type ClusterReads, notAMember } from './cluster-reads.ts';
 import type { ClusterParts } from './parts.ts';
 
 /** A little less than the interval of the event stream, so that a single viewer never gets the same overview twice. */

@@ -1,6 +1,7 @@
 /** The components of a node that the cluster-wide services use. */
 
 import type { JoinWait } from '../../base/join-waits.ts';
+import type { BackupViews } from '../../features/backup/views/views.ts';
 import type { Peers } from '../../links/peers.ts';
 import type { SelfPeer } from '../../links/self-peer.ts';
 import type { Admission } from '../../membership/changes/admission.ts';
@@ -9,7 +10,6 @@ import type { SlotOwners } from '../../membership/config/slot-owners.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Random } from '../../ports/random.ts';
-import type { BackupViews } from '../../replication/backup/views.ts';
 import type { Coordinator } from '../../replication/coordinator.ts';
 import type { PageFetcher } from '../../replication/pages/fetcher.ts';
 import type { LocalParts } from '../../replication/replica/local-parts.ts';

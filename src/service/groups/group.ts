@@ -17,7 +17,7 @@ import type { KeyRef } from '../../ring/key-ref.ts';
 import type { CallContext, CallResponder } from '../call-context.ts';
 import type { Executed, Execution, Executor } from '../execution/executor.ts';
 import type { FaultBoundary } from '../fault-boundary.ts';
-import { type KeyObserver, observedOperation } from '../tracking/observed.ts';
+import { type KeyObserver, observedOperation } from '../observer/observed.ts';
 
 export type GroupedCommand = 'get' | 'set' | 'delete' | Operation;
 

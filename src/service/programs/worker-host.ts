@@ -3,6 +3,7 @@ import { assert, definite } from '../../base/errors.ts';
 import { FROM_REDIS, type Origin } from '../../base/origin.ts';
 import { SeededRandom } from '../../base/seeded-random.ts';
 import { spend } from '../../base/work-meter.ts';
+import { type PubSub, requirePublishable } from '../../features/notify/pubsub/pubsub.ts';
 import type { Random } from '../../ports/random.ts';
 import type { Ask } from '../../ports/worker.ts';
 import type { ProgramLoader } from '../../transactions/long/worker-run.ts';
@@ -11,7 +12,6 @@ import { Grants } from '../access/grants.ts';
 import { KeyChecks } from '../access/key-checks.ts';
 import { Collections } from '../execution/collections.ts';
 import type { NodeServices, NodeSettings, ServiceReply } from '../program-node.ts';
-import { type PubSub, requirePublishable } from '../pubsub/pubsub.ts';
 import type { WorkerInput } from './encoding.ts';
 import type { Loader } from './host.ts';
 

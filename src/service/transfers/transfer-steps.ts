@@ -8,6 +8,7 @@ import { copyValue, isCollection, isTypedCollection } from '../../collections/co
 import { PART_HEADER_BYTES } from '../../collections/parts.ts';
 import type { PageSource } from '../../collections/tree/page-source.ts';
 import { TreeBuilder } from '../../collections/tree-builder.ts';
+import { type RestoreBackend, RestoreSteps } from '../../features/backup/restore/restore-steps.ts';
 import { requireMembership } from '../../membership/availability.ts';
 import { type FoundKey, foundByRead } from '../../ops/key-view.ts';
 import { pairOf, SET } from '../../ops/keys.ts';
@@ -24,7 +25,6 @@ import { PARTS_RPC, type RestorePosition } from '../../wire/requests/parts.ts';
 import type { CallerAccess } from '../access/caller-access.ts';
 import { READ, WRITE } from '../access/key-access.ts';
 import * as permissions from '../access/permission.ts';
-import { type RestoreBackend, RestoreSteps } from '../backup/restore-steps.ts';
 import type { CallContext } from '../call-context.ts';
 import type { Executed } from '../execution/executor.ts';
 import { PinnedCollection } from '../reads/pinned-collection.ts';

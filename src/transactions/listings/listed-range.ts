@@ -4,7 +4,7 @@
  */
 import { definite } from '../../base/errors.ts';
 import { spend } from '../../base/work-meter.ts';
-import type { RecordPage, SettledRecord } from '../../replication/ranges/record-page.ts';
+import type { RecordPage, SettledRecord } from '../../features/listing/ranges/record-page.ts';
 import { slotAt } from '../../ring/scan-position.ts';
 import type { WorkBudget } from '../../scheduling/work-budget.ts';
 import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.ts';

@@ -10,7 +10,7 @@ import { decodePart } from '../../../src/collections/parts.ts';
 import { Space } from '../../../src/storage/space/space.ts';
 import { isProvisional } from '../../../src/version/record.ts';
 import { type BackupRecord, unpackRecords } from '../../../src/wire/backup-records.ts';
-import { viewsOf } from '../../node/backup-rig.ts';
+import { viewsOf } from '../../features/backup/backup-rig.ts';
 import { nameAt, Rig, sample } from '../../service/transfers/rig.ts';
 import { patch } from '../../simulation/planted/planted-bug.ts';
 import { BackupClient } from '../../support/backup-client.ts';

@@ -1,7 +1,7 @@
 /** What becomes of the commands of a client that closes, half-closes or resets its connection. */
 import t, { type Test } from 'tap';
+import { Flushes } from '../../../src/features/eviction/flush/flushes.ts';
 import { pause } from '../../../src/ports/pause.ts';
-import { Flushes } from '../../../src/service/flush/flushes.ts';
 import { RecordTrees } from '../../../src/transactions/protocol/record-trees.ts';
 import { Steps } from '../../../src/transactions/protocol/steps.ts';
 import { show } from '../../clients/resp-reply.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
+import { RuntimeConfig } from '../../../src/features/load/runtime-config.ts';
 import { LatencyHistogram } from '../../../src/gateway/redis/statistics/latency-histogram.ts';
 import { LatencyMonitor } from '../../../src/gateway/redis/statistics/latency-monitor.ts';
-import { RuntimeConfig } from '../../../src/service/load/runtime-config.ts';
 import { Rig } from './rig.ts';
 
 t.test('a bucket covers durations above half its bound, up to the bound', async (t) => {

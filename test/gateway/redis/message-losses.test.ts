@@ -1,7 +1,7 @@
 /** A Redis subscriber gets every message and event, or loses its connection. It keeps its connection if it has missed nothing. */
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.ts';
-import { FIVE, keysOf, notifyingCluster, onKeys, takeEvents } from '../../service/events/rig.ts';
+import { FIVE, keysOf, notifyingCluster, onKeys, takeEvents } from '../../features/notify/events/rig.ts';
 import type { Cluster } from '../../support/cluster.ts';
 import { RespClient } from '../../support/resp-client.ts';
 import { formCluster, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.ts';

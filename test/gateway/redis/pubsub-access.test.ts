@@ -1,6 +1,6 @@
 /** Channel rules, limits, and the commands that describe subscribers. */
 import t from 'tap';
-import { TOPICS_MAX } from '../../../src/service/pubsub/local-subscribers.ts';
+import { TOPICS_MAX } from '../../../src/features/notify/pubsub/local-subscribers.ts';
 import { takePayloads } from './pubsub-rig.ts';
 import { SecuredRig } from './secured-rig.ts';
 

@@ -1,5 +1,5 @@
 /** Helpers for pub/sub tests on a virtual cluster. */
-import type { PubSub } from '../../../src/service/pubsub/pubsub.ts';
+import type { PubSub } from '../../../src/features/notify/pubsub/pubsub.ts';
 import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
 import { encodeCommand, RespClient } from '../../support/resp-client.ts';
 

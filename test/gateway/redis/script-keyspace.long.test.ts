@@ -1,7 +1,7 @@
 /** Scripts that list more keys than a small transaction may use. */
 import t from 'tap';
+import { KeyLister } from '../../../src/features/listing/scan/key-lister.ts';
 import { LuaEngine } from '../../../src/scripting/lua-engine.ts';
-import { KeyLister } from '../../../src/service/scan/key-lister.ts';
 import { inFull } from '../../support/long.ts';
 import { longRig } from '../../transactions/long/rig.ts';
 

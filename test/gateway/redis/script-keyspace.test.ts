@@ -1,6 +1,6 @@
 /** Invalid declared keys, and commands on the whole keyspace in scripts and writing MULTIs. */
 import t, { type Test } from 'tap';
-import { KeyLister } from '../../../src/service/scan/key-lister.ts';
+import { KeyLister } from '../../../src/features/listing/scan/key-lister.ts';
 import { Contention } from '../../../src/transactions/contention/contention.ts';
 import { Receiver } from '../../../src/transactions/forwarding/receiver.ts';
 import { inLong } from '../../support/long.ts';

@@ -1,11 +1,11 @@
 import t from 'tap';
-import { RuntimeConfig } from '../../../src/service/load/runtime-config.ts';
+import { RuntimeConfig } from '../../../src/features/load/runtime-config.ts';
 import {
   PER_SECOND_MAX,
   SLOW_KEY_BYTES_MAX,
   type SlowCommand,
   SlowLog,
-} from '../../../src/service/load/slow-log.ts';
+} from '../../../src/features/load/slow-log.ts';
 import { Rig } from './rig.ts';
 
 function slow(command: string, extra: Partial<SlowCommand> = {}): SlowCommand {

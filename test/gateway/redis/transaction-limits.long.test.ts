@@ -1,6 +1,6 @@
 /** A limit of a whole transaction discards all of it, wherever it is reached. Other errors fail only their command. */
 import t, { type Test } from 'tap';
-import { DeliveryQueue } from '../../../src/service/pubsub/delivery-queue.ts';
+import { DeliveryQueue } from '../../../src/features/notify/pubsub/delivery-queue.ts';
 import { SpeculativeSeries } from '../../../src/transactions/sharing/speculation.ts';
 import { EVAL } from '../../../src/wire/message-type.ts';
 import { type BudgetRig, budgetRig, LIMIT, times, type Words } from '../../budgets/rig.ts';

@@ -4,7 +4,7 @@ import { latin1, toBytes } from '../../../src/base/bytes.ts';
 import { isCollection } from '../../../src/collections/collection.ts';
 import { ABSENT } from '../../../src/ops/key-view.ts';
 import { isAbove } from '../../../src/version/version.ts';
-import { exchange, invalidation, tracking } from '../../service/tracking/rig.ts';
+import { exchange, invalidation, tracking } from '../../features/notify/tracking/rig.ts';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
 import { expiryRig, names, timed } from './rig.ts';
 

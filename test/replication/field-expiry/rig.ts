@@ -4,7 +4,7 @@ import { isCollection } from '../../../src/collections/collection.ts';
 import { foundByRead } from '../../../src/ops/key-view.ts';
 import { hasFieldTtls } from '../../../src/version/record.ts';
 import { show } from '../../clients/resp-reply.ts';
-import { notifyingCluster } from '../../service/events/rig.ts';
+import { notifyingCluster } from '../../features/notify/events/rig.ts';
 import type { Cluster, ClusterOptions } from '../../support/cluster.ts';
 import { RespClient } from '../../support/resp-client.ts';
 

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { latin1, latin1Bytes, toBytes } from '../../../src/base/bytes.ts';
 import { storedKey } from '../../../src/base/databases.ts';
-import type { ScanPageRequest } from '../../../src/replication/ranges/by-slot/scan-page.ts';
+import type { ScanPageRequest } from '../../../src/features/listing/ranges/by-slot/scan-page.ts';
 import type { ServiceSession } from '../../../src/service/session.ts';
 import { AccessRig } from './rig.ts';
 

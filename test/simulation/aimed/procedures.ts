@@ -1,12 +1,13 @@
 /** The procedures at which faults are aimed: their roles, how they begin, and the peer RPC that marks each of their steps. */
+
+import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../../src/features/eviction/flush/rpcs.ts';
+import { REPLICA_LIST } from '../../../src/features/listing/ranges/by-key/rpc.ts';
 import { type ClusterConfig, memberNamed } from '../../../src/membership/config/cluster-config.ts';
 import { hasPart } from '../../../src/membership/config/move.ts';
 import { CONFIG_ACCEPT } from '../../../src/membership/rpcs.ts';
 import { TREE_DIGEST, TREE_KEYS } from '../../../src/replication/anti-entropy/rpcs.ts';
-import { REPLICA_LIST } from '../../../src/replication/ranges/by-key/rpc.ts';
 import { BARRIER } from '../../../src/replication/recovery/recovery-reports.ts';
 import { COLLECT, COLLECT_EXCLUDE, COLLECT_PROMISE } from '../../../src/replication/tombstones/rpcs.ts';
-import { FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from '../../../src/service/flush/rpcs.ts';
 import type { PeerRpc } from '../../../src/wire/peer-rpc.ts';
 import type { Call } from '../peer-calls.ts';
 import { FIRST_PART, keyPlans } from './keys.ts';

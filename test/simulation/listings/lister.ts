@@ -2,8 +2,8 @@
 import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
 import { definite, KvError } from '../../../src/base/errors.ts';
 import type { KeyRange } from '../../../src/base/key-range.ts';
+import type { ListEntry, ListPage, ListRequest } from '../../../src/features/listing/list/request.ts';
 import { pause, within } from '../../../src/ports/pause.ts';
-import type { ListEntry, ListPage, ListRequest } from '../../../src/service/listing/request.ts';
 import { sessionAt, valueText } from '../../support/watch-recorder.ts';
 import type { ListedPage } from '../checkers/listings.ts';
 import { nameOf } from '../values.ts';

@@ -1,7 +1,8 @@
 /** Bugs that the aimed faults must find. The first two leave out rules for slots in doubt (`src/docs/repair.md`). */
+
+import { ClusterReads } from '../../../src/features/listing/cluster-reads.ts';
 import { DoubtfulSlots } from '../../../src/replication/recovery/doubtful-slots.ts';
 import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.ts';
-import { ClusterReads } from '../../../src/service/cluster/cluster-reads.ts';
 import { SlotTrees } from '../../../src/storage/trees/slot-trees.ts';
 import { cellsMatching } from '../aimed/cells.ts';
 import { runAimed } from '../aimed/run.ts';

@@ -1,5 +1,6 @@
 /** Rules of atomic operations, one left out at a time. */
 
+import { EarlyExpiry } from '../../../src/features/eviction/cache/early-expiry.ts';
 import { FastPath } from '../../../src/replication/atomic/fast-path.ts';
 import { COMPUTE, PromiseQuorum, WRITE_BACK } from '../../../src/replication/atomic/promise-quorum.ts';
 import { RecoveryQuorum } from '../../../src/replication/recovery/recovery-quorum.ts';
@@ -8,7 +9,6 @@ import { PromiseSpan } from '../../../src/replication/replica/acceptor/promise-s
 import { RecentRepairs } from '../../../src/replication/replica/recent-repairs.ts';
 import { Replica } from '../../../src/replication/replica/replica.ts';
 import { Reply } from '../../../src/replication/reply.ts';
-import { EarlyExpiry } from '../../../src/service/eviction/early-expiry.ts';
 import { COUNTER_LIMIT, isInChain } from '../../../src/version/version.ts';
 import type { WorkloadOptions } from '../../support/workload.ts';
 import { appendThatOnlyOneHas } from '../scenarios/append-that-only-one-has.ts';

@@ -1,8 +1,8 @@
 /** Rules of the point-in-time cut. */
 
-import type { BACKUP_HOLD } from '../../../src/replication/backup/rpcs.ts';
-import { View } from '../../../src/replication/backup/view.ts';
-import { BackupViews } from '../../../src/replication/backup/views.ts';
+import type { BACKUP_HOLD } from '../../../src/features/backup/views/rpcs.ts';
+import { View } from '../../../src/features/backup/views/view.ts';
+import { BackupViews } from '../../../src/features/backup/views/views.ts';
 import { Replica } from '../../../src/replication/replica/replica.ts';
 import { ReplicaScan } from '../../../src/service/cluster/replica-scan.ts';
 import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';

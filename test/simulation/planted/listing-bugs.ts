@@ -1,7 +1,7 @@
-import { ListQuorum } from '../../../src/replication/ranges/by-key/list-quorum.ts';
-import { Listings } from '../../../src/replication/ranges/by-key/listings.ts';
-import { KeyVotes, Merge } from '../../../src/replication/ranges/by-key/merge.ts';
-import { RunReader } from '../../../src/replication/ranges/by-key/run-reader.ts';
+import { ListQuorum } from '../../../src/features/listing/ranges/by-key/list-quorum.ts';
+import { Listings } from '../../../src/features/listing/ranges/by-key/listings.ts';
+import { KeyVotes, Merge } from '../../../src/features/listing/ranges/by-key/merge.ts';
+import { RunReader } from '../../../src/features/listing/ranges/by-key/run-reader.ts';
 import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
 import { journalKey, leafKey, ORDERED_RANGE } from '../../../src/storage/keyspace.ts';
 import { IndexTask } from '../../../src/storage/ordered/index-task.ts';

@@ -1,11 +1,11 @@
 /** The rules of the paged transaction record (`src/docs/large-transactions.md`). */
 import { isDeepStrictEqual } from 'node:util';
 import { isSystemKey } from '../../../src/base/system-keys.ts';
+import { BackupIntents } from '../../../src/features/backup/take/backup-intents.ts';
 import { TreeCompletion } from '../../../src/replication/pages/completion.ts';
 import { PageLoader } from '../../../src/replication/pages/page-loader.ts';
 import { PageScope, PagesGone } from '../../../src/replication/pages/page-scope.ts';
 import { PageGate } from '../../../src/replication/replica/page-gate.ts';
-import { BackupIntents } from '../../../src/service/backup/backup-intents.ts';
 import { SnapshotPins } from '../../../src/storage/pages/snapshot-pins.ts';
 import { PagedWrites } from '../../../src/transactions/protocol/committed-writes.ts';
 import { RecordTrees } from '../../../src/transactions/protocol/record-trees.ts';

@@ -1,8 +1,8 @@
 /** Rules that make blocking pops wake up, and lose nothing. */
-import { Line } from '../../../src/service/blocking/line.ts';
-import { Returns } from '../../../src/service/blocking/returns.ts';
-import { WaitedKey } from '../../../src/service/blocking/waited-keys.ts';
-import { Waiter } from '../../../src/service/blocking/waiter.ts';
+import { Line } from '../../../src/features/notify/blocking/line.ts';
+import { Returns } from '../../../src/features/notify/blocking/returns.ts';
+import { WaitedKey } from '../../../src/features/notify/blocking/waited-keys.ts';
+import { Waiter } from '../../../src/features/notify/blocking/waiter.ts';
 import { simulated } from './finders.ts';
 import { type PlantedBug, patch } from './planted-bug.ts';
 import * as scripts from './queue-scripts.ts';

@@ -1,4 +1,6 @@
 /** Bugs that the audit must see at their first wrong state. Those of the first list were in a release, and long soaks missed them. */
+
+import { ClusterReads } from '../../../src/features/listing/cluster-reads.ts';
 import { AntiEntropyHandlers } from '../../../src/replication/anti-entropy/handlers.ts';
 import { RecordApplier } from '../../../src/replication/anti-entropy/record-applier.ts';
 import { RecoveringSlots } from '../../../src/replication/recovery/recovering-slots.ts';
@@ -6,7 +8,6 @@ import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promi
 import { Acceptor } from '../../../src/replication/replica/acceptor.ts';
 import { LocalRecords } from '../../../src/replication/replica/local-records.ts';
 import { Replier } from '../../../src/replication/replica/replier.ts';
-import { ClusterReads } from '../../../src/service/cluster/cluster-reads.ts';
 import { SlotWatermarks } from '../../../src/storage/due/slot-watermarks.ts';
 import { Generation } from '../../../src/storage/generation.ts';
 import { LoggedVersions } from '../../../src/storage/records/logged-versions.ts';

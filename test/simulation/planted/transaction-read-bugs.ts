@@ -2,11 +2,11 @@
 
 import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
 import { encodeValue } from '../../../src/collections/collection.ts';
+import { BackupIntents } from '../../../src/features/backup/take/backup-intents.ts';
 import { ValuePasses } from '../../../src/gateway/redis/execution/value-passes.ts';
 import { KeyView } from '../../../src/ops/key-view.ts';
 import { BlockedRequests } from '../../../src/replication/coordinator/blocked-requests.ts';
 import { Witness } from '../../../src/replication/coordinator/witness.ts';
-import { BackupIntents } from '../../../src/service/backup/backup-intents.ts';
 import { decodeIntent } from '../../../src/transactions/protocol/intent.ts';
 import { decodeTransactionRecord } from '../../../src/transactions/protocol/transaction-record.ts';
 import { Snapshot } from '../../../src/transactions/snapshot.ts';

@@ -1,8 +1,8 @@
 /** Rules that make a watch show the latest state. */
-import { Notifier } from '../../../src/replication/watch/notifier.ts';
-import { Subscriptions } from '../../../src/replication/watch/subscriptions.ts';
-import { Feed } from '../../../src/service/watch/feed.ts';
-import { KeyReads } from '../../../src/service/watch/key-reads.ts';
+import { Notifier } from '../../../src/features/notify/changes/notifier.ts';
+import { Subscriptions } from '../../../src/features/notify/changes/subscriptions.ts';
+import { Feed } from '../../../src/features/notify/watch/feed.ts';
+import { KeyReads } from '../../../src/features/notify/watch/key-reads.ts';
 import { lateCommit } from '../late-commit.ts';
 import { joinAfterOverflow, joinBeforeNotification } from '../late-join.ts';
 import { finder, simulated } from './finders.ts';

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { descriptorKey, firstBytes, leafKey, ORDERED_HEAD_KEY } from '../../../src/storage/keyspace.ts';
 import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.ts';
-import { listerOn } from '../../replication/listing/rig.ts';
+import { listerOn } from '../../features/listing/ranges/rig.ts';
 import { patch } from '../../simulation/planted/planted-bug.ts';
 import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
 import { assertIndexed, statesOfRecords, TINY } from './rig.ts';

@@ -3,12 +3,12 @@
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.ts';
 import { encodeValue, type Value } from '../../../src/collections/collection.ts';
+import { View } from '../../../src/features/backup/views/view.ts';
+import type { ScanPageRequest } from '../../../src/features/listing/ranges/by-slot/scan-page.ts';
+import { PAGE_INTENTS_MAX } from '../../../src/features/listing/ranges/by-slot/scan-reads.ts';
 import { METRICS } from '../../../src/gateway/http/metrics/all.ts';
 import type { MetricSource } from '../../../src/gateway/http/metrics/metric.ts';
 import { WAVE_KEYS_MAX } from '../../../src/node/background/transaction-sweeper.ts';
-import { View } from '../../../src/replication/backup/view.ts';
-import type { ScanPageRequest } from '../../../src/replication/ranges/by-slot/scan-page.ts';
-import { PAGE_INTENTS_MAX } from '../../../src/replication/ranges/by-slot/scan-reads.ts';
 import { Transactions } from '../../../src/transactions/transactions.ts';
 import { unpackRecords } from '../../../src/wire/backup-records.ts';
 import { RESTORE } from '../../../src/wire/message-type.ts';

@@ -1,6 +1,6 @@
 /** The serving node's slow log. */
 import { storedKey } from '../../../../src/base/databases.ts';
-import { SLOW_KEY_BYTES_MAX } from '../../../../src/service/load/slow-log.ts';
+import { SLOW_KEY_BYTES_MAX } from '../../../../src/features/load/slow-log.ts';
 import { LiveReport } from '../../live/live-report.tsx';
 import { useIdentity } from '../../session/session.ts';
 import { BytesText } from '../../ui/bytes-text.tsx';

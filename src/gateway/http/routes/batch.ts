@@ -3,9 +3,9 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
 import { isCollection } from '../../../collections/collection.ts';
+import { RequestTrace } from '../../../features/load/request-trace.ts';
 import type { HttpResponse } from '../../../ports/http.ts';
 import type { CallContext } from '../../../service/call-context.ts';
-import { RequestTrace } from '../../../service/load/request-trace.ts';
 import type { ServiceSession } from '../../../service/session.ts';
 import { versionText } from '../../../version/version-text.ts';
 import type { GatewayHost } from '../../host.ts';

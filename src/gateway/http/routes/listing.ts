@@ -1,9 +1,9 @@
 /** `GET /v1/kv`: scans the cluster's keys in slot order. */
 
 import { KEY_BYTES_MAX } from '../../../base/limits.ts';
+import { isCursor } from '../../../features/listing/scan/cursor.ts';
+import type { ScanPageEntry } from '../../../features/listing/scan/pages.ts';
 import type { HttpResponse } from '../../../ports/http.ts';
-import { isCursor } from '../../../service/scan/cursor.ts';
-import type { ScanPageEntry } from '../../../service/scan/pages.ts';
 import type { HttpContext } from '../context.ts';
 import { listedJson, listingResponse, pageSchema, SIZES } from '../listing-response.ts';
 import { JSON_TYPE, LINES_TYPE } from '../negotiation.ts';

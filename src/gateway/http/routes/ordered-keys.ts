@@ -2,9 +2,9 @@
 import { definite } from '../../../base/errors.ts';
 import { boundsPast } from '../../../base/key-bounds.ts';
 import { jsonBytes } from '../../../base/text-bytes.ts';
+import { type FolderRow, folderPages } from '../../../features/listing/list/folders.ts';
+import type { ListRange } from '../../../features/listing/list/request.ts';
 import type { HttpResponse } from '../../../ports/http.ts';
-import { type FolderRow, folderPages } from '../../../service/listing/folders.ts';
-import type { ListRange } from '../../../service/listing/request.ts';
 import { versionText } from '../../../version/version-text.ts';
 import { LIST_LIMIT_MAX } from '../../../wire/requests/list.ts';
 import { areDelimiters, DELIMITERS_ALLOWED, DELIMITERS_MAX } from '../../../wire/requests/space.ts';

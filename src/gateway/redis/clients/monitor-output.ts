@@ -1,8 +1,8 @@
 /** Writes the command feed to a Redis connection. Like a published message, a line falls between two whole replies. */
 import { latin1Bytes } from '../../../base/bytes.ts';
+import type { FeedReader } from '../../../features/notify/command-feed/command-feed.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { CallerAccess } from '../../../service/access/caller-access.ts';
-import type { FeedReader } from '../../../service/command-feed/command-feed.ts';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 import type { SubscribingClient } from './subscriptions.ts';
 

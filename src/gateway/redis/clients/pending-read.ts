@@ -1,6 +1,6 @@
 /** What a command whose reply the client may cache has read, from its start until that reply is written. */
 import { UNKNOWN_VERSION } from '../../../ops/key-view.ts';
-import { isSameSeen, type Seen } from '../../../service/tracking/seen.ts';
+import { isSameSeen, type Seen } from '../../../service/observer/seen.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { type KnownCommand, keyIndexes } from '../catalog/command.ts';
 import { storedName } from '../databases.ts';

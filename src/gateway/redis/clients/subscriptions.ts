@@ -7,10 +7,7 @@
  */
 
 import { latin1Bytes } from '../../../base/bytes.ts';
-import type { Connection } from '../../../ports/network.ts';
-import type { Grants } from '../../../service/access/grants.ts';
-import type { FaultBoundary } from '../../../service/fault-boundary.ts';
-import type { Subscriber } from '../../../service/pubsub/local-subscribers.ts';
+import type { Subscriber } from '../../../features/notify/pubsub/local-subscribers.ts';
 import {
   byKind,
   type Message,
@@ -18,7 +15,10 @@ import {
   sizeOf,
   TOPIC_KINDS,
   type TopicKind,
-} from '../../../service/pubsub/topics.ts';
+} from '../../../features/notify/pubsub/topics.ts';
+import type { Connection } from '../../../ports/network.ts';
+import type { Grants } from '../../../service/access/grants.ts';
+import type { FaultBoundary } from '../../../service/fault-boundary.ts';
 import type { ServiceSession } from '../../../service/session.ts';
 import type { Outbox } from '../../../wire/outbox.ts';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';

@@ -1,13 +1,13 @@
 /** A connection with CLIENT TRACKING on: decides which of its reads count, and where their invalidations go (`src/docs/tracking.md`). */
 import { latin1, latin1Bytes } from '../../../base/bytes.ts';
 import { databaseOf, userKey } from '../../../base/databases.ts';
+import type { Cache, OwnWrite } from '../../../features/notify/tracking/parts.ts';
+import type { Tracking } from '../../../features/notify/tracking/tracking.ts';
 import { UNKNOWN_VERSION } from '../../../ops/key-view.ts';
 import type { Grants } from '../../../service/access/grants.ts';
+import type { KeyObserver } from '../../../service/observer/observed.ts';
+import { isSameSeen, type Seen } from '../../../service/observer/seen.ts';
 import type { ServiceSession } from '../../../service/session.ts';
-import type { KeyObserver } from '../../../service/tracking/observed.ts';
-import type { Cache, OwnWrite } from '../../../service/tracking/parts.ts';
-import { isSameSeen, type Seen } from '../../../service/tracking/seen.ts';
-import type { Tracking } from '../../../service/tracking/tracking.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { keywordAt } from '../arguments.ts';
 import type { KnownCommand } from '../catalog/command.ts';

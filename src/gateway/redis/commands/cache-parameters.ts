@@ -1,8 +1,12 @@
 /** How CONFIG and INFO show the cache (`cli/docs/cache.md`). */
 import { latin1 } from '../../../base/bytes.ts';
 import type { KvError } from '../../../base/errors.ts';
+import {
+  CACHE_KEYS_SETTING,
+  CacheKeys,
+  TEXT_BYTES_MAX,
+} from '../../../features/eviction/cache/cache-keys.ts';
 import type { CallerAccess } from '../../../service/access/caller-access.ts';
-import { CACHE_KEYS_SETTING, CacheKeys, TEXT_BYTES_MAX } from '../../../service/eviction/cache-keys.ts';
 import type { RedisHost } from '../host.ts';
 
 export const CACHE_KEYS = {

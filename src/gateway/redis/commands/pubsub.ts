@@ -1,7 +1,11 @@
 /** The pub/sub commands. The sharded forms behave like the others, in a namespace of their own. */
 import { latin1Bytes } from '../../../base/bytes.ts';
 import { Glob } from '../../../base/glob.ts';
-import { type ChannelKind, requireNameLength, type TopicKind } from '../../../service/pubsub/topics.ts';
+import {
+  type ChannelKind,
+  requireNameLength,
+  type TopicKind,
+} from '../../../features/notify/pubsub/topics.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { type Confirmation, Subscriptions } from '../clients/subscriptions.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';

@@ -12,6 +12,7 @@ import { storedKey } from '../../../base/databases.ts';
 import { Glob } from '../../../base/glob.ts';
 import { KEY_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../../base/limits.ts';
 import { spend, spendOnScan } from '../../../base/work-meter.ts';
+import { keysOf, type Page, type ScanOptions } from '../../../features/listing/scan/pages.ts';
 import {
   isPastEnd,
   keyPosition,
@@ -24,7 +25,6 @@ import {
 } from '../../../ring/scan-position.ts';
 import { SLOT_COUNT } from '../../../ring/slot.ts';
 import { ResultMemory } from '../../../scheduling/result-memory.ts';
-import { keysOf, type Page, type ScanOptions } from '../../../service/scan/pages.ts';
 import type { KeyFilter } from '../../../transactions/listings/listing.ts';
 import { resultOf } from '../../../transactions/request.ts';
 import type { TransactionView } from '../../../transactions/view.ts';

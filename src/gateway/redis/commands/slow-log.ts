@@ -1,8 +1,8 @@
 /** SLOWLOG: the most recent slow commands. */
 
 import { userKey } from '../../../base/databases.ts';
+import type { SlowEntry } from '../../../features/load/slow-log.ts';
 import { DEFAULT_PRINCIPAL } from '../../../service/access/principal.ts';
-import type { SlowEntry } from '../../../service/load/slow-log.ts';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { integerAt } from '../arguments.ts';

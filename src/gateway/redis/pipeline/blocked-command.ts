@@ -6,8 +6,8 @@
  */
 import { latin1 } from '../../../base/bytes.ts';
 import { definite } from '../../../base/errors.ts';
+import type { Blocked } from '../../../features/notify/blocking/waiter.ts';
 import type { CollectionCommand } from '../../../ops/collections/command.ts';
-import type { Blocked } from '../../../service/blocking/waiter.ts';
 import type { UnblockMode, Waiting } from '../clients/client.ts';
 import { errorTextOf } from '../errors.ts';
 import type { Session } from '../execution/command-context.ts';

@@ -1,6 +1,6 @@
 /** Records a finished command in the Redis statistics, the latency monitor and the node's load. */
 import { FROM_REDIS } from '../../../base/origin.ts';
-import { RequestTrace } from '../../../service/load/request-trace.ts';
+import { RequestTrace } from '../../../features/load/request-trace.ts';
 import type { Session } from '../execution/command-context.ts';
 import type { PipelineEntry } from './pipeline-entry.ts';
 

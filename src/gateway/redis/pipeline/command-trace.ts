@@ -1,7 +1,7 @@
 /** Traces a script, an EXEC or a command on several keys when it starts, because its arguments are gone by the time of its reply. */
 import { latin1, latin1Bytes } from '../../../base/bytes.ts';
 import { parseDatabase } from '../../../base/databases.ts';
-import { RequestTrace } from '../../../service/load/request-trace.ts';
+import { RequestTrace } from '../../../features/load/request-trace.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { firstKeyIndex, lastKeyIndex } from '../catalog/command.ts';
 import type { RunnableCommand, Session } from '../execution/command-context.ts';

@@ -3,11 +3,11 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { storedKey } from '../../../base/databases.ts';
 import type { ErrorCode } from '../../../base/errors.ts';
+import type { Message } from '../../../features/notify/pubsub/topics.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
 import type { Executed } from '../../../service/execution/executor.ts';
 import { executeAnyLength } from '../../../service/programs/long-writes.ts';
-import type { Message } from '../../../service/pubsub/topics.ts';
 import type { Reader } from '../../../service/reads/in-order.ts';
 import type { OperationRead } from '../../../service/reads/operation-read.ts';
 import type { Answer } from '../../../service/reads/paced-evaluation.ts';

@@ -1,10 +1,10 @@
 /** Where one request stands in its pipeline. Entries are pooled, so GET and SET allocate nothing here. */
 
+import type { RequestTrace } from '../../../features/load/request-trace.ts';
 import type { CollectionCommand } from '../../../ops/collections/command.ts';
 import type { PipelineMode } from '../../../options/redis-modes.ts';
 import { KeyRef } from '../../../ring/key-ref.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
-import type { RequestTrace } from '../../../service/load/request-trace.ts';
 import type { OrderedReads } from '../../../service/reads/ordered-reads.ts';
 import type { ReplyStream } from '../../../service/reads/reply-stream.ts';
 import { type ReadOwner, SharedRead } from '../../../service/reads/shared-read.ts';

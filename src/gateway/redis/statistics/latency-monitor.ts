@@ -2,7 +2,7 @@
  * Records latency spikes for LATENCY. It supports two of Redis's events: `command`, and `fast-command` for commands
  * with the `fast` flag.
  */
-import type { RuntimeConfig } from '../../../service/load/runtime-config.ts';
+import type { RuntimeConfig } from '../../../features/load/runtime-config.ts';
 
 /** Samples kept per event, as in Redis. */
 const SAMPLES_MAX = 160;

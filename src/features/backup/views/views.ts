@@ -1,0 +1,227 @@
+/**
+ * The replica's side of backups (`src/docs/backup.md`): it holds its commits, pins a view, and serves the view until the
+ * initiator releases it or stops renewing it.
+ *
+ * The hold is in the group committer, which every change passes. No reply depends on an uncommitted record, so a
+ * replica that holds its commits neither changes its storage nor acknowledges anything new.
+ */
+
+import { definite, stoppingError } from '../../../base/errors.ts';
+import type { NodeStatus } from '../../../base/node-status.ts';
+import type { Timer } from '../../../ports/clock.ts';
+import { messageOrCrash } from '../../../ports/fatal-assertion.ts';
+import type { LocalParts, Parts } from '../../../replication/replica/local-parts.ts';
+import type { ScanRangeRequest, ScanRangeResult } from '../../../replication/replica/scan-range.ts';
+import type { RoundTrips } from '../../../replication/round-trips.ts';
+import type { Deadline } from '../../../scheduling/deadline.ts';
+import type { Generation } from '../../../storage/generation.ts';
+import { SLOT_BYTES } from '../../../storage/keyspace.ts';
+import type { PageStore } from '../../../storage/pages/page-store.ts';
+import { SystemSnapshot } from '../../../storage/records/system-snapshot.ts';
+import type { Resource, SpaceLevel } from '../../../storage/space/space.ts';
+import { epochMismatch, requireEpoch } from '../../../wire/epoch.ts';
+import { handle, type ReplyOf, type RequestOf } from '../../../wire/peer-rpc.ts';
+import type { LastBackup } from './last-backup.ts';
+import { BACKUPS_MAX, HOLD_MS_MAX, HOLD_ROUND_TRIPS, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.ts';
+import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.ts';
+import { noView, View } from './view.ts';
+
+export interface BackupViewsOptions
+  extends Omit<LocalParts, 'replica' | 'gcWatermarks' | 'trees' | 'dueIndex'>,
+    Parts<'hasher' | 'log'> {
+  /** The engine's files are in memory. */
+  readonly holdsStore: boolean;
+  readonly lastBackup: LastBackup;
+  readonly roundTrips: RoundTrips;
+  readonly epoch: () => number;
+}
+
+const RESOURCES: readonly Resource[] = ['disk', 'memory'];
+/** In memory, a page takes only an index entry and a name in a ledger. */
+const COST_PER_PAGE_BYTE = { disk: 1, memory: 1 / 40 };
+
+interface Hold {
+  readonly id: string;
+  readonly epoch: number;
+  readonly timer: Timer;
+}
+
+interface Lease {
+  readonly view: View;
+  readonly trees: ReturnType<PageStore['pinSnapshot']>;
+  /** Reopening the engine invalidates its snapshots. */
+  readonly generation: Generation;
+  /** What the node was already short of at the hold. */
+  readonly shortages: readonly Resource[];
+  endsAtMs: number;
+}
+
+export class BackupViews {
+  readonly handlers = [
+    handle(BACKUP_HOLD, (request) => this.onHold(request)),
+    handle(BACKUP_RESUME, (request) => this.onResume(request)),
+    handle(BACKUP_KEEP, (request) => this.onKeep(request)),
+    handle(BACKUP_RELEASE, (request) => this.onRelease(request)),
+  ];
+  readonly #options: BackupViewsOptions;
+  readonly #leases = new Map<string, Lease>();
+  #hold: Hold | undefined;
+
+  constructor(options: BackupViewsOptions) {
+    this.#options = options;
+  }
+
+  status(): NodeStatus['backups'] {
+    return { running: this.#leases.size, lastTakenAtMs: this.#options.lastBackup.takenAtMs ?? null };
+  }
+
+  /** BACKUP_HOLD. Replies once the view is pinned, with the slots in which it does not count. */
+  async onHold(request: RequestOf<typeof BACKUP_HOLD>): Promise<ReplyOf<typeof BACKUP_HOLD>> {
+    const { clock, committer, store, space, holds } = this.#options;
+    const [id, epoch, { generation }] = [request.backup, this.#options.epoch(), this.#options.storage];
+    requireEpoch(request, epoch);
+    if (this.#options.scheduler.isStopped) throw stoppingError();
+    if (this.#hold !== undefined) throw definite('BUSY', 'another backup is starting');
+    if (this.#leases.size >= BACKUPS_MAX || this.#leases.has(id))
+      throw definite('BUSY', `${this.#leases.size} backups are already running`);
+    // A slot that starts voting while the queue drains may need records that are queued behind the hold.
+    const votelessBefore = this.#options.votes.nonVotingSlots();
+    const hold = { id, epoch, timer: clock.setTimer(this.#holdMs(), () => this.#release(id)) };
+    this.#hold = hold;
+    // Otherwise another replica's view could have a group's later write, and this one lack its earlier one.
+    holds.isPaused = true;
+    const settled = holds.whenSettled();
+    if (settled !== undefined) await settled;
+    if (this.#hold !== hold) throw definite('BUSY', 'its groups of pipelined commands did not end in time');
+    const system = new SystemSnapshot(store, committer.newestSeq);
+    const trees = this.#options.pages.pinSnapshot();
+    try {
+      if (!(await committer.hold())) throw definite('STORAGE_FAILED', 'its storage has failed');
+      if (this.#hold !== hold) throw definite('BUSY', 'its disk did not commit the queued writes in time');
+      const voteless = [...new Set([...votelessBefore, ...this.#options.votes.nonVotingSlots()])];
+      const view = new View(store.iterate(new Uint8Array(SLOT_BYTES)), system, voteless);
+      this.#leases.set(id, {
+        view,
+        trees,
+        generation,
+        shortages: RESOURCES.filter((resource) => !hasRoom(space.levelOf(resource))),
+        endsAtMs: clock.monotonicMs() + VIEW_LEASE_MS,
+      });
+      return { voteless };
+    } catch (error) {
+      system.close();
+      trees.release();
+      this.#release(id);
+      throw error;
+    }
+  }
+
+  /** BACKUP_RESUME. A reply confirms that the hold was unbroken, and bounds the version times in the view. */
+  async onResume(request: RequestOf<typeof BACKUP_RESUME>): Promise<ReplyOf<typeof BACKUP_RESUME>> {
+    const { hybridClock, accepted } = this.#options;
+    const [id, hold, epoch] = [request.backup, this.#hold, this.#options.epoch()];
+    if (hold?.id !== id)
+      throw definite('BUSY', `its hold ended after ${this.#holdMs()} ms, before all replicas were ready`);
+    this.#endHold(id);
+    if (hold.epoch === epoch && this.#leaseOf(id) !== undefined)
+      return { versionTime: Math.max(hybridClock.current(), accepted.time) };
+    this.#release(id);
+    throw hold.epoch === epoch ? noView() : epochMismatch(epoch);
+  }
+
+  /** BACKUP_KEEP: renews the lease, and discards the part of the view that the backup has passed. */
+  async onKeep(request: RequestOf<typeof BACKUP_KEEP>): Promise<ReplyOf<typeof BACKUP_KEEP>> {
+    const { view } = this.#renew(request.backup);
+    if (request.cursor !== undefined) await view.discardBefore(request.cursor);
+    return {};
+  }
+
+  /** BACKUP_RELEASE. It names a time if the backup is complete. */
+  async onRelease(request: RequestOf<typeof BACKUP_RELEASE>): Promise<ReplyOf<typeof BACKUP_RELEASE>> {
+    this.#release(request.backup);
+    if (request.takenAtMs !== undefined) await this.#options.lastBackup.store(request.takenAtMs);
+    return {};
+  }
+
+  async read(id: string, request: ScanRangeRequest, deadline?: Deadline): Promise<ScanRangeResult> {
+    const { scheduler, isSound, hasher } = this.#options;
+    const { view } = this.#renew(id);
+    const result =
+      request.isLookup === true ? view.lookUp(request, hasher) : await view.read(request, isSound, deadline);
+    const bytes = result.entries.reduce((sum, [, record]) => sum + record.length, 0);
+    await scheduler.turn('backup', { read: result.entries.length, bytes });
+    if (this.#leaseOf(id) === undefined) throw noView();
+    return result;
+  }
+
+  onTick(nowMs: number): void {
+    for (const [id, lease] of this.#leases) {
+      const resource = RESOURCES.find((each) => this.#mustFree(lease, each));
+      if (resource !== undefined)
+        this.#options.log.warn('releasing the view of a backup to free space', { backup: id, resource });
+      if (resource !== undefined || lease.endsAtMs <= nowMs || this.#leaseOf(id) === undefined)
+        this.#release(id);
+    }
+  }
+
+  stop(): void {
+    if (this.#hold !== undefined) this.#release(this.#hold.id);
+    for (const id of this.#leases.keys()) this.#release(id);
+  }
+
+  /**
+   * A view keeps old data from being freed, and the clients' writes matter more than one backup. A view that retains
+   * little stays however full the node is, because releasing it would make no room.
+   */
+  #mustFree({ view, trees, shortages }: Lease, resource: Resource): boolean {
+    const { space, holdsStore } = this.#options;
+    const level = space.levelOf(resource);
+    if (hasRoom(level) || (level === 'short' && shortages.includes(resource))) return false;
+    const retainedIn = (place: Resource) => view.retained[place] + trees.bytes * COST_PER_PAGE_BYTE[place];
+    const retainedBytes = retainedIn(resource) + (holdsStore ? retainedIn('disk') : 0);
+    return retainedBytes > RETAINED_BYTES_MAX[resource] / this.#leases.size;
+  }
+
+  #leaseOf(id: string): Lease | undefined {
+    const lease = this.#leases.get(id);
+    return lease?.view.isValid === true && !lease.generation.hasEnded ? lease : undefined;
+  }
+
+  #renew(id: string): Lease {
+    const lease = this.#leaseOf(id);
+    if (lease === undefined) throw noView();
+    lease.endsAtMs = this.#options.clock.monotonicMs() + VIEW_LEASE_MS;
+    return lease;
+  }
+
+  #holdMs(): number {
+    return this.#options.roundTrips.waitMs(HOLD_MS_MAX, HOLD_ROUND_TRIPS);
+  }
+
+  #endHold(id: string): void {
+    if (this.#hold?.id !== id) return;
+    this.#options.clock.clearTimer(this.#hold.timer);
+    this.#hold = undefined;
+    this.#options.holds.isPaused = false;
+    this.#options.committer.resume();
+  }
+
+  #release(id: string): void {
+    this.#endHold(id);
+    this.#leases
+      .get(id)
+      ?.view.close()
+      .catch((error: unknown) =>
+        this.#options.log.warn('cannot close the view of a backup', {
+          error: messageOrCrash(this.#options.clock, error),
+        }),
+      );
+    this.#leases.get(id)?.trees.release();
+    this.#leases.delete(id);
+  }
+}
+
+/** A node at its capacity gains no room for keys by releasing a view. */
+function hasRoom(level: SpaceLevel): boolean {
+  return level === 'enough' || level === 'full';
+}

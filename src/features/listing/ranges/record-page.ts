@@ -1,0 +1,71 @@
+/**
+ * A page of records for a transaction, which reads a range twice and compares (`src/docs/transactions.md`). Unlike the page of a listing
+ * or scan, it has the tombstones too, and reads no key.
+ */
+import { typeOf, type ValueType } from '../../../collections/collection.ts';
+import {
+  hasFieldTtls,
+  isProvisional,
+  isTombstone,
+  needsExpiry,
+  recordExpiryMs,
+  recordKeptVersion,
+  recordVersion,
+  typedValue,
+} from '../../../version/record.ts';
+import type { Version } from '../../../version/version.ts';
+import type { RangeMember, VotingRun } from './run-quorum.ts';
+
+/** A committed record that is no intent, and has no expiry to commit. */
+export interface SettledRecord {
+  /** That of the record itself, and not its kept version. */
+  readonly version: Version;
+  /** A renewal or a rewrite keeps it, and the key exists throughout. */
+  readonly keptVersion?: Version | undefined;
+  /** Undefined for a tombstone. */
+  readonly type: ValueType | undefined;
+  readonly expiryMs: number;
+  readonly hasFieldTtls: boolean;
+}
+
+export interface PageRecord {
+  /** A stored key. */
+  readonly key: Uint8Array;
+  /** Only an ordinary read can settle an `unsettled` key. An `unreadable` one is corrupt on too many replicas. */
+  readonly record: SettledRecord | 'unsettled' | 'unreadable';
+}
+
+/** By member. Its stamp changes when it reconnects, and before it collects further tombstones. */
+export type Stamps = ReadonlyMap<string, string>;
+
+export interface RecordPage {
+  readonly records: readonly PageRecord[];
+  readonly epoch: number;
+  readonly stamps: Stamps;
+}
+
+export function stampsOf<Member extends RangeMember>(
+  runs: ReadonlyMap<Member, VotingRun>,
+  generationOf: (member: Member) => number,
+): Stamps {
+  return new Map(
+    [...runs].map(([member, run]) => [member.name, `${generationOf(member)} ${run.collections}`]),
+  );
+}
+
+/** For a record that all voters hold. Its header and the type of a collection are enough. */
+export function unanimousRecord(
+  bytes: Uint8Array,
+  start: number,
+  length: number,
+  nowMs: number,
+): SettledRecord | 'unsettled' {
+  if (isProvisional(bytes, start) || needsExpiry(bytes, start, nowMs)) return 'unsettled';
+  return {
+    version: recordVersion(bytes, start),
+    keptVersion: recordKeptVersion(bytes, start),
+    type: isTombstone(bytes, start) ? undefined : typeOf(typedValue(bytes, start, length)),
+    expiryMs: recordExpiryMs(bytes, start),
+    hasFieldTtls: hasFieldTtls(bytes, start),
+  };
+}
