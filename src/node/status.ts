@@ -99,7 +99,7 @@ export function statusOf(input: StatusInput): NodeStatus {
     storage: {
       engine: options.storage,
       fsync: options.fsync,
-      state: parts.committer.isFailed ? 'failed' : 'open',
+      state: parts.storage.isFailed ? 'failed' : 'open',
       ...(parts.storage.obstacle && { obstacle: parts.storage.obstacle }),
       cacheRecords: parts.store.cachedRecords,
       ...parts.corruptRecovery.status(),
@@ -140,9 +140,9 @@ export function statusOf(input: StatusInput): NodeStatus {
  * The first state that applies: `storage-failed`; `joining` (not a member yet); `removed` (no longer a member);
  * `disowned` (replaced by a node with another data directory); `syncing` (recovering lost data, resyncing, or checking for a loss); `serving`.
  */
-function stateOf({ committer, state, votes }: NodeParts): string {
+function stateOf({ storage, state, votes }: NodeParts): string {
   const { config, identity } = state;
-  if (committer.isFailed) return 'storage-failed';
+  if (storage.isFailed) return 'storage-failed';
   if (config === undefined) return 'joining';
   const me = memberNamed(config, identity.name);
   if (me === undefined) return 'removed';

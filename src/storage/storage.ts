@@ -1,7 +1,7 @@
 /**
  * The owner of a node's storage: its engine, its group committer, and the agreement between its memory and its log.
  *
- *     starting → open → failed ⇄ reopening → open …, and from any state → closed
+ *     starting → open → failed ⇄ reopening → open …, and from any state → closed, or closed after failure
  *
  * **A reopen loads and resumes the mirrors with the code of a start.** When a write fails, the queued batches are lost, and the log may lose its tail too. Whatever
  * memory has derived from them may then be wrong. So there are only three ways to write, and each says what a failure does to the writer:
@@ -33,7 +33,7 @@ import { KEPT_STATE, type KeptName } from './kept-state.ts';
 import { LOSS_KEY, SYNC_KEY } from './keyspace.ts';
 import { type Obstacle, OTHER_STORE, obstacleOf } from './reopen-obstacle.ts';
 
-export type StorageState = 'starting' | 'open' | 'failed' | 'reopening' | 'closed';
+export type StorageState = 'starting' | 'open' | 'failed' | 'reopening' | 'closed' | 'closed after failure';
 
 /** What a start or a reopen has found. */
 export interface Opening {
@@ -54,7 +54,7 @@ interface MirrorSteps {
 export type Mirror = Partial<MirrorSteps> &
   { [Step in keyof MirrorSteps]: Pick<MirrorSteps, Step> }[keyof MirrorSteps];
 
-export interface StorageOptions extends Omit<GroupCommitterOptions, 'onFailed'> {
+export interface StorageOptions extends Omit<GroupCommitterOptions, 'owner' | 'onFailed'> {
   readonly log: Log;
   /** The longest pause between two attempts to reopen. */
   readonly reopenDelayMsMax?: number | undefined;
@@ -89,7 +89,11 @@ export class Storage {
     const { engine, clock, log } = options;
     this.engine = engine;
     this.#options = options;
-    this.#committer = new GroupCommitter({ ...options, onFailed: (error) => this.#onFailed(error) });
+    this.#committer = new GroupCommitter({
+      ...options,
+      owner: this,
+      onFailed: (error) => this.#onFailed(error),
+    });
     this.#generation = this.#newGeneration();
     this.#reopener = new EngineReopener({
       engine,
@@ -106,6 +110,12 @@ export class Storage {
 
   get state(): StorageState {
     return this.#state;
+  }
+
+  /** True from a failed write until the reopen has succeeded. Meanwhile writes are refused, and reads of the engine cannot be trusted. */
+  get isFailed(): boolean {
+    const state = this.#state;
+    return state === 'failed' || state === 'reopening' || state === 'closed after failure';
   }
 
   /** What keeps a failed storage from reopening, if its files do. */
@@ -194,26 +204,28 @@ export class Storage {
    */
   close(putLast?: (generation: Generation) => void): Promise<void> {
     if (this.#closing !== undefined) return this.#closing;
-    if (!this.#generation.hasEnded) putLast?.(this.#generation);
-    this.#state = 'closed';
+    if (!this.isFailed) putLast?.(this.#generation);
+    this.#state = this.isFailed ? 'closed after failure' : 'closed';
     this.#closing = Promise.all([this.#reopener.stop(), this.#committer.close()]).then(() => {});
     return this.#closing;
   }
 
   #enter(state: StorageState, from: readonly StorageState[]): void {
-    if (this.#state === 'closed') return;
+    if (this.#state === 'closed' || this.#state === 'closed after failure') return;
     assert(from.includes(this.#state), `the storage cannot go from ${this.#state} to ${state}`);
     this.#state = state;
   }
 
   #newGeneration(): Generation {
-    const isCurrent = (): boolean => generation === this.#generation && !this.#committer.isFailed;
+    const isCurrent = (): boolean => generation === this.#generation && !this.isFailed;
     const generation: Generation = new Generation(this.engine, this.#committer, isCurrent);
     return generation;
   }
 
   #onFailed(error: Error): void {
-    this.#enter('failed', ['starting', 'open']);
+    // The batches that a close still commits can fail too.
+    if (this.#state === 'closed') this.#state = 'closed after failure';
+    else this.#enter('failed', ['starting', 'open']);
     this.#options.log.error('storage failed: writes are refused until it has been reopened', {
       event: 'storage',
       error: messageOf(error),
@@ -274,9 +286,9 @@ export class Storage {
    * before the non-voting slots replace the loss marker.
    */
   #onReopen(): void {
+    assert(this.#committer.queuedOperations === 0, 'no batch outlives a failure');
     this.#enter('open', ['reopening']);
     this.#generation = this.#newGeneration();
-    this.#committer.onReopened();
     this.#options.log.info('storage reopened', { event: 'storage' });
     this.#resume();
     for (const name of KEPT_STATE) this.#kept.get(name)?.(this.#opening);

@@ -354,7 +354,7 @@ async function reloadRig() {
     const putBack = rig.disk.copy();
     rig.fail();
     await rig.settle();
-    if (!rig.committer.isFailed) throw new Error('no batch was queued');
+    if (!rig.storage.isFailed) throw new Error('no batch was queued');
     putBack();
     await rig.recover();
     rig.client.take();

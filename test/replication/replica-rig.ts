@@ -178,7 +178,7 @@ export async function replicaRig(
     },
     recover: async () => {
       disk.failure = undefined;
-      while (committer.isFailed) await clock.advanceAsync(100);
+      while (storage.isFailed) await clock.advanceAsync(100);
     },
     corrupt: (text) => {
       disk.corrupt(engineKey(0 as Slot, new TextEncoder().encode(text)), 16 + 1);

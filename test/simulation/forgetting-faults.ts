@@ -75,7 +75,7 @@ export function mayFailWrites(stage: Stage, name: string): boolean {
 function hasFailingWrites({ cluster, countsFailedWrites }: Stage, name: string): boolean {
   if (countsFailedWrites !== true) return false;
   const { disk, parts } = cluster.machine(name);
-  return disk.failure !== undefined || parts?.committer.isFailed === true;
+  return disk.failure !== undefined || parts?.storage.isFailed === true;
 }
 
 export function hasDamagedReplica(stage: Stage, key: string): boolean {

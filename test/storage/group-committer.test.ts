@@ -319,13 +319,13 @@ t.test('failing', async (t) => {
   t.test(
     'a failure notifies the waiters of that batch and all later ones, after the state change',
     async (t) => {
-      const { clock, engine, put, committer, listener, events, log } = setUp('never', 1);
+      const { clock, engine, put, committer, storage, listener, events, log } = setUp('never', 1);
       for (const [i, key] of ['a', 'b', 'c'].entries()) committer.wait(put(key), listener, i, 0);
       clock.runDeferred();
       engine.last.complete(new Error('no space'));
       t.strictSame(events, ['failed', '0 0 false', '1 0 false', '2 0 false']);
       t.equal(committer.committedSeq, 0);
-      t.ok(committer.isFailed);
+      t.ok(storage.isFailed);
       t.strictSame(
         engine.made.map((batch) => batch.isAbandoned),
         [false, true, true],
@@ -370,7 +370,7 @@ t.test('failing', async (t) => {
   );
 
   t.test('after a failure it reopens and probes the engine, and continues the sequence', async (t) => {
-    const { clock, engine, put, committer, listener, events, log } = setUp();
+    const { clock, engine, put, committer, storage, listener, events, log } = setUp();
     committer.wait(put('a'), listener, 1, 0);
     put('a');
     clock.runDeferred();
@@ -381,11 +381,11 @@ t.test('failing', async (t) => {
     await clock.advanceAsync(1);
     t.strictSame(engine.calls, ['close', 'open', 'write']);
     t.strictSame([engine.last.sync, engine.last.operations], [true, ['!sync=']]);
-    t.ok(committer.isFailed, 'not before the probe is on disk');
+    t.ok(storage.isFailed, 'not before the probe is on disk');
     t.equal(put('b'), 0);
     engine.last.complete();
     await clock.settle();
-    t.notOk(committer.isFailed);
+    t.notOk(storage.isFailed);
     const seq = put('c');
     t.equal(seq, 2);
     committer.wait(seq, listener, 2, 0);
@@ -399,14 +399,14 @@ t.test('failing', async (t) => {
   t.test(
     'reopen attempts back off from 250 ms to 10 s, whichever step fails, and success is logged once',
     async (t) => {
-      const { clock, engine, put, committer, log } = setUp();
+      const { clock, engine, put, storage, log } = setUp();
       put('a');
       clock.runDeferred();
       engine.last.complete(new Error('no space'));
       Object.assign(engine, { completeAlone: true, failCloses: 2, failOpens: 3, failWrites: 3 });
       const attempts: number[] = [];
       const startedMs = clock.monotonicMs();
-      while (committer.isFailed && attempts.length < 20) {
+      while (storage.isFailed && attempts.length < 20) {
         await clock.advanceAsync(clock.nextTimerMs! - clock.monotonicMs());
         attempts.push(clock.monotonicMs() - startedMs);
       }
@@ -420,7 +420,7 @@ t.test('failing', async (t) => {
   );
 
   t.test('the backoff grows if the engine fails again soon, and otherwise resets', async (t) => {
-    const { clock, engine, put, committer } = setUp();
+    const { clock, engine, put, storage } = setUp();
     const delays: number[] = [];
     for (const workedMs of [0, 100, 9000, 10_000, 0]) {
       clock.advance(workedMs);
@@ -432,19 +432,19 @@ t.test('failing', async (t) => {
       const delayMs = clock.nextTimerMs! - clock.monotonicMs();
       delays.push(delayMs);
       await clock.advanceAsync(delayMs);
-      t.notOk(committer.isFailed);
+      t.notOk(storage.isFailed);
     }
     t.strictSame(delays, [250, 500, 1000, 250, 500]);
   });
 
   t.test('a failed sync fails as a failed write does, and no sync is attempted while failed', async (t) => {
-    const { clock, engine, put, committer } = setUp('everysec');
+    const { clock, engine, put, storage } = setUp('everysec');
     put('a');
     clock.runDeferred();
     engine.last.complete();
     clock.advance(1000);
     engine.last.complete(new Error('fdatasync: input/output error'));
-    t.ok(committer.isFailed);
+    t.ok(storage.isFailed);
     t.equal(clock.pendingTimers, 1, 'only the one that reopens');
   });
 });
@@ -467,6 +467,7 @@ t.test('closing', async (t) => {
     engine.last.complete();
     await closed;
     t.strictSame(events, ['KvError', '1 0 true', 'closed']);
+    t.strictSame([storage.state, storage.isFailed], ['closed', false]);
     t.equal(clock.pendingTimers, 0);
     await storage.close();
   });
@@ -512,6 +513,7 @@ t.test('closing', async (t) => {
     engine.last.complete(new Error('no space'));
     await closed;
     t.strictSame(events, ['failed', '1 0 false']);
+    t.strictSame([storage.state, storage.isFailed], ['closed after failure', true]);
     t.equal(clock.pendingTimers, 0);
   });
 
@@ -527,6 +529,7 @@ t.test('closing', async (t) => {
     engine.last.complete();
     await closed;
     t.strictSame(events, ['failed', 'closed']);
+    t.strictSame([storage.state, storage.isFailed], ['closed after failure', true]);
     t.equal(clock.pendingTimers, 0);
   });
 });

@@ -172,12 +172,12 @@ t.test('after a storage failure, only the hints on disk count', async (t) => {
   rig.add('b', 'k2');
   const before = rig.store.find('b')!;
   await rig.settle();
-  t.ok(rig.committer.isFailed);
+  t.ok(rig.storage.isFailed);
   t.equal(rig.store.isLoaded, false);
   t.strictSame(rig.add('b', 'k3'), [false]);
   rig.store.end(before, keyOf('k1'), true);
   rig.disk.failure = undefined;
-  while (rig.committer.isFailed) await rig.clock.advanceAsync(100);
+  while (rig.storage.isFailed) await rig.clock.advanceAsync(100);
   await rig.clock.finish(rig.store.load(never));
   t.equal(rig.store.find('b')!.hints, rig.stored('b').length);
   t.ok(rig.stored('b').includes('k1'));

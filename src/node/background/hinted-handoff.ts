@@ -11,7 +11,8 @@ export interface HintedHandoff extends BackgroundTask {
 }
 
 export function hintedHandoff(parts: NodeParts, ports: NodePorts): HintedHandoff {
-  const { hints, state, peers, coordinator, committer, replica, hybridClock, store, scheduler } = parts;
+  const { hints, state, peers, coordinator, storage, committer, replica, hybridClock, store, scheduler } =
+    parts;
   const { clock, log, hasher } = ports;
   const epoch = (): number => state.epoch;
   const drainer = new HintDrainer({
@@ -28,7 +29,7 @@ export function hintedHandoff(parts: NodeParts, ports: NodePorts): HintedHandoff
     onCorrupt: (key) => replica.onCorruptFound(key),
   });
   const credit = new HintCredit(clock, () => ({
-    isClosed: committer.isFailed,
+    isClosed: storage.isFailed,
     queuedOperations: committer.queuedOperations,
   }));
   const receiver = new HintReceiver({

@@ -100,8 +100,8 @@ export class RollbackDetection implements BackgroundTask, CommitListener {
 
   /** Also call it at a shutdown. */
   takeStep(): void {
-    const [committer, { history }] = [this.#committer, this.#options];
-    if (committer.isFailed) return;
+    const [committer, { history, storage }] = [this.#committer, this.#options];
+    if (storage.isFailed) return;
     history.advance();
     const seq = committer.put(HISTORY_KEY, history.encode());
     if (seq > 0) committer.wait(seq, this, history.step, 0);

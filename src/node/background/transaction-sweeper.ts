@@ -30,7 +30,7 @@ export const SWEEPS_MAX = 16;
 export const WAVE_KEYS_MAX = 64;
 
 export interface SweeperParts
-  extends Pick<NodeParts, 'clock' | 'committer' | 'coordinator' | 'dueIndex' | 'store' | 'transactions'> {
+  extends Pick<NodeParts, 'clock' | 'storage' | 'coordinator' | 'dueIndex' | 'store' | 'transactions'> {
   readonly hasher: KeyHasher;
   readonly log: Log;
 }
@@ -129,7 +129,7 @@ export class TransactionSweeper implements BackgroundTask {
   }
 
   #maySweep(): boolean {
-    return !this.#isStopped && !this.#parts.committer.isFailed;
+    return !this.#isStopped && !this.#parts.storage.isFailed;
   }
 
   #startRounds(): void {

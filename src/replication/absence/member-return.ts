@@ -15,7 +15,7 @@ import { isReplicaOf, keepsSlot, type Placement } from '../peer.ts';
 import type { Parts } from '../replica/local-parts.ts';
 import { Resync, type ResyncOptions } from './resync.ts';
 
-export interface MemberReturnOptions extends ResyncOptions, Parts<'committer' | 'trees' | 'space'> {
+export interface MemberReturnOptions extends ResyncOptions, Parts<'storage' | 'trees' | 'space'> {
   readonly state: ClusterState;
   readonly agreement: Pick<Agreement, 'change'>;
 }
@@ -103,8 +103,8 @@ export class MemberReturn {
 
   /** This member's mark, if it can work on that now. */
   #absence(): Absence | undefined {
-    const { state, coordinator, committer, votes } = this.#options;
-    const isReady = coordinator.placement.epoch === state.epoch && votes.isConfirmed && !committer.isFailed;
+    const { state, coordinator, storage, votes } = this.#options;
+    const isReady = coordinator.placement.epoch === state.epoch && votes.isConfirmed && !storage.isFailed;
     return isReady && !this.#stopSignal.isStopped ? state.me?.absence : undefined;
   }
 

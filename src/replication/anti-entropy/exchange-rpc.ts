@@ -25,7 +25,7 @@ export interface ExchangePeer extends RpcPeer {
 }
 
 export interface ExchangeRpcPorts {
-  readonly storage: Pick<Storage, 'generation'>;
+  readonly storage: Pick<Storage, 'generation' | 'isFailed'>;
   readonly epoch: () => number;
   readonly stopSignal: StopSignal;
 }

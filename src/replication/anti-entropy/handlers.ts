@@ -13,6 +13,7 @@ import type { Random } from '../../ports/random.ts';
 import type { Slot } from '../../ring/slot.ts';
 import { withDeadline } from '../../scheduling/deadline.ts';
 import { keyOfEngineKey, slotOfEngineKey } from '../../storage/keyspace.ts';
+import type { Storage } from '../../storage/storage.ts';
 import { type SlotTrees, TREE_HASH_BYTES } from '../../storage/trees/slot-trees.ts';
 import { checkRecord } from '../../version/record.ts';
 import { requireEpochReached } from '../../wire/epoch.ts';
@@ -31,6 +32,7 @@ import { type SlotReport, type VouchRequest, vouchFor } from './vouching.ts';
 export interface AntiEntropyHandlersOptions
   extends LeafKeysPorts,
     Parts<'trees' | 'committer' | 'clock' | 'votes'> {
+  readonly storage: Pick<Storage, 'isFailed'>;
   readonly random: Random;
   readonly applier: RecordApplier;
   readonly epoch: () => number;
@@ -231,7 +233,7 @@ export class AntiEntropyHandlers {
   }
 
   #checkStorage(): void {
-    if (this.#options.committer.isFailed) throw storageFailed();
+    if (this.#options.storage.isFailed) throw storageFailed();
   }
 }
 

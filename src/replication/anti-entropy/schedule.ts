@@ -310,7 +310,7 @@ export class AntiEntropy {
       this.#pending.size === 0 &&
       !isMarked() &&
       !this.isRebuilding &&
-      !ports.committer.isFailed &&
+      !ports.storage.isFailed &&
       ownLagMs <= LAG_MS_MAX
     );
   }

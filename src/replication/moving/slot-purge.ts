@@ -13,9 +13,7 @@ import { keepsSlot, type Placement } from '../peer.ts';
 import type { Parts } from '../replica/local-parts.ts';
 
 export interface SlotPurgeOptions
-  extends Parts<
-    'clock' | 'scheduler' | 'log' | 'hasher' | 'storage' | 'committer' | 'trees' | 'replica' | 'isSound'
-  > {
+  extends Parts<'clock' | 'scheduler' | 'log' | 'hasher' | 'storage' | 'trees' | 'replica' | 'isSound'> {
   readonly coordinator: Coordinator;
 }
 
@@ -41,8 +39,8 @@ export class SlotPurge {
   }
 
   onTick(): void {
-    const { coordinator, committer } = this.#options;
-    if (this.#isBusy || this.#isStopped || committer.isFailed || coordinator.placement.epoch === 0) return;
+    const { coordinator, storage } = this.#options;
+    if (this.#isBusy || this.#isStopped || storage.isFailed || coordinator.placement.epoch === 0) return;
     // Check on every tick: a record that was in flight when its slot moved can arrive after a purge.
     const slots = this.#slotsToPurge();
     if (slots.length === 0) return;

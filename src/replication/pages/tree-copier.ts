@@ -112,8 +112,8 @@ export class TreeCopier {
 
   /** Makes sure that a batch of one height is stored. @returns its children. */
   async #step(walk: Walk, refs: readonly PageRef[]): Promise<PageRef[]> {
-    const { pages, committer, scheduler } = this.#options;
-    if (scheduler.isStopped || committer.isFailed || walk.mayContinue?.() === false)
+    const { pages, storage, scheduler } = this.#options;
+    if (scheduler.isStopped || storage.isFailed || walk.mayContinue?.() === false)
       throw definite('ABORTED', 'the copy has ended');
     const isInner = refs[0]!.height > 0;
     const mustRead = isInner || walk.verifies;

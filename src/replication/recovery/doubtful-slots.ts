@@ -44,7 +44,7 @@ import {
 
 export interface DoubtfulSlotsOptions
   extends UnreadableParts,
-    Parts<'clock' | 'log' | 'committer' | 'trees' | 'votes' | 'gcWatermarks'> {
+    Parts<'clock' | 'log' | 'storage' | 'trees' | 'votes' | 'gcWatermarks'> {
   readonly corruptRecovery: Pick<CorruptRecovery, 'countFound'>;
   readonly state: ClusterState;
   readonly coordinator: Pick<Coordinator, 'placement'>;
@@ -186,9 +186,9 @@ export class DoubtfulSlots {
   }
 
   #isReady(): boolean {
-    const { state, coordinator, committer, votes } = this.#options;
+    const { state, coordinator, storage, votes } = this.#options;
     const hasPlacement = coordinator.placement.epoch > 0 && coordinator.placement.epoch === state.epoch;
-    return hasPlacement && votes.isConfirmed && !committer.isFailed && !this.#stopSignal.isStopped;
+    return hasPlacement && votes.isConfirmed && !storage.isFailed && !this.#stopSignal.isStopped;
   }
 
   async #pass(slots: readonly Slot[]): Promise<void> {

@@ -46,7 +46,8 @@ type Recovered = ReadonlyMap<Slot, Exclude<RecoveryDecision, 'wait'>>;
 
 type OwnReport = Omit<ReplyOf<typeof BARRIER>, 'promising'> & { readonly promising: readonly Slot[] };
 
-export interface RecoveringSlotsOptions extends Parts<'gcWatermarks' | 'promises' | 'unsynced' | 'votes'> {
+export interface RecoveringSlotsOptions
+  extends Parts<'gcWatermarks' | 'promises' | 'storage' | 'unsynced' | 'votes'> {
   readonly committer: CommitWriter;
   readonly state: ClusterState;
   readonly coordinator: Coordinator;
@@ -411,7 +412,7 @@ export class RecoveringSlots {
     const isTail = this.loss === 'end' && this.#expected.size === 0;
     const first = (isTail ? LOST_TAIL : 0) | (this.mayLackConfigs ? MAY_LACK_CONFIGS : 0);
     const value = Uint8Array.of(first, ...unsynced.encode(), ...weak.encode());
-    this.#isUnstored = this.#options.committer.isFailed;
+    this.#isUnstored = this.#options.storage.isFailed;
     return new Promise((resolve) =>
       this.#options.committer.putDurable(UNSYNCED_KEY, value, (error) => {
         if (error !== undefined) this.#isUnstored = true;

@@ -28,7 +28,7 @@ import type { Parts } from '../replica/local-parts.ts';
 /** By member name, the mask of the parts in which it can be skipped. */
 export type Skips = ReadonlyMap<string, number>;
 
-export interface SkippableMembersOptions extends Parts<'clock' | 'engine' | 'votes'> {
+export interface SkippableMembersOptions extends Parts<'clock' | 'engine' | 'storage' | 'votes'> {
   readonly committer: CommitWriter;
   readonly state: ClusterState;
   readonly agreement: Pick<Agreement, 'change'>;
@@ -58,10 +58,10 @@ export class SkippableMembers {
 
   /** Stores the intact epoch once a member has been excused. */
   onTick(nowMs: number): void {
-    const { state, coordinator, committer, votes, clock } = this.#options;
+    const { state, coordinator, storage, committer, votes, clock } = this.#options;
     const { epoch, absences } = coordinator.placement;
     if (absences.size === 0 || nowMs < this.#notBeforeMs) return;
-    if (committer.isFailed || !votes.isConfirmed || votes.unsynced.count > 0) return;
+    if (storage.isFailed || !votes.isConfirmed || votes.unsynced.count > 0) return;
     const marks = [...absences.values()];
     if (marks.every(({ behindSince }) => Math.max(...behindSince) <= this.#intactEpoch)) return;
     // No recovery can rely on the new epoch before it is on disk, because any loss during this run withdraws it.

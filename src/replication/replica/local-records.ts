@@ -242,7 +242,7 @@ export class LocalRecords {
   #intactCopy(key: KeyRef, state: FindState): Uint8Array | undefined {
     const store = this.#store;
     if (state === COMMITTED) return store.bytes.slice(store.start, store.start + store.length);
-    const { committer, incomplete } = this.#parts;
-    return state !== CORRUPT || committer.isFailed || incomplete.has(key) ? undefined : store.salvage(key);
+    const { storage, incomplete } = this.#parts;
+    return state !== CORRUPT || storage.isFailed || incomplete.has(key) ? undefined : store.salvage(key);
   }
 }

@@ -29,8 +29,8 @@ export class Maintenance {
    * @returns `blocked` if an outstanding promise prevents it, and `copying` if the record's pages must arrive first.
    */
   restore(key: KeyRef, record: Uint8Array | undefined, isFromAll = false): 'done' | 'blocked' | 'copying' {
-    const { committer, promises, trees, recentRepairs, onAbandoned } = this.#parts;
-    if (committer.isFailed || this.#records.find(key) !== CORRUPT) return 'done';
+    const { storage, promises, trees, recentRepairs, onAbandoned } = this.#parts;
+    if (storage.isFailed || this.#records.find(key) !== CORRUPT) return 'done';
     const { time, node } = record === undefined ? NO_VERSION : recordVersion(record, 0);
     // Once the promise is resolved, the other replicas hold a record above the ballot.
     if (!isFromAll && promises.isBelowOutstanding(key, 0, 0, time, node)) {
@@ -59,21 +59,21 @@ export class Maintenance {
 
   /** Whether the key's entry itself is unreadable, rather than one of its pages. */
   isCorrupt(key: KeyRef): boolean {
-    return !this.#parts.committer.isFailed && this.#records.findEvenIfIncomplete(key) === CORRUPT;
+    return !this.#parts.storage.isFailed && this.#records.findEvenIfIncomplete(key) === CORRUPT;
   }
 
   /** Whether the held record lacks only pages, and is newer than `record`, which is undefined for none. */
   holdsNewerRoot(key: KeyRef, record: Uint8Array | undefined): boolean {
-    const { committer, incomplete } = this.#parts;
-    if (committer.isFailed || !incomplete.has(key)) return false;
+    const { storage, incomplete } = this.#parts;
+    if (storage.isFailed || !incomplete.has(key)) return false;
     const { time, node } = record === undefined ? NO_VERSION : recordVersion(record, 0);
     return this.#records.findEvenIfIncomplete(key) !== CORRUPT && this.#records.compareToHeld(time, node) < 0;
   }
 
   /** Whether `record` provably is the key's corrupt record or a later one. It is undefined for none. */
   isSupersededBy(key: KeyRef, record: Uint8Array | undefined): boolean {
-    const { committer, incomplete } = this.#parts;
-    if (committer.isFailed || record === undefined) return false;
+    const { storage, incomplete } = this.#parts;
+    if (storage.isFailed || record === undefined) return false;
     if (incomplete.has(key) && !this.isCorrupt(key)) return !this.holdsNewerRoot(key, record);
     if (recordVersion(record, 0).time > this.#records.corruptKeys.boundOf(key)) return true;
     return this.#matchesRemains(key, record);
@@ -95,7 +95,7 @@ export class Maintenance {
 
   /** Whether this replica has collected a tombstone that is newer than the record. */
   hasCollected(key: KeyRef, record: Uint8Array): boolean {
-    if (this.#parts.committer.isFailed || isTombstone(record)) return false;
+    if (this.#parts.storage.isFailed || isTombstone(record)) return false;
     this.#records.find(key);
     return this.#records.isCollected(key, recordVersion(record, 0).time);
   }

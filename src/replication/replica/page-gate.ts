@@ -82,11 +82,11 @@ export class PageGate {
    * either never vote on the slot, or vote that the key is absent.
    */
   admitIncomplete(entry: IncompleteKey, record: RecordRef, apply: () => void): void {
-    const { committer, incomplete } = this.#parts;
+    const { storage, incomplete } = this.#parts;
     this.#exempt = record;
     apply();
     this.#exempt = undefined;
-    const held = committer.isFailed ? undefined : this.heldRoot(entry.key);
+    const held = storage.isFailed ? undefined : this.heldRoot(entry.key);
     if (held !== undefined && equalBytes(held, recordRoot(record.bytes, record.start, record.length)!))
       incomplete.add(entry);
   }
@@ -96,7 +96,7 @@ export class PageGate {
     const key = given.copy();
     const record = new RecordRef().setWhole(copyBytes(bytes.subarray(start, start + length)));
     return () => {
-      if (this.#parts.committer.isFailed) return false;
+      if (this.#parts.storage.isFailed) return false;
       const { time, node } = recordVersion(record.bytes);
       if (this.#records.find(key) !== CORRUPT && this.#records.compareToHeld(time, node) <= 0) return false;
       return this.#parts.space.shortage === undefined || this.#growth.admits(key, record, source);

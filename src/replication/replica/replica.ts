@@ -121,7 +121,7 @@ export class Replica {
 
   /** False while the storage has failed. */
   get isServing(): boolean {
-    return !this.#parts.committer.isFailed;
+    return !this.#parts.storage.isFailed;
   }
 
   /** These two are for the answers to a group (`../groups/staging.ts`). */

@@ -127,7 +127,7 @@ export class Votes {
   }
 
   onSlot(slot: number): Vote {
-    if (this.#committer.isFailed) return 'failed';
+    if (this.#options.storage.isFailed) return 'failed';
     if (!this.#isConfirmed) return 'unconfirmed';
     if (this.behind.has(slot)) return 'behind';
     if (this.incoming.has(slot)) return 'incoming';

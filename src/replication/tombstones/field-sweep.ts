@@ -57,8 +57,8 @@ export class FieldSweep {
   }
 
   onTick(nowMs: number): void {
-    const { dueIndex, committer, untilMs, clock, log } = this.#options;
-    if (nowMs < this.#nextPassMs || this.#pass !== undefined || committer.isFailed) return;
+    const { dueIndex, storage, untilMs, clock, log } = this.#options;
+    if (nowMs < this.#nextPassMs || this.#pass !== undefined || storage.isFailed) return;
     this.#nextPassMs = nowMs + PASS_INTERVAL_MS;
     const slots = dueIndex.slotsWithDueFields(untilMs());
     if (slots.length === 0) return;

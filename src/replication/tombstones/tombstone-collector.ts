@@ -124,9 +124,8 @@ export class TombstoneCollector {
     this.#fields.onTick(nowMs);
     if (nowMs < this.#nextPassMs) return;
     this.#collection.onTick(nowMs);
-    const { state, committer, log } = this.#options;
-    if (this.#pass !== undefined || this.#isStopped || state.config === undefined || committer.isFailed)
-      return;
+    const { state, storage, log } = this.#options;
+    if (this.#pass !== undefined || this.#isStopped || state.config === undefined || storage.isFailed) return;
     this.#nextPassMs = nowMs + PASS_INTERVAL_MS;
     this.#pass = this.#runPass(nowMs)
       .catch((error) => {

@@ -195,8 +195,8 @@ export class KeyCounts {
   }
 
   #own(): Uint8Array {
-    const { trees, votes, committer, store, dueIndex } = this.#parts;
-    if (committer.isFailed) return new Uint8Array(COUNT_TABLE_BYTES).fill(UNKNOWN_BYTE);
+    const { trees, votes, storage, store, dueIndex } = this.#parts;
+    if (storage.isFailed) return new Uint8Array(COUNT_TABLE_BYTES).fill(UNKNOWN_BYTE);
     const bytes = trees.liveCounts(UNKNOWN_BYTE);
     const view = viewOf(bytes);
     const isSyncing = votes.syncingCount > 0;

@@ -111,7 +111,7 @@ export class Monitor {
     const running = [{ name, address: address() }, ...peers.map(({ name, address }) => ({ name, address }))];
     const roundTripMs = parts.coordinator.roundTrips.farthestMs;
     const failed = [...parts.peers.links()].filter((link) => link.hasFailedStorage).map((link) => link.name);
-    if (parts.committer.isFailed) failed.push(name);
+    if (parts.storage.isFailed) failed.push(name);
     return {
       ...config,
       members,

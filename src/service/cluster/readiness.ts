@@ -10,7 +10,7 @@ export interface ReadyCheck {
 
 /** @param hasPassword the probe needs no login, so a node with a password does not name other nodes in it. */
 export function readinessOf(
-  { coordinator, committer, hybridClock, joinWaits }: ClusterParts,
+  { coordinator, storage, hybridClock, joinWaits }: ClusterParts,
   hasPassword: boolean,
 ): readonly ReadyCheck[] {
   const isMember = coordinator.placement.epoch !== 0;
@@ -20,7 +20,7 @@ export function readinessOf(
       name: 'member',
       problem: isMember ? undefined : `the node is still joining, ${waiting ?? 'or was removed or replaced'}`,
     },
-    { name: 'storage', problem: committer.isFailed ? 'storage has failed; see the log' : undefined },
+    { name: 'storage', problem: storage.isFailed ? 'storage has failed; see the log' : undefined },
     { name: 'clock', problem: hybridClock.ready ? undefined : 'the clock cannot issue versions yet' },
   ];
 }

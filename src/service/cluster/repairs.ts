@@ -73,10 +73,10 @@ export class Repairs {
    *   replicate.
    */
   async repair(slot: Slot | undefined, acceptLoss: boolean): Promise<ReplyOf<typeof REPAIR_RPC>> {
-    const { committer } = this.#parts;
+    const { storage } = this.#parts;
     const startedMs = this.#clock.monotonicMs();
     this.#requireIdle();
-    if (committer.isFailed)
+    if (storage.isFailed)
       throw definite('STORAGE_FAILED', `cannot repair: storage has failed on ${this.#name}`);
     const plan = this.#plan(slot);
     if (slot !== undefined && plan.slots.length === 0) throw this.#notReplicated(slot);

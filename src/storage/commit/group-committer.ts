@@ -59,11 +59,13 @@ export interface GroupCommitterOptions {
   readonly fsync: FsyncPolicy;
   /** Maximum operations per batch. Default: 1000. */
   readonly batchOpsMax?: number | undefined;
-  /** Called before the waiters of the failed batches are notified. */
+  /** The committer refuses writes while its owner has failed. */
+  readonly owner: { readonly isFailed: boolean };
+  /** Must make the owner fail. Called before the waiters of the failed batches are notified. */
   readonly onFailed: (error: Error) => void;
 }
 
-type OwnerMethod = 'stampBatches' | 'lostCommits' | 'onReopened' | 'close';
+type OwnerMethod = 'stampBatches' | 'lostCommits' | 'close';
 type RecordMethod = 'putRecord' | 'deleteRecord' | 'removeNameless';
 type WriteMethod =
   'put' | 'putWithin' | 'delete' | 'putDurable' | 'deleteDurable' | 'together' | 'endBatchWith';
@@ -82,6 +84,7 @@ export class GroupCommitter {
   readonly #clock: Clock;
   readonly #fsync: FsyncPolicy;
   readonly #batchOpsMax: number;
+  readonly #owner: GroupCommitterOptions['owner'];
   readonly #reportFailure: (error: Error) => void;
   readonly #onWritten: EngineCallback = (error) =>
     error === undefined ? this.#onCommitted(this.#inFlight!) : this.#onFailed(this.#inFlight!, error);
@@ -121,7 +124,6 @@ export class GroupCommitter {
   #syncTimer: Timer | undefined;
   readonly #unhurried = new Set<() => void>();
   #unhurriedTimer: Timer | undefined;
-  #isFailed = false;
   #closing: Promise<void> | undefined;
   #onIdle: (() => void) | undefined;
 
@@ -130,6 +132,7 @@ export class GroupCommitter {
     this.#clock = options.clock;
     this.#fsync = options.fsync;
     this.#batchOpsMax = options.batchOpsMax ?? BATCH_OPS_MAX;
+    this.#owner = options.owner;
     this.#reportFailure = options.onFailed;
   }
 
@@ -141,11 +144,6 @@ export class GroupCommitter {
   /** The number of the newest batch, which may still accept operations. */
   get newestSeq(): number {
     return this.#nextSeq - 1;
-  }
-
-  /** While true, writes are refused until the engine has been reopened. */
-  get isFailed(): boolean {
-    return this.#isFailed;
   }
 
   get isClosing(): boolean {
@@ -164,9 +162,9 @@ export class GroupCommitter {
     return oldest === undefined ? 0 : this.#clock.monotonicMs() - oldest.begunAtMs;
   }
 
-  /** Copies a put into the open batch. Returns the batch number, or 0 if the committer has failed or is closed. */
+  /** Copies a put into the open batch. Returns the batch number, or 0 if the storage has failed or is closed. */
   put(key: Uint8Array, value: Uint8Array): number {
-    if (this.#isFailed || this.#closing !== undefined) return 0;
+    if (this.#refusesWrites) return 0;
     return this.#put(key, value).seq;
   }
 
@@ -178,7 +176,7 @@ export class GroupCommitter {
 
   /** Like {@link putWithin}, for a record. */
   putRecord(key: Uint8Array, value: ByteSlice): number {
-    if (this.#isFailed || this.#closing !== undefined) return 0;
+    if (this.#refusesWrites) return 0;
     const batch = this.#openBatch(key.length + value.length);
     batch.operations!.putWithin(key, value);
     return batch.seq;
@@ -191,7 +189,7 @@ export class GroupCommitter {
   }
 
   deleteRecord(key: Uint8Array): number {
-    if (this.#isFailed || this.#closing !== undefined) return 0;
+    if (this.#refusesWrites) return 0;
     const batch = this.#openBatch(key.length);
     batch.operations!.delete(key);
     return batch.seq;
@@ -202,7 +200,7 @@ export class GroupCommitter {
    * only the engine can tell that, and only once those batches have committed.
    */
   removeNameless(entries: readonly NamelessEntry[]): void {
-    if (this.#isFailed || this.#closing !== undefined || entries.length === 0) return;
+    if (this.#refusesWrites || entries.length === 0) return;
     assert(this.#stretchedFrom === Infinity, 'a removal by hash shares its batch with no other operation');
     if (this.#inFlight === undefined) this.#deferFlush();
     const open = this.#queue.at(-1);
@@ -267,7 +265,7 @@ export class GroupCommitter {
 
   /** Writes with an fsync regardless of the policy, for metadata such as the clock bound and the identity. */
   putDurable(key: Uint8Array, value: Uint8Array, done: EngineCallback): void {
-    if (this.#isFailed || this.#closing !== undefined) {
+    if (this.#refusesWrites) {
       this.#clock.defer(() => done(writesRefused()));
       return;
     }
@@ -286,7 +284,7 @@ export class GroupCommitter {
 
   /** Like {@link putDurable}, for a delete. */
   deleteDurable(key: Uint8Array, done: EngineCallback): void {
-    if (this.#isFailed || this.#closing !== undefined) {
+    if (this.#refusesWrites) {
       this.#clock.defer(() => done(writesRefused()));
       return;
     }
@@ -300,7 +298,7 @@ export class GroupCommitter {
   /** Resolves to true when everything queued so far has committed, or to false if any of it failed. */
   whenCommitted(): Promise<boolean> {
     const last = this.#queue.at(-1) ?? this.#inFlight;
-    if (last === undefined) return Promise.resolve(!this.#isFailed);
+    if (last === undefined) return Promise.resolve(!this.#owner.isFailed);
     return new Promise((resolve) => last.waitCallback((error) => resolve(error === undefined)));
   }
 
@@ -325,17 +323,14 @@ export class GroupCommitter {
     return stored < this.#syncedSeq ? 'synced' : stored < this.#committedSeq ? 'unsynced' : undefined;
   }
 
-  /** The engine works again, so writes are accepted. */
-  onReopened(): void {
-    assert(this.#isFailed, 'only a failed engine is reopened');
-    assert(this.#inFlight === undefined && this.#queue.length === 0, 'no batch outlives a failure');
-    this.#isFailed = false;
-  }
-
   /** Commits the queued batches, fsyncs them unless the policy is `never`, and refuses further writes. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
+  }
+
+  get #refusesWrites(): boolean {
+    return this.#owner.isFailed || this.#closing !== undefined;
   }
 
   #put(key: Uint8Array, value: Uint8Array): CommitBatch {
@@ -468,7 +463,6 @@ export class GroupCommitter {
     this.#queue = [];
     this.#trailer = undefined;
     this.writtenBytes = this.queuedBytes;
-    this.#isFailed = true;
     this.#isUnsynced = false;
     this.#stopSyncTimer();
     this.#reportFailure(error);

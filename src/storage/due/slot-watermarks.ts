@@ -51,7 +51,7 @@ export class SlotWatermarks {
   unreadable: readonly Slot[] = [];
   /** Grows whenever a watermark may have changed. While it stays the same, no newer tombstone is removed. Not persisted. */
   collections = 0;
-  readonly #engine: StorageEngine;
+  readonly #storage: Storage;
   readonly #committer: CommitWriter;
   readonly #proposed = new Float64Array(SLOT_COUNT);
   #proposedMax = 0;
@@ -61,7 +61,7 @@ export class SlotWatermarks {
   readonly #exclusions = new Map<number, Exclusion>();
 
   constructor(storage: Storage) {
-    this.#engine = storage.engine;
+    this.#storage = storage;
     this.#committer = storage.mirror(this);
   }
 
@@ -91,7 +91,7 @@ export class SlotWatermarks {
   exclude(slot: Slot, exclusion: Exclusion): void {
     const { epoch, horizon } = exclusion;
     const known = this.exclusion(slot);
-    if (this.#committer.isFailed) return;
+    if (this.#storage.isFailed) return;
     if (epoch === 0 || (epoch - known.epoch || horizon - known.horizon) < 0) return;
     this.propose(slot, horizon);
     assert(this.refuses(slot, horizon), 'a replica accepts no more writes that its exclusion covers');
@@ -102,7 +102,7 @@ export class SlotWatermarks {
   /** Adopts the watermark and the exclusion of a replica from which this one has copied the slot. */
   inherit(slot: Slot, watermark: number, exclusion = NO_EXCLUSION): void {
     this.exclude(slot, exclusion);
-    if (watermark > this.watermark(slot) && !this.#committer.isFailed) this.#retain(slot, watermark);
+    if (watermark > this.watermark(slot) && !this.#storage.isFailed) this.#retain(slot, watermark);
   }
 
   propose(slot: number, time: number): void {
@@ -128,7 +128,7 @@ export class SlotWatermarks {
    * recovery. Call it only once no request that the collected time had to block can still be in flight.
    */
   reopen(slot: Slot): void {
-    if (this.#collected[slot] === 0 || this.#committer.isFailed) return;
+    if (this.#collected[slot] === 0 || this.#storage.isFailed) return;
     this.#retain(slot, this.watermark(slot));
     this.#collected[slot] = 0;
     assert(this.watermark(slot) > 0, 'a reopened slot keeps its GC watermark');
@@ -140,9 +140,9 @@ export class SlotWatermarks {
    * that a failure has lost. So memory is no substitute for an unreadable entry either.
    */
   async load(): Promise<void> {
-    const floors = await loadTimes(this.#engine, FLOOR_RANGE, floorKey, 1);
-    const watermarks = await loadTimes(this.#engine, WATERMARK_RANGE, watermarkKey, 1);
-    const exclusions = await loadTimes(this.#engine, EXCLUSION_RANGE, exclusionKey, 2);
+    const floors = await loadTimes(this.#storage.engine, FLOOR_RANGE, floorKey, 1);
+    const watermarks = await loadTimes(this.#storage.engine, WATERMARK_RANGE, watermarkKey, 1);
+    const exclusions = await loadTimes(this.#storage.engine, EXCLUSION_RANGE, exclusionKey, 2);
     const unreadable = new Set([floors, watermarks, exclusions].flatMap(({ corrupt }) => corrupt));
     for (const slot of ALL_SLOTS) {
       const [horizon = 0, epoch = 0] = exclusions.times.get(slot) ?? [];

@@ -52,7 +52,7 @@ export class OrderedKeys {
 
   /** Whether the index has all keys, except in {@link incompleteSlots}. */
   isReadable(): boolean {
-    return this.index !== undefined && this.build?.hasReadAll !== false && !this.#options.committer.isFailed;
+    return this.index !== undefined && this.build?.hasReadAll !== false && !this.#options.storage.isFailed;
   }
 
   /** The slots of which {@link read} may omit keys. No peer may be left to repair them, so the others do not wait. */
@@ -190,7 +190,7 @@ export class OrderedKeys {
   }
 
   #ensureIndex(): void {
-    if (!this.#isEnabled || this.#options.committer.isFailed) return;
+    if (!this.#isEnabled || this.#options.storage.isFailed) return;
     if (this.index !== undefined || this.build !== undefined) return;
     if (this.#isBlank) return this.beginIndex().markComplete();
     this.build = new IndexBuild();

@@ -35,6 +35,7 @@ export class PageStore {
   /** Called when a stored page is unreadable or fails its checksum, or a sweep misses a page of a record. Copy the key to keep it. */
   onDamaged: (key: KeyRef, ref: PageRef) => void = () => {};
   readonly #options: PageStoreOptions;
+  readonly #storage: Storage;
   readonly #committer: CommitWriter;
   readonly #snapshots = new Set<SnapshotPins>();
   #damaged = 0;
@@ -46,10 +47,11 @@ export class PageStore {
   constructor(options: PageStoreOptions) {
     const { engine, storage, cache } = options;
     const committer = storage.mirror({ forgetMemory: () => this.forgetMemory() });
+    this.#storage = storage;
     this.#committer = committer;
     this.#options = options;
     this.cache = new PageCache(cache, committer);
-    this.stored = new StoredPages(engine, committer, this.cache);
+    this.stored = new StoredPages(storage, committer, this.cache);
     this.slots = new PageSlots(engine, committer);
     this.ledgers = new Ledgers(options, this.slots);
   }
@@ -59,7 +61,7 @@ export class PageStore {
    * @returns the batch in which it will commit, or 0 if storage has failed.
    */
   put(key: KeyRef, page: NamedPage): number {
-    if (this.#committer.isFailed) return 0;
+    if (this.#storage.isFailed) return 0;
     this.slots.add(slotOf(key.hashHi));
     const ledger = this.ledgers.tryChanging(key);
     if (ledger !== undefined) {
@@ -137,7 +139,7 @@ export class PageStore {
   /** Call this in the step that queues a record or its removal, if the old or the new record may hold a root. */
   onRecord(key: KeyRef, root: Uint8Array | undefined): void {
     const slot = slotOf(key.hashHi);
-    if (this.#committer.isFailed) return;
+    if (this.#storage.isFailed) return;
     if (root !== undefined) this.slots.add(slot);
     if (this.slots.has(slot)) this.ledgers.tryChanging(key)?.onRoot(root);
     for (const snapshot of this.#snapshots) snapshot.onRecord(key);
@@ -151,7 +153,7 @@ export class PageStore {
 
   reportDamaged(key: KeyRef, ref: PageRef): void {
     // Every read fails while the engine is closed.
-    if (this.#committer.isFailed) return;
+    if (this.#storage.isFailed) return;
     this.#damaged++;
     this.onDamaged(key, ref);
   }
@@ -188,7 +190,7 @@ export class PageStore {
 
   async #readChunk(key: KeyRef, refs: readonly PageRef[], usesCache: boolean) {
     const { stored } = this;
-    if (!usesCache && this.#committer.isFailed) return refs.map(() => undefined);
+    if (!usesCache && this.#storage.isFailed) return refs.map(() => undefined);
     const known = refs.map(({ name }) =>
       usesCache ? stored.findInMemory(key, name) : stored.findQueued(key, name),
     );

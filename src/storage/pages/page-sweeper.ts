@@ -160,9 +160,9 @@ export class PageSweeper implements SweepContext {
   }
 
   #hasWork(): boolean {
-    const { clock, committer, scheduler } = this.#options;
+    const { clock, storage, committer, scheduler } = this.#options;
     if (this.#isStopped || scheduler.isStopped) return false;
-    if (committer.isFailed || this.pages.isAllHeld) return false;
+    if (storage.isFailed || this.pages.isAllHeld) return false;
     if (this.#due.length > 0) return true;
     const cut = this.#cuts.oldest?.value;
     if (cut === undefined || cut.seq > committer.committedSeq) return false;

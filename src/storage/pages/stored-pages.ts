@@ -2,18 +2,18 @@
 import { wholeOf } from '../../base/bytes.ts';
 import type { NamedPage, PageName } from '../../collections/tree/page-source.ts';
 import { checkPage } from '../../collections/tree/refs.ts';
-import type { StorageEngine } from '../../ports/storage-engine.ts';
 import { KeyRef } from '../../ring/key-ref.ts';
 import { slotOf } from '../../ring/slot.ts';
 import type { CommitWriter } from '../commit/group-committer.ts';
 import { pageKey, setPageName } from '../keyspace.ts';
+import type { Storage } from '../storage.ts';
 import { copyPage, type PageCache } from './page-cache.ts';
 import { QueuedPages } from './queued-pages.ts';
 
 export type PageRead = Uint8Array | 'absent' | 'damaged';
 
 export class StoredPages {
-  readonly #engine: StorageEngine;
+  readonly #storage: Storage;
   readonly #committer: CommitWriter;
   readonly #cache: PageCache;
   readonly #queued: QueuedPages;
@@ -25,8 +25,8 @@ export class StoredPages {
   written = 0;
   freed = 0;
 
-  constructor(engine: StorageEngine, committer: CommitWriter, cache: PageCache) {
-    this.#engine = engine;
+  constructor(storage: Storage, committer: CommitWriter, cache: PageCache) {
+    this.#storage = storage;
     this.#committer = committer;
     this.#cache = cache;
     this.#queued = new QueuedPages(committer);
@@ -53,11 +53,11 @@ export class StoredPages {
   }
 
   has(key: KeyRef, name: PageName): boolean {
-    if (this.#committer.isFailed) return false;
+    if (this.#storage.isFailed) return false;
     const where = this.#select(key, name);
     const change = this.#queued.find(this.#id, name);
     if (change !== undefined) return change !== 'deleted';
-    return this.#engine.diskBytesOf(where) > 0;
+    return this.#storage.engine.diskBytesOf(where) > 0;
   }
 
   remember(key: KeyRef, name: PageName, bytes: Uint8Array): void {
@@ -79,7 +79,7 @@ export class StoredPages {
   /** Reads from the engine, and may block. */
   read(key: KeyRef, name: PageName): PageRead {
     try {
-      return verified(key, name, this.#engine.getSync(this.#select(key, name)));
+      return verified(key, name, this.#storage.engine.getSync(this.#select(key, name)));
     } catch {
       return 'damaged';
     }
@@ -88,7 +88,7 @@ export class StoredPages {
   /** Like {@link read}, but returns undefined if the engine might block. */
   tryRead(key: KeyRef, name: PageName): PageRead | undefined {
     try {
-      const page = this.#engine.borrow(this.#select(key, name), false);
+      const page = this.#storage.engine.borrow(this.#select(key, name), false);
       if (page === 'declined') return undefined;
       return verified(key, name, page && copyPage(page.bytes, page.start, page.length));
     } catch {
@@ -99,7 +99,7 @@ export class StoredPages {
   /** Like {@link read}, off the main thread. The key must not change meanwhile. */
   async readMany(key: KeyRef, names: readonly PageName[]): Promise<PageRead[]> {
     try {
-      const pages = await this.#engine.getMany(names.map((name) => this.#select(key, name).slice()));
+      const pages = await this.#storage.engine.getMany(names.map((name) => this.#select(key, name).slice()));
       return pages.map((page, i) => verified(key, names[i]!, page));
     } catch {
       return names.map(() => 'damaged');

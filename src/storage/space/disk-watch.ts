@@ -26,7 +26,7 @@ export interface DiskWatchOptions {
   /** Undefined if the storage is not on a disk. */
   readonly disk: Disk | undefined;
   readonly engine: StorageEngine;
-  readonly storage: Pick<Storage, 'watchFiles'>;
+  readonly storage: Pick<Storage, 'isFailed' | 'watchFiles'>;
   readonly committer: Commits;
   readonly space: Space;
   readonly descriptors: Descriptors;
@@ -129,7 +129,7 @@ export class DiskWatch {
   }
 
   async #measure(disk: Disk): Promise<void> {
-    const { engine, committer, space } = this.#options;
+    const { engine, storage, committer, space } = this.#options;
     const { writtenBytes } = committer;
     const free = await disk.measure();
     if (this.#isStopped) return;
@@ -149,7 +149,7 @@ export class DiskWatch {
     this.#report();
     const level = space.levelOf('disk');
     if (level === 'exhausted') this.#setAside(disk, 0);
-    else if (level === 'enough' && !committer.isFailed)
+    else if (level === 'enough' && !storage.isFailed)
       this.#setAside(disk, Math.max(this.#ballastBytes ?? 0, ballastOf(free, this.#disk.reserveBytes)));
     const room = roomOf(measured.freeBytes, this.#reserve, space.eviction.outlook === 'working');
     // Smaller files would only take more descriptors.

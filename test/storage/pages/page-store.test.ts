@@ -121,7 +121,7 @@ t.test('a storage failure forgets queued pages, keeps pins, and leaks nothing', 
   t.notOk(await rig.commit());
   t.equal(rig.pages.put(lost.key, lost.pages[0]!), 0);
   disk.failure = undefined;
-  while (rig.committer.isFailed) await rig.clock.advanceAsync(100);
+  while (rig.storage.isFailed) await rig.clock.advanceAsync(100);
   t.notOk(rig.pages.has(lost.key, lost.pages[0]!.name));
   await rig.run();
   t.strictSame(await rig.compare(tree, pinned), EXACT);

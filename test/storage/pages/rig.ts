@@ -17,6 +17,7 @@ import { PageStore } from '../../../src/storage/pages/page-store.ts';
 import { PageSweeper } from '../../../src/storage/pages/page-sweeper.ts';
 import { RecordCache } from '../../../src/storage/records/record-cache.ts';
 import { RecordStore } from '../../../src/storage/records/record-store.ts';
+import type { Storage } from '../../../src/storage/storage.ts';
 import { encodeRecord, flagAsCollection, sealRecord } from '../../../src/version/record.ts';
 import { type LogDisk, steadyDisk } from '../../support/log-disk.ts';
 import { VirtualClock } from '../../support/virtual-clock.ts';
@@ -94,6 +95,7 @@ export class Rig {
   readonly clock: VirtualClock;
   readonly engine: StorageEngine;
   readonly cache: RecordCache;
+  readonly storage: Storage;
   readonly committer: GroupCommitter;
   readonly store: RecordStore;
   readonly pages: PageStore;
@@ -118,6 +120,7 @@ export class Rig {
     this.engine = engine;
     this.cache = new RecordCache({ bytes: cacheBytes });
     const { storage, committer } = testStorage({ engine, clock, log });
+    this.storage = storage;
     this.committer = committer;
     const parts = {
       storage,

@@ -49,8 +49,8 @@ export class AuditedNode {
 
   /** False while the engine is being reopened or closed. */
   get isReadable(): boolean {
-    const { isFailed, isClosing } = this.parts.committer;
-    return !isFailed && !isClosing;
+    const { storage, committer } = this.parts;
+    return !storage.isFailed && !committer.isClosing;
   }
 
   /** Memory may be ahead of the engine only while operations are queued. */

@@ -201,8 +201,8 @@ export class Eviction {
    * tree for long, and eviction does not wait for it.
    */
   #canMeasure(): boolean {
-    const { committer, scheduler, trees, coordinator } = this.#options;
-    if (committer.isFailed || scheduler.isStopped) return false;
+    const { storage, scheduler, trees, coordinator } = this.#options;
+    if (storage.isFailed || scheduler.isStopped) return false;
     return ALL_SLOTS.every(
       (slot) =>
         trees.isBuilt(slot) || trees.doubtful.has(slot) || !hasSelf(coordinator.placement.owners(slot)),

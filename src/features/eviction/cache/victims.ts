@@ -17,7 +17,7 @@ export interface Victim extends UsedKey, Footprint {
   readonly expiryMs: number;
 }
 
-type VictimParts = Pick<ClusterParts, 'store' | 'committer' | 'coordinator'>;
+type VictimParts = Pick<ClusterParts, 'store' | 'storage' | 'coordinator'>;
 
 export class Victims {
   readonly #parts: VictimParts;
@@ -32,12 +32,12 @@ export class Victims {
    * @param shareOf the share of the node's excess that a victim would free.
    */
   async take(queue: UsedKey[], keysMax: number, shareOf: (victim: Footprint) => number): Promise<Victim[]> {
-    const { store, committer } = this.#parts;
+    const { store, storage } = this.#parts;
     const victims: Victim[] = [];
     let [share, bytes, loaded] = [0, 0, 0];
     while (queue.length > 0 && share < 1 && victims.length < keysMax && bytes < ROUND_BYTES) {
       if (loaded === 0) loaded = await this.#load(queue.slice(0, keysMax - victims.length));
-      if (committer.isFailed) return [];
+      if (storage.isFailed) return [];
       loaded--;
       const victim = this.#read(queue.shift()!);
       if (victim === undefined) continue;

@@ -75,7 +75,7 @@ export class KeyPromises {
   /** The stored promises that the last load could not read. */
   unreadable = new LostPromises([], []);
   readonly #clock: Clock;
-  readonly #engine: StorageEngine;
+  readonly #storage: Storage;
   readonly #hasher: KeyHasher;
   readonly #committer: CommitWriter;
   readonly #entriesMax: number;
@@ -110,7 +110,7 @@ export class KeyPromises {
   ) {
     this.roundTrips = roundTrips;
     this.#clock = clock;
-    this.#engine = storage.engine;
+    this.#storage = storage;
     this.#hasher = hasher;
     this.#committer = storage.mirror(this);
     this.#entriesMax = entriesMax;
@@ -244,9 +244,9 @@ export class KeyPromises {
   async load(): Promise<void> {
     for (const promise of this.#entries)
       if (promise.hasEnded && promise.time > 0)
-        promise.hasEnded = holds(this.#engine, keyOf(promise), promise);
+        promise.hasEnded = holds(this.#storage.engine, keyOf(promise), promise);
     const corrupt: Uint8Array[] = [];
-    const { nameless } = await readChunks(this.#engine.iterate(PROMISE_RANGE), (entries) => {
+    const { nameless } = await readChunks(this.#storage.engine.iterate(PROMISE_RANGE), (entries) => {
       for (const [key, value] of entries)
         if (value.length !== VERSION_BYTES) corrupt.push(key.slice());
         else this.#restore(hashedKey(this.#hasher, keyOfEngineKey(recordKeyOfPromise(key))), value);
@@ -263,14 +263,15 @@ export class KeyPromises {
     const known = this.#find(key);
     const order = known === undefined ? -1 : compareVersions(known.time, known.node, time, node);
     // The write of a later promise has failed, so its proposer will release it.
-    if (order > 0 && !holds(this.#engine, key, { time, node })) known!.setPrevious(time, node, promisedAtMs);
+    if (order > 0 && !holds(this.#storage.engine, key, { time, node }))
+      known!.setPrevious(time, node, promisedAtMs);
     if (order >= 0) return;
     const promise = this.#enter(known, hashHi, hashLo, key.id());
     promise.setBallot(time, node, promisedAtMs);
     promise.since = 0;
     promise.setPrevious(time, node, promisedAtMs);
     promise.spans = new PromiseSpan(undefined, { time, node }, now, undefined);
-    promise.hasEnded = holds(this.#engine, key, { time, node });
+    promise.hasEnded = holds(this.#storage.engine, key, { time, node });
     promise.retainFrom(now);
   }
 
@@ -446,7 +447,7 @@ export class KeyPromises {
    * @param keyBytesMax on a full disk, the call ends beyond this many key bytes, because each eviction is a write too.
    */
   evictEnded(keyBytesMax = EVICTED_BYTES_ON_FULL_DISK): void {
-    if (this.#committer.isFailed) return;
+    if (this.#storage.isFailed) return;
     let keyBytes = 0;
     const now = this.#clock.monotonicMs();
     const entriesMax = Math.min(this.#sizeMax(), this.isDiskFull() ? ENTRIES_ON_FULL_DISK : Infinity);

@@ -91,8 +91,8 @@ export class RunReader {
   }
 
   *#begin(): Generator<void, void> {
-    const { orderedKeys, committer } = this.#parts;
-    if (committer.isFailed) throw storageFailed();
+    const { orderedKeys, storage } = this.#parts;
+    if (storage.isFailed) throw storageFailed();
     const leafBytes = () => orderedKeys.index?.leaves.workBytes ?? 0;
     const bytesBefore = leafBytes();
     const found = orderedKeys.read(this.#request.ranges, this.#request);
@@ -110,7 +110,7 @@ export class RunReader {
   /** Stops at the first record that must be loaded. */
   *#addRecords(): Generator<void, void> {
     for (; this.#next < this.#positions.length; this.#next++) {
-      if (this.#parts.committer.isFailed) throw storageFailed();
+      if (this.#parts.storage.isFailed) throw storageFailed();
       const position = this.#positions[this.#next]!;
       spend(STEPS_PER_KEY + position.length / SCANNED_BYTES_PER_STEP);
       const key = this.#keys[this.#next]!;
@@ -163,8 +163,8 @@ export class RunReader {
 
   /** Loads the next cache misses. They are read whole, because a header alone cannot be verified. */
   async #load(): Promise<void> {
-    const { store, committer } = this.#parts;
-    if (committer.isFailed) throw storageFailed();
+    const { store, storage } = this.#parts;
+    if (storage.isFailed) throw storageFailed();
     const end = Math.min(this.#positions.length, this.#next + this.#chunkSize.records);
     const misses: StoredKey[] = [];
     let expectedBytes = 0;
