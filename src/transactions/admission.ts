@@ -37,7 +37,7 @@ export class LargeAdmission {
     });
     this.#allLeft = ahead?.then(() => left) ?? left;
     job.memory?.free();
-    // Its client learns that the reply may take long.
+    // This tells the client that the reply may take long.
     const endWait = job.memory?.presence.beginWait(() => {});
     try {
       if (ahead !== undefined) await this.#wait(job, ahead);
@@ -65,7 +65,8 @@ export class LargeAdmission {
   }
 
   #wait(job: Job<unknown>, ahead: Promise<unknown>): Promise<unknown> {
-    // It will find its keys anew, because the transaction ahead often does the same work, and leaves none of it.
+    // The job forgets its undeclared keys and finds them again later, because the transaction ahead often does the same work
+    // first.
     job.forgetDiscoveries();
     const waiting = job.terms.counts('long work')
       ? job.deadline.wait(ahead).catch(() => Promise.reject(definite('QUORUM_TIMEOUT', NOT_ADMITTED)))

@@ -1,4 +1,7 @@
-/** The time that a transaction, or a request that waits for one, has left. */
+/**
+ * The deadline of a transaction, or of a request that waits for one. It is fixed at first. For a large transaction it *follows
+ * progress*: each completed step postpones it, up to a total. A long wait for another transaction can suspend it.
+ */
 import { assert, definite, type KvError } from '../base/errors.ts';
 import type { Clock, Timer } from '../ports/clock.ts';
 import { pause } from '../ports/pause.ts';
@@ -6,6 +9,7 @@ import type { RoundTrips } from '../replication/round-trips.ts';
 
 /** After this many tries that got no further than an earlier one, repeating its steps gains no time. */
 const FRUITLESS_TRIES_MAX = 3;
+/** The share of the remaining time that a lock of a large attempt gets, because its timeout ends the attempt. */
 const COSTLY_SHARE = 3 / 4;
 
 export class Deadline {
@@ -17,7 +21,7 @@ export class Deadline {
   readonly #clock: Clock;
   readonly #message: string;
   readonly #roundTrips: RoundTrips;
-  /** The time that it allows at its start, and after progress. */
+  /** The duration that a restart grants. */
   #spanMs: number;
   #suspensions = 0;
   /** Set while it follows progress. */
@@ -38,7 +42,10 @@ export class Deadline {
     this.#message = message;
   }
 
-  /** From now on it passes after `stallMs` without progress, or after `totalMs` with that message. */
+  /**
+   * From now on, the deadline passes after `stallMs` without progress, or after `totalMs` in all. `message` describes the second
+   * case.
+   */
   followProgress(stallMs: number, totalMs: number, message: string): void {
     assert(this.#total === undefined, 'the total time is never extended');
     this.#spanMs = stallMs;
@@ -47,7 +54,7 @@ export class Deadline {
     this.restart();
   }
 
-  /** The time up to now does not count, except towards the total. */
+  /** Grants the full duration again from now, but never beyond the total. */
   restart(): void {
     this.atMs = Math.min(this.#total?.endMs ?? Infinity, this.#clock.monotonicMs() + this.#spanMs);
   }
@@ -66,14 +73,18 @@ export class Deadline {
     this.#steps = 0;
   }
 
-  /** Whether there was progress within half of its time before now, or before it passed. */
+  /**
+   * Whether a try reached a new step within the last half of the duration, measured back from now or from when the deadline
+   * passed.
+   */
   get wasAdvancing(): boolean {
     return this.#advancedMs > Math.min(this.atMs, this.#clock.monotonicMs()) - this.#spanMs / 2;
   }
 
   /** It does not pass until the returned function is called, which restarts it. */
   suspend(): () => void {
-    // It may have begun with the little that an earlier step had left.
+    // The deadline may have been created with the small remainder of an earlier step. The restart grants at least a request
+    // timeout.
     if (this.#total === undefined) this.#spanMs = Math.max(this.#spanMs, this.#roundTrips.requestTimeoutMs);
     this.#suspensions++;
     return () => {
@@ -108,7 +119,7 @@ export class Deadline {
     return this.#suspensions > 0 ? this.#spanMs : this.atMs - this.#clock.monotonicMs();
   }
 
-  /** Definite, so check the deadline only before a step that decides. */
+  /** The timeout error. It is definite, so a caller may throw it only before it starts a step that could commit. */
   get error(): KvError {
     return definite('QUORUM_TIMEOUT', this.atMs === this.#total?.endMs ? this.#total.message : this.#message);
   }
@@ -125,7 +136,10 @@ export class Deadline {
     return { timeoutMs: remainingMs < this.#roundTrips.requestTimeoutMs ? Math.ceil(remainingMs) : 0 };
   }
 
-  /** {@link step} for one whose timeout would lose much work. It leaves some time to start over. */
+  /**
+   * Like {@link step}, for a step whose timeout would lose much work. It gets most of the remaining time, and leaves some to
+   * start over.
+   */
   costlyStep(): { readonly timeoutMs: number } {
     const timeoutMs = Math.floor(this.remainingMs * COSTLY_SHARE);
     return timeoutMs > this.#roundTrips.requestTimeoutMs ? { timeoutMs } : this.step();

@@ -27,10 +27,14 @@ export class DeleteReleases {
 
   async beforeReply(job: Job<unknown>): Promise<void> {
     const released = job.released();
-    // A few releases take one round trip, and those of a large attempt take longer than a count waits.
+    // Replying early helps only a DEL of medium size. The releases of a few keys take just one round trip, and those of a large
+    // attempt take longer than a key count is willing to wait.
     const mayBeLate = job.keys.size > PARALLEL && job.attemptKind !== 'large';
-    if (await (mayBeLate ? within(this.#clock, REPLY_BY_MS - job.deadline.elapsedMs, released) : released))
-      return;
+    const waiting = mayBeLate
+      ? within(this.#clock, REPLY_BY_MS - job.deadline.elapsedMs, released)
+      : released;
+    const isReleasedInTime = (await waiting) !== undefined;
+    if (isReleasedInTime) return;
     this.#late++;
     void released.then(() => {
       this.#late--;

@@ -57,7 +57,8 @@ export class JobLoop {
   }
 
   async #repeat(job: Job<unknown>): Promise<LastStep> {
-    // These yield to blocked clients in advance: a reader's run shows nothing, and a large attempt is too costly to repeat.
+    // Most jobs yield to blocked clients after a run has shown what it takes from them. Two kinds yield in advance: a reader,
+    // whose run has no writes to inspect, and a large job, whose attempt is too costly to repeat.
     const yieldsFirst = job.isReadOnly || job.attemptKind === 'large';
     const served = yieldsFirst && job.yielding?.waitFor(job.keys.keys(), job.isReadOnly ? 'read' : 'write');
     if (served) await served;
@@ -105,7 +106,10 @@ export class JobLoop {
     return this.#readingScripts.suits(job) ? this.#readOrWrite(job) : this.#write(job);
   }
 
-  /** An attempt also follows a snapshot that is too large, because a large attempt can drop values. */
+  /**
+   * Tries a script that probably only reads on a snapshot. It falls back to an attempt if the script writes, or if the values
+   * are too large for a snapshot, because a large attempt can drop values.
+   */
   async #readOrWrite(job: Job<unknown>): Promise<JobStep> {
     try {
       const step = await this.#trialRun(job);
@@ -182,17 +186,22 @@ export class JobLoop {
     }
   }
 
-  /** Waits for the holders of any keys. It gives up only where it cannot hold writers back. */
+  /**
+   * Reads the job's keys at one instant, after any transactions that hold them. It gives up only on changes that a claim cannot
+   * stop.
+   */
   async #snapshotOf(job: Job<unknown>): Promise<TimedStates | NoSnapshot> {
     const keys = [...job.keys.values()];
     const timed = (states: FoundKey[]): TimedStates => ({ states, wallMs: this.#parts.clock.wallMs() });
     if (keys.length === 0) return timed([]);
-    // Only a snapshot gives up the claim of a pattern during a long wait.
+    // One key needs only a single read. A job that has claimed a pattern still uses `Snapshot`, which gives up that claim during
+    // a long wait.
     if (keys.length === 1 && job.listings?.hasClaim !== true) {
       const copy = (found: FoundKey): TimedStates => {
         job.memory?.cover(heldBytesOf(found.value));
         const read = timed([copyOf(found)]);
-        // A read leaves the fields that fall due while it commits the expiry of others.
+        // More fields may have fallen due while the read committed the expiry of others. The run then gets a time just before
+        // their deadline.
         return areFieldsDue(found, read.wallMs) ? { ...read, wallMs: nextFieldMs(found) - 1 } : read;
       };
       const options = {
@@ -208,7 +217,7 @@ export class JobLoop {
     const mayLock = mayExceed(job, 'keysMax') && keys.length <= this.#parts.limits.large.keysMax;
     const keysMax = Math.min(CLAIMED_KEYS_MAX, mayLock ? job.limits.keysMax : Infinity);
     const snapshot = new Snapshot(this.#parts, keys, job.deadline, { memory: job.memory });
-    // The snapshot may give up on more keys than it can hold writers back from.
+    // A claim covers only so many keys. With more, writers could starve the snapshot, so it may give up.
     const mayGiveUp = keys.length > keysMax;
     const states = await snapshot.atOneInstant(mayGiveUp);
     return states ?? { kind: mayGiveUp ? 'keys keep changing' : 'fields keep expiring' };

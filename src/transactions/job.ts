@@ -209,7 +209,10 @@ export class Job<R> implements JobState {
     return Promise.allSettled([this.#smallCleanUp, ...this.#cleanUps]);
   }
 
-  /** Until then its last attempt may still be running it, even if it has left. */
+  /**
+   * Settles when the job's last attempt is decided. Until then, that attempt may still run the job's function, even if the job
+   * has left it.
+   */
   get lastDecision(): Promise<unknown> | undefined {
     return this.#lastDecision;
   }
@@ -232,7 +235,10 @@ export class Job<R> implements JobState {
     return this.#listings?.hasRanges === true ? this.#listings : undefined;
   }
 
-  /** It waits for one claim of a pattern at most, so that it cannot starve, and for none if it has its own. */
+  /**
+   * Whether the job must wait for another job's claim of a pattern. It waits once at most, so it cannot starve, and never while
+   * it has a claim of its own, so two claimants cannot deadlock.
+   */
   get yieldsToPatterns(): boolean {
     return !this.#hasAwaitedPattern && this.#listings?.hasClaim !== true;
   }
@@ -242,9 +248,9 @@ export class Job<R> implements JobState {
   }
 
   get mayPredict(): boolean {
-    // A job with listings may not, because only the keys that it has when a run begins correct them.
+    // A listing is corrected only by the keys that the job has when a run begins, so a predicted key could contradict it.
     if (this.#listings !== undefined) return false;
-    // Nor may one that has lost pages, because it would predict the same root.
+    // A job that has lost pages would predict the same outdated root again.
     return this.#pageLosses === 0 && this.#mispredictions < MISPREDICTIONS_MAX && !this.#hasDroppedKeys;
   }
 
@@ -404,7 +410,7 @@ export class Job<R> implements JobState {
     this.#alwaysLocks = true;
     if (!this.isReadOnly) return;
     this.#declareWatched();
-    // The arbiter would let it write.
+    // The job must not be forwarded any more, because the arbiter would not enforce that it is read-only.
     this.#programToForward = undefined;
   }
 

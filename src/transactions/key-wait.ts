@@ -50,7 +50,8 @@ export class KeyWait implements IntentWait {
     const hadWaited = precedence.hasWaited;
     if (++this.#intents >= TURN_AT_INTENT) await this.#takeTurn('cluster');
     else if (contention.isContended([contention.hashOf(key)])) await this.#takeTurn('node');
-    // The turn before this one probably belonged to the intent's attempt.
+    // If the request has just waited for its turn, the previous turn probably belonged to the intent's attempt. The intent
+    // should be gone, so the request reads again without resolving it.
     if (precedence.hasWaited && !hadWaited) return;
     if (this.#intents > TURN_AT_INTENT) await precedence.claim([key], false);
     await contention.waits.behind(resolver.clear(key, holder), this.#deadline, this.#terms, key, () =>
@@ -63,7 +64,7 @@ export class KeyWait implements IntentWait {
     try {
       await this.#parts.contention.waits.behind(taken, this.#deadline, this.#terms, this.#key);
     } catch (error) {
-      // The turn may still be granted.
+      // The request has given up, but its turn may still be granted, and must then be returned.
       taken.then(() => this.end(), ignore);
       throw error;
     }

@@ -9,13 +9,16 @@ import {
 import { SEQUENCE_BYTES_MAX } from '../ops/sequence.ts';
 
 export interface SizeLimits {
-  /** Including those that it only reads or watches. */
+  /** The most keys of a transaction, including those that it only reads or watches. */
   readonly keysMax: number;
-  /** Of keys and new values. */
+  /** The most bytes of written keys and their new values. */
   readonly writtenBytesMax: number;
-  /** Of the states that it holds, and of what one run copies. */
+  /** The most bytes of the states that a transaction holds, and also the most that one run may copy. */
   readonly copiedBytesMax: number;
-  /** Of the old values of a transaction with a program. It fails none: a large transaction drops the further ones. */
+  /**
+   * The most bytes of old values that a transaction with a program keeps. Exceeding this is no error: a large transaction drops
+   * further values, and reads them again when a run needs them.
+   */
   readonly heldBytesMax: number;
 }
 

@@ -14,7 +14,7 @@
  * An attempt's locks and its commit report their setbacks between attempts. So a job that meets a held key arrives there with a
  * `conflict` (`sharing/locks.ts`), although a large attempt first waits for the key (`large/large-locks.ts`).
  *
- * A {@link JobStep} leads back to the start. `src/docs/large-transactions.md` has a picture.
+ * A {@link JobStep} leads back to the start.
  */
 import { assert, definite, KvError, unreachable } from '../base/errors.ts';
 import { PARALLEL } from '../base/key-window.ts';
@@ -248,7 +248,8 @@ function betweenAttempts(job: JobState, end: Reasons['between attempts']): JobSt
     case 'lacks listings':
       return afterRun(job, end);
     case 'over limit':
-      // Needless keys count only against the limit on keys.
+      // A wrong prediction may have added needless keys. They can explain an excess of keys, which earns a retry, but not one of
+      // bytes.
       return end.limit === 'keysMax'
         ? afterWriteError(job, new LimitError(end.limit, job.limits))
         : afterRun(job, end);

@@ -1,4 +1,8 @@
-/** Reads several keys without locks: in passes, until a pass agrees with the one before. */
+/**
+ * Reads several keys at one instant, without locks. A *pass* reads every key once. If two consecutive passes find the same
+ * versions, all those states held together between the passes. While writers keep changing the keys, the reader first takes a
+ * turn and then claims the keys, which holds the writers back.
+ */
 
 import { ARENA_BYTES_MAX, ARENA_BYTES_MIN, ByteArena } from '../base/byte-arena.ts';
 import { KeyWindow } from '../base/key-window.ts';
@@ -40,13 +44,16 @@ export interface SnapshotParts {
 }
 
 export interface SnapshotOptions {
-  /** Covers the values. */
+  /** The reservation that pays for the values which the snapshot keeps. */
   readonly memory?: ResultMemory | undefined;
-  /** Other values may become {@link UNWANTED}. With it, only `memory` limits the values. */
+  /**
+   * Whether the caller needs this value. If not, the snapshot may store {@link UNWANTED} in its place. With this filter, only
+   * `memory` limits the size of the values; the limit of a small transaction does not apply.
+   */
   readonly wants?: (value: Value) => boolean;
 }
 
-/** Compared by identity. */
+/** Stands for a value that exists but was not copied. Callers recognize it by identity. */
 export const UNWANTED = new Uint8Array(0);
 
 /** The states of some keys, and a wall time at which none of them had expired. */
@@ -64,7 +71,7 @@ const BACKOFF_MS_MAX = 128;
 /** Fewer keys would not repay an arena's first chunk. */
 const ARENA_KEYS_MIN = 128;
 
-/** One pass of one key: its state; `same` if that agrees with the last pass; or the transaction that holds it. */
+/** The result of reading one key: its new state, `same` if it is unchanged since the last pass, or the transaction that holds it. */
 type Reading = FoundKey | 'same' | Holder;
 /** The condition under which a key's earlier state still holds. */
 type WatchOf = (before: FoundKey | undefined) => Watch | undefined;
@@ -105,9 +112,9 @@ export class Snapshot {
   }
 
   /**
-   * States that all held at one instant: between two passes that found the same versions.
-   * @param mayGiveUp whether to return undefined if any keys keep changing. It always does if a timed hash is among them, because
-   * no claim holds back the expiry of its fields.
+   * Returns states that all held at one instant, or undefined if the reader gives up. It always gives up on a timed hash that
+   * keeps changing, because no claim holds back the expiry of fields.
+   * @param mayGiveUp whether to give up also if other keys still change under the claim.
    */
   async atOneInstant(mayGiveUp: boolean): Promise<TimedStates | undefined> {
     let [earlierTime, time, wallMs] = [0, 0, 0];
@@ -153,7 +160,8 @@ export class Snapshot {
   }
 
   /**
-   * Reads every key: a full batch at a time, with one responder. Only a key that needs more than a read gets a promise.
+   * Reads every key, a full batch at a time. The reads share one responder, so a JavaScript promise is allocated only for a key
+   * that is held or needs an atomic operation.
    * @returns whether all earlier states still hold.
    */
   async pass(watchOf: WatchOf): Promise<boolean> {
@@ -213,13 +221,18 @@ export class Snapshot {
     return this.#readingOf(i, watch, { ...found, watermark: undefined });
   }
 
-  /** Reads one key, and waits for its first holder. @param holder the one that this pass has already met. */
+  /**
+   * Reads one key outside the batch. If a transaction holds the key, this waits for that transaction and reads once more, which
+   * may find the next holder.
+   * @param holder set if this pass has already found the key held, so that the first read is skipped.
+   */
   async #readAlone(i: number, watch: Watch | undefined, holder: Holder | undefined): Promise<Reading> {
     const { contention, registers, resolver } = this.#parts;
     const key = this.#keys[i]!;
     const pick = (found: FoundKey): Reading => this.#readingOf(i, watch, found);
     const read = () => readWatched(registers, key, watch, { terms: this.#memory?.readTerms }, pick);
-    // The wait also leaves the coordinator's callback, in which the last read still counts as in flight.
+    // Awaiting a known holder is deliberate: it returns from the coordinator's callback, where the last read still counts as in
+    // flight.
     const reading: Reading = await (holder ?? read());
     if (!isHolder(reading)) return reading;
     await contention.waits.behind(
@@ -241,11 +254,19 @@ export class Snapshot {
     return { ...found, value: found.value && this.#copy(found.value) };
   }
 
-  /** A timed hash is kept, because its changes decide when to give up. */
+  /**
+   * Copies a value, unless the caller does not want it. A timed hash is always copied, because `#keep` must recognize it to tell
+   * {@link atOneInstant} that its fields may be expiring.
+   */
   #copy(value: Value): Value {
     return this.#wants?.(value) === false && !isTimedHash(value) ? UNWANTED : copyInto(this.#arena, value);
   }
 
+  /**
+   * Replaces the stored state of key `i`, and accounts for the memory of its value.
+   * @param state undefined if a transaction holds the key, so that the next pass cannot find it unchanged.
+   * @throws KvError if the values exceed their limit or the memory budget.
+   */
   #keep(i: number, state: FoundKey | undefined): void {
     this.#bytes += heldBytesOf(state?.value) - heldBytesOf(this.#states[i]?.value);
     if (this.#wants === undefined && this.#bytes > SMALL_LIMITS.copiedBytesMax)
@@ -256,7 +277,10 @@ export class Snapshot {
   }
 }
 
-/** Reads a key in order to check a watch. For an absent key that takes the GC watermark, which an update always learns. */
+/**
+ * Reads a key in order to check a watch. Checking the watch of an absent key requires the GC watermark. Only an atomic operation
+ * is certain to learn that, so such a key is read with an update that changes nothing.
+ */
 export function readWatched<T>(
   registers: Registers,
   key: Uint8Array,
@@ -275,7 +299,10 @@ export function copyOf(found: FoundKey): FoundKey {
   return { ...found, value: found.value && copyValue(found.value) };
 }
 
-/** Even a short collection would need a buffer of its own, because its readers take views of it. */
+/**
+ * Copies a value into the arena if it fits, which saves allocating a buffer for it. That pays even for a short collection,
+ * because its readers create views of it, which would force a separate buffer.
+ */
 function copyInto(arena: ByteArena | undefined, value: Value): Value {
   const fits = value.length <= ARENA_BYTES_MAX && (isCollection(value) || value.length >= ARENA_BYTES_MIN);
   if (arena === undefined || !fits || isPaged(value)) return copyValue(value);

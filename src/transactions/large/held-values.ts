@@ -59,7 +59,10 @@ export class HeldValues {
     return value.length > ARENA_BYTES_MAX ? found : { ...found, value: this.#arena.copy(value) };
   }
 
-  /** A value is not worth another read if the most keys that a transaction may have would fit with one each. */
+  /**
+   * Whether to drop a value that no longer fits. A tiny value is always held, because it is not worth another read: even the
+   * largest allowed number of keys would fit with values of that size.
+   */
   #drops(name: string, found: FoundKey): boolean {
     // The expiry of a field needs the value.
     if (isTimedHash(found.value)) return false;

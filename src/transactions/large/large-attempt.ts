@@ -12,7 +12,10 @@ import { LargeSeries } from './large-series.ts';
 
 export interface LargeAttemptParts extends AttemptParts, LargeLockParts {}
 
-/** No small transaction lasts longer, so none is affected by what holds afterwards. `cli/docs/guarantees.md` states this time. */
+/**
+ * For this long after a request arrives, its locked keys still expire on time. No small transaction lasts longer, so only large
+ * ones see a late expiry. `cli/docs/guarantees.md` states this time.
+ */
 const EXACT_EXPIRY_MS = REQUEST_TIMEOUT_MS_MAX;
 
 export class LargeAttempt extends Attempt {
@@ -61,7 +64,7 @@ export class LargeAttempt extends Attempt {
         (hasFired && run !== WATCH_CHANGED)
       ) {
         locks.hasChanged = false;
-        // Its writes would stay in memory beside those of the next run.
+        // Dropping the reference frees the last run's writes, which would otherwise stay in memory during the next run.
         run = undefined;
         series = new LargeSeries(locks, series?.nowMs ?? expiryMs, this.#parts.speculator.local);
         await series.run(participant, this.#parts.clock);

@@ -38,13 +38,19 @@ const WIDTH = 4 * PARALLEL;
 const WINDOW_BYTES = 2 * 1024 * 1024;
 /** A step that failed without effect is repeated while the deadline allows, after growing pauses. */
 const REPEAT_PAUSE_MS = 100;
-/** The holder of a key has this long before it counts as its node's large attempt, and that long if there is none. */
+/**
+ * The attempt waits for a held key in periods of this length. If the key is still held after one, the holder is assumed to be
+ * the large attempt of its node, and their ages decide which gives way.
+ */
 const SMALL_HOLDER_MS = 500;
 const SMALL_HOLDER_ROUND_TRIPS = 8;
+/** If the holder's node has no large attempt, this attempt gives way after so many periods. */
 const HOLDER_WAITS_MAX = 10;
-/** After this many failed validations no key is observed, and after that many the attempt ends. */
+/** After this many failed validations, the attempt locks every key instead of observing some. */
 const LOCK_ALL_AFTER = 3;
+/** After this many failed validations, the attempt ends and the transaction starts over. */
 const VALIDATIONS_MAX = 6;
+/** How often the attempt reads its record, so that it stops working soon after another node has aborted it. */
 const RECORD_CHECK_MS = 1000;
 
 export class LargeLocks extends Locks {

@@ -265,7 +265,7 @@ export class Attempt {
     return writes !== undefined && ((await this.locks.release(writes)) || writes.size === 0);
   }
 
-  /** They belong to no participant, and precede the events of all. */
+  /** Publishes the events of the committed expiries. They belong to no participant, and precede the events of all participants. */
   #publishExpiries(): void {
     const { expired } = this.locks;
     if (expired.size === 0) return;
@@ -289,7 +289,10 @@ export class Attempt {
     return this.batch.participants().every(({ job }) => job.conflicts === 0);
   }
 
-  /** A watch that differs from a state that was locked after it has fired, whatever becomes of this attempt. */
+  /**
+   * Ends the participants whose watched keys have changed. The locks came after the WATCH, so this holds even if the attempt
+   * fails.
+   */
   #endFiredWatches(): void {
     for (const participant of this.batch.participants())
       if (participant.job.hasWatchChanged(this.locks.states))

@@ -20,9 +20,12 @@ import type { Participant } from './participant.ts';
 import { Series } from './series.ts';
 
 const REMEMBERED_KEYS_MAX = 4096;
-/** For the predicted states of all attempts on this node. No request pays for them, so none fails because of them. */
+/** The most memory for the predicted states of all attempts on this node. It is not charged to requests, so it cannot fail one. */
 const BYTES_MAX = 8 * 1024 * 1024;
-/** Per series. The lock would make the same blocking read, and finds the record cached instead. */
+/**
+ * The most disk reads with which one series may block the event loop. They are not wasted: the lock then finds the record
+ * cached.
+ */
 export const BLOCKING_READS_MAX = 128;
 
 /** A script that leaves this many declared keys unwritten saves far more in locks than a wrong prediction costs. */
@@ -72,17 +75,23 @@ export class Speculator {
   }
 }
 
-/** The first script of a MULTI says nothing about the others. */
+/** Whether the job is one script with many declared keys. A MULTI of several is excluded, because `script` names only the first. */
 export function isWideScript({ script, declaredCount, inputSize }: Job<unknown>): boolean {
   return script !== undefined && declaredCount >= UNWRITTEN_KEYS_MIN && (inputSize.scripts ?? 0) <= 1;
 }
 
-/** Per transaction and per series. Leaves room for the right keys after a wrong prediction. */
+/**
+ * The most keys that predictions may bring a transaction or a series to. The other half is left for the right keys after a wrong
+ * prediction.
+ */
 function keysMaxOf(job: Job<unknown>): number {
   return job.limits.keysMax / 2;
 }
 
-/** On a full replica, a needless lock would leave a tombstone. */
+/**
+ * Whether the job may run on predictions. It may not once a replica is full, because a needless lock would leave a tombstone
+ * there.
+ */
 export function mayPredict(job: Job<unknown>): boolean {
   return job.mayPredict && !job.returnsVersions && job.room === 'assumed';
 }
@@ -125,7 +134,9 @@ export class SpeculativeSeries extends Series {
     const certain = super.statesFor(job);
     const predicted = this.#predicted;
     const isAllowed = mayPredict(job);
-    // A search for a present key would otherwise lock thousands. A run that writes its keys, as when it creates them, may go on.
+    // `guessesLeft` counts how many more undeclared keys this run may assume to be absent when this node knows nothing about
+    // them. Without the limit, a script that probes names until it finds a present key would add thousands of keys, which all
+    // need locks. Each written key allows one more guess, so a script that creates many keys is not stopped.
     let guessesLeft = Math.max(MISSING_MIN, keys.size);
     return {
       get size() {
@@ -159,7 +170,7 @@ export class SpeculativeSeries extends Series {
       : [];
   }
 
-  /** Of an intact series: whether one on the locked states at this time would have the same runs. */
+  /** Whether this series, which must be intact, would give the same results if it were repeated on the locked states at `nowMs`. */
   holdsAt(nowMs: number): boolean {
     if (nowMs !== this.nowMs || this.locks.expired.size > 0) return false;
     return this.#areLocked(this.#locked) && this.#areLocked(this.#predicted);
