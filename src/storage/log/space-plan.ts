@@ -30,7 +30,7 @@ export interface SizeOptions {
   readonly logWordsMin: number;
   /** The size of a merge's output buffer, in words. */
   readonly bufferWords: number;
-  /** Words of garbage that trigger no merge while the store is busy and the disk has room. */
+  /** Words of garbage that trigger no merge while the store is busy and the disk has room. A small store would be rewritten constantly otherwise. */
   readonly garbageWords: number;
 }
 
