@@ -1,4 +1,4 @@
-/** The write that expires the fields of a hash. Nothing else does, so no reader's clock can bring one back (`src/docs/field-ttls.md`). */
+/** The write that expires the fields of a hash. Nothing else does, so no reader's clock can bring one back (`src/docs/collections.md`). */
 import { assert } from '../base/errors.ts';
 import { EXPIRY_MS_MAX } from '../base/limits.ts';
 import { isCollection } from '../collections/collection.ts';

@@ -1,5 +1,5 @@
 /**
- * The events of keyspace notifications, with Redis's names (`src/docs/events.md`). An evaluation only lists its events, and only if its
+ * The events of keyspace notifications, with Redis's names (`src/docs/notify.md`). An evaluation only lists its events, and only if its
  * caller asks. The caller passes them to the node's sink once the result is committed.
  */
 import type { KeyState } from './key-view.ts';

@@ -1,5 +1,5 @@
 /**
- * A *sparing* write cannot leave a blocked client empty-handed, so it need not wait until that client is served (`src/docs/blocking.md`).
+ * A *sparing* write cannot leave a blocked client empty-handed, so it need not wait until that client is served (`src/docs/notify.md`).
  * These are the writes of a queue's producers, and the bookkeeping of its consumers.
  */
 import { latin1 } from '../base/bytes.ts';

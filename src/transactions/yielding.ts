@@ -1,4 +1,4 @@
-/** A transaction *yields* to the blocked clients from which it would take something (`src/docs/blocking.md`). Keys are stored keys in Latin-1. */
+/** A transaction *yields* to the blocked clients from which it would take something (`src/docs/notify.md`). Keys are stored keys in Latin-1. */
 import { type Collection, isTypedCollection, type Value } from '../collections/collection.ts';
 import type { KeyState } from '../ops/key-view.ts';
 import type { Deadline } from './deadline.ts';

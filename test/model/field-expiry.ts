@@ -1,5 +1,5 @@
 /**
- * The expiry of one field on three replicas (`src/docs/field-ttls.md`). Two proposers, whose clocks may disagree, each run an expiry, a
+ * The expiry of one field on three replicas (`src/docs/collections.md`). Two proposers, whose clocks may disagree, each run an expiry, a
  * renewal or a failing command. The first may take the fast path. Any proposal may stop at a minority, and repairs copy records.
  */
 import { includes, type Model, replaced } from './search.ts';

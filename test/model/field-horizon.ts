@@ -1,5 +1,5 @@
 /**
- * The horizon of a timed hash (`src/docs/field-ttls.md`). Commands, expiries and purges run on three fields in any order, each by any
+ * The horizon of a timed hash (`src/docs/collections.md`). Commands, expiries and purges run on three fields in any order, each by any
  * clock. The hash must always look like one whose fields are deleted when they expire.
  */
 import { type Model, replaced } from './search.ts';

@@ -1,5 +1,5 @@
 /**
- * The expiry of one field beside a transaction and a reader (`src/docs/field-ttls.md`). The hash is a linearizable register, as
+ * The expiry of one field beside a transaction and a reader (`src/docs/collections.md`). The hash is a linearizable register, as
  * `field-expiry.ts` shows. The transaction watches and locks it, and then locks a second key, which is written once the deadline has
  * passed. It may abort and start again at any step. The reader makes plain reads, streamed reads and snapshots.
  */

@@ -1,4 +1,4 @@
-/** The rules of `src/docs/field-ttls.md` are sufficient in their models, and each one is necessary. */
+/** The rules of `src/docs/collections.md` are sufficient in their models, and each one is necessary. */
 import t from 'tap';
 import { checkRules } from './check-rules.ts';
 import { FIELD_EXPIRY_RULES, fieldExpiryModel } from './field-expiry.ts';

@@ -1,4 +1,4 @@
-/** The rules of `src/docs/flush.md` are sufficient in their model, and each one is necessary. */
+/** The rules of `src/docs/eviction.md` are sufficient in their model, and each one is necessary. */
 import t from 'tap';
 import { FLUSH_RULES, flushModel, REWRITE_RULES, rewriteModel } from './flush.ts';
 import { search } from './search.ts';

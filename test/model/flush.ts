@@ -1,5 +1,5 @@
 /**
- * A flush of one key (`src/docs/flush.md`). Nodes 0 to 2 are its replicas, and node 3 coordinates one more write, plain or atomic.
+ * A flush of one key (`src/docs/eviction.md`). Nodes 0 to 2 are its replicas, and node 3 coordinates one more write, plain or atomic.
  * No clock moves by itself, and the flush may leave out any minority at each step. A write is one step on a majority.
  * The writer may lose its hold or its fence at any time.
  *

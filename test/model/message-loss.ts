@@ -1,5 +1,5 @@
 /**
- * A model of how a subscriber's node learns of missed messages (`src/docs/events.md`). One node publishes on one channel, and the other gets a
+ * A model of how a subscriber's node learns of missed messages (`src/docs/notify.md`). One node publishes on one channel, and the other gets a
  * subscriber at any time. Their link delivers in order, may break with frames in flight, and may be too full for a message.
  */
 import type { Model } from './search.ts';

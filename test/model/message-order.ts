@@ -1,5 +1,5 @@
 /**
- * A model of transactions that publish (`src/docs/events.md`), while no node fails. Three of them write a key each, on any node, and send one
+ * A model of transactions that publish (`src/docs/notify.md`), while no node fails. Three of them write a key each, on any node, and send one
  * message to a subscriber on another node, so messages in flight arrive in any order. The first two share a key, and the last two share a
  * connection. A plain write may replace an intent at any time.
  */

@@ -1,5 +1,5 @@
 /**
- * One paged key on three replicas (`src/docs/pages.md`). A tree is the set of its pages. Paxos is reduced to its result:
+ * One paged key on three replicas (`src/docs/collections.md`). A tree is the set of its pages. Paxos is reduced to its result:
  * each scenario is a series of records in version order, any of which may be delayed or lost. The sweep is reduced to
  * what `page-sweep.ts` shows: it may delete every page that neither the record nor a view references.
  */

@@ -1,5 +1,5 @@
 /**
- * The pages of one key on one replica (`src/docs/pages.md`). Any page and any root may arrive at any time, which covers
+ * The pages of one key on one replica (`src/docs/collections.md`). Any page and any root may arrive at any time, which covers
  * forks, write-backs and repairs. The log keeps the order of these steps, so a crash returns to an earlier state's disk.
  */
 import { includes, type Model } from './search.ts';

@@ -1,4 +1,4 @@
-/** The rules of `src/docs/pages.md` are sufficient in their models, and each one is necessary. */
+/** The rules of `src/docs/collections.md` are sufficient in their models, and each one is necessary. */
 import t from 'tap';
 import { REPLICATION_RULES, replicationModel, SCENARIOS } from './page-replication.ts';
 import { SWEEP_RULES, sweepModel } from './page-sweep.ts';

@@ -1,4 +1,4 @@
-/** The rules of `src/docs/tracking.md` are sufficient in their model, and each one is necessary. */
+/** The rules of `src/docs/notify.md` are sufficient in their model, and each one is necessary. */
 import t from 'tap';
 import { search } from './search.ts';
 import { SYNC_RULES, syncModel, TRACKING_RULES, trackingModel } from './tracking.ts';

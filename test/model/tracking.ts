@@ -1,5 +1,5 @@
 /**
- * One write to one key with three replicas, and one client that caches the key (`src/docs/tracking.md`). Versions are 0 and 1.
+ * One write to one key with three replicas, and one client that caches the key (`src/docs/notify.md`). Versions are 0 and 1.
  * The writer may stop at any point, and a subscription may end once, losing its notification.
  * {@link syncModel} adds one `QUORAL TRACKING SYNC` to the broadcast mode.
  */

@@ -1,5 +1,5 @@
 /**
- * A writer pushes and then deletes, while two clients wait on another node (`src/docs/blocking.md`). Nothing fails, the waiters are
+ * A writer pushes and then deletes, while two clients wait on another node (`src/docs/notify.md`). Nothing fails, the waiters are
  * announced, and notifications may be arbitrarily late. The key is one linearizable register.
  */
 import type { Model } from './search.ts';

@@ -1,6 +1,6 @@
 /**
  * The deadlines of a timed hash: two sections that index each other, and the state. It has no clock. A field is hidden exactly if
- * its deadline is not above the horizon, which only {@link Deadlines.expire} raises (`src/docs/field-ttls.md`).
+ * its deadline is not above the horizon, which only {@link Deadlines.expire} raises (`src/docs/collections.md`).
  */
 import { assert } from '../../base/errors.ts';
 import { piecesOf } from '../bulk.ts';

@@ -1,4 +1,4 @@
-/** How a paged collection reaches its pages (`src/docs/pages.md`). */
+/** How a paged collection reaches its pages (`src/docs/collections.md`). */
 
 /** A `u64` serial and a `u32` CRC of the page, seeded with the low half of the key's hash, as a Latin-1 string. */
 export type PageName = string;

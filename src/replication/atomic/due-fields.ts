@@ -1,5 +1,5 @@
 /**
- * The expiry of hash fields within a batch (`src/docs/field-ttls.md`). It precedes every operation that does not see intents, so any
+ * The expiry of hash fields within a batch (`src/docs/collections.md`). It precedes every operation that does not see intents, so any
  * such operation commits it, even one that fails or does nothing.
  */
 

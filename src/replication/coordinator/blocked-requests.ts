@@ -2,7 +2,7 @@
  * Reads and atomic operations that found a transaction's intent on their key. They have had no effect, and start again
  * once the intent is resolved, so that no client ever receives one. `transactions/` decides when.
  *
- * A read that found due fields in a hash starts again too, once it has had their expiry committed (`src/docs/field-ttls.md`).
+ * A read that found due fields in a hash starts again too, once it has had their expiry committed (`src/docs/collections.md`).
  */
 
 import { copyBytes } from '../../base/bytes.ts';

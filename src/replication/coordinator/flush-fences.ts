@@ -1,5 +1,5 @@
 /**
- * The running flushes that this node has heard of (`src/docs/flush.md`). An atomic operation must not carry a key's contents past a
+ * The running flushes that this node has heard of (`src/docs/eviction.md`). An atomic operation must not carry a key's contents past a
  * fence, because its result would outlive the flush.
  *
  * The node's proposers consult the fences, and so does its acceptor, for the sake of proposers that have not heard of a flush. The

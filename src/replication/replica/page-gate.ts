@@ -1,5 +1,5 @@
 /**
- * Lets a record with a root into the log only after all its pages (`src/docs/pages.md`). The check compares the tree
+ * Lets a record with a root into the log only after all its pages (`src/docs/collections.md`). The check compares the tree
  * with one that is known to be complete, so it costs as much as the write has changed.
  *
  * A refusal starts a copy of the missing pages, but the record itself is dropped. Its proposer may conclude that it is

@@ -1,5 +1,5 @@
 /**
- * Expires the hash fields that no request meets, and purges hidden ones (`src/docs/field-ttls.md`). Each step is an atomic operation,
+ * Expires the hash fields that no request meets, and purges hidden ones (`src/docs/collections.md`). Each step is an atomic operation,
  * so a second leader or a stale replica only wastes work. A hash whose step fails stays due, and the next pass finds it again.
  */
 

@@ -1,5 +1,5 @@
 /**
- * A node's keys in order (`src/docs/ordered-keys.md`). This class decides whether the stored index can be trusted, and reports
+ * A node's keys in order (`src/docs/listing.md`). This class decides whether the stored index can be trusted, and reports
  * the changes of records to it. `index-task.ts` does the background work.
  *
  * States: off (until the node is a member) → building → complete, and back to building after a loss.

@@ -1,5 +1,5 @@
 /**
- * One mark-and-sweep of a key, in synchronous steps between which the key may change in any way (`src/docs/pages.md`).
+ * One mark-and-sweep of a key, in synchronous steps between which the key may change in any way (`src/docs/collections.md`).
  *
  * A step deletes only after it has finished marking the newest record's tree, every pinned tree, and every page put since
  * the cut. Its deletions therefore follow that record in the log. Marks accumulate, so a step walks only new inner pages.

@@ -1,5 +1,5 @@
 /**
- * A node's pages (`src/docs/pages.md`). Storing a page is always harmless: `page-sweeper.ts` frees those that no
+ * A node's pages (`src/docs/collections.md`). Storing a page is always harmless: `page-sweeper.ts` frees those that no
  * record, pin or hold needs. Every method copies the arguments that it keeps, and leaves the record store's last result valid.
  */
 import type { NodeStatus } from '../../base/node-status.ts';

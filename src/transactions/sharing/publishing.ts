@@ -1,5 +1,5 @@
 /**
- * Sends the messages of an attempt's runs, after those of all earlier attempts on the same keys. `src/docs/events.md` explains each rule.
+ * Sends the messages of an attempt's runs, after those of all earlier attempts on the same keys. `src/docs/notify.md` explains each rule.
  * An attempt has a *publishing turn* for the keys from before its validation until the subscribers' nodes have confirmed the messages.
  */
 import { CLAIMED_KEYS_MAX } from '../../base/limits.ts';

@@ -1,4 +1,4 @@
-/** Planted bugs in the rules that keep a stored tree complete, and that free all other pages (`src/docs/pages.md`). */
+/** Planted bugs in the rules that keep a stored tree complete, and that free all other pages (`src/docs/collections.md`). */
 import { copyBytes } from '../../../src/base/bytes.ts';
 import { TreeCompletion } from '../../../src/replication/pages/completion.ts';
 import { TreeRepair } from '../../../src/replication/pages/tree-repair.ts';

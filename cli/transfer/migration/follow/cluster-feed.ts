@@ -52,7 +52,7 @@ export class ClusterFeed implements ChangeFeed {
 
   /**
    * Sends the client's requests to the feed's node until {@link close}. A read through another node could miss a write that this one
-   * has reported too early, and that then commits on a replica which it cannot hear (`src/docs/tracking.md`).
+   * has reported too early, and that then commits on a replica which it cannot hear (`src/docs/notify.md`).
    */
   pin(client: CliClient): void {
     this.#pinnedClient = client;

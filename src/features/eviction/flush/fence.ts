@@ -1,4 +1,4 @@
-/** The fence of one flush, on the node that runs it (`src/docs/flush.md`): sets it, deletes keys up to it, and ends it. */
+/** The fence of one flush, on the node that runs it (`src/docs/eviction.md`): sets it, deletes keys up to it, and ends it. */
 import { definite, indefinite, KvError } from '../../../base/errors.ts';
 import { majority } from '../../../membership/config/cluster-config.ts';
 import type { Timer } from '../../../ports/clock.ts';

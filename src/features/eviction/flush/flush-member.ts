@@ -1,4 +1,4 @@
-/** A member's side of a flush (`src/docs/flush.md`): it reports its highest version, takes the fence, and stores the tombstones. */
+/** A member's side of a flush (`src/docs/eviction.md`): it reports its highest version, takes the fence, and stores the tombstones. */
 import { requireKvError } from '../../../base/errors.ts';
 import { spend } from '../../../base/work-meter.ts';
 import type { PeerLink } from '../../../links/peer-link.ts';

@@ -1,4 +1,4 @@
-/** Deletes all keys of a database, or of the store, and spares later writes (`src/docs/flush.md`). */
+/** Deletes all keys of a database, or of the store, and spares later writes (`src/docs/eviction.md`). */
 import { latin1 } from '../../../base/bytes.ts';
 import { indefinite, KvError } from '../../../base/errors.ts';
 import type { ClusterParts, ClusterPorts } from '../../../service/cluster/parts.ts';

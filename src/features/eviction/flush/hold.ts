@@ -1,5 +1,5 @@
 /**
- * The hold of a flush, on the node that runs it (`src/docs/flush.md`): it finds the fence's time, and confirms that no live member ran
+ * The hold of a flush, on the node that runs it (`src/docs/eviction.md`): it finds the fence's time, and confirms that no live member ran
  * an atomic operation between its report and the fence.
  */
 import { definite } from '../../../base/errors.ts';

@@ -1,4 +1,4 @@
-/** The peer RPCs of a flush (`src/docs/flush.md`). */
+/** The peer RPCs of a flush (`src/docs/eviction.md`). */
 import { DATABASE_COUNT } from '../../../base/databases.ts';
 import type { KvError } from '../../../base/errors.ts';
 import { KEY_BYTES_MAX } from '../../../base/limits.ts';

@@ -1,5 +1,5 @@
 /**
- * A *barrier* waits until the waiters of all nodes have what some keys hold for them (`src/docs/blocking.md`). It only improves the
+ * A *barrier* waits until the waiters of all nodes have what some keys hold for them (`src/docs/notify.md`). It only improves the
  * order, so it never fails, and gives up after a bounded time.
  */
 import { latin1Bytes } from '../../../base/bytes.ts';

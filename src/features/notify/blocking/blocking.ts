@@ -1,4 +1,4 @@
-/** The blocking commands of one node (`src/docs/blocking.md`): admits them, counts their memory, and ends them at shutdown. */
+/** The blocking commands of one node (`src/docs/notify.md`): admits them, counts their memory, and ends them at shutdown. */
 
 import { BLOCKING_COUNTERS, newCounters } from '../../../base/counters.ts';
 import { definite, type KvError, stoppingError } from '../../../base/errors.ts';

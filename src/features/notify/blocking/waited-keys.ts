@@ -1,4 +1,4 @@
-/** The keys that this node's clients wait for. The lines of a key share one subscription (`src/docs/watch.md`). */
+/** The keys that this node's clients wait for. The lines of a key share one subscription (`src/docs/notify.md`). */
 import { latin1Bytes } from '../../../base/bytes.ts';
 import type { Target } from '../../../base/target-index.ts';
 import type { Source } from '../../../ops/collections/wait.ts';

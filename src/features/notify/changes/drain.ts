@@ -1,6 +1,6 @@
 /**
  * Collects the notifications of every write under some prefixes that completed before the drain was created
- * (`src/docs/tracking.md`). Unlike a feed's flush it never causes a gap, and does without members that are down or silent.
+ * (`src/docs/notify.md`). Unlike a feed's flush it never causes a gap, and does without members that are down or silent.
  * It suits only listeners that read single keys.
  */
 

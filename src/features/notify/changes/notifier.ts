@@ -1,5 +1,5 @@
 /**
- * The replica's side of watches (`src/docs/watch.md`). Each member has at most one *subscription* here: its targets, and
+ * The replica's side of watches (`src/docs/notify.md`). Each member has at most one *subscription* here: its targets, and
  * the covered keys that this replica has stored since the member's last poll.
  *
  * The notifier never drops a notification alone. It drops the whole subscription, so that the member's next poll fails.

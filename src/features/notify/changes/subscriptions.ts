@@ -1,6 +1,6 @@
 /**
  * Keeps this node subscribed to its watched targets: to a key at its replicas, and to a prefix at every member
- * (`src/docs/watch.md`).
+ * (`src/docs/notify.md`).
  *
  * Every member that a read can reach has a channel. Whenever a channel confirms a target or closes, the target has a
  * *gap*, and its owner must read it again. So does every target when a slot gets other owners.

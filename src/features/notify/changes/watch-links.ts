@@ -1,4 +1,4 @@
-/** Connects both sides of the watch protocol to the peer links (`src/docs/watch.md`). */
+/** Connects both sides of the watch protocol to the peer links (`src/docs/notify.md`). */
 
 import type { PeerLink } from '../../../links/peer-link.ts';
 import type { BackgroundTask } from '../../../node/background/background-task.ts';

@@ -1,5 +1,5 @@
 /**
- * Finds out which messages of its peers this node has missed. `src/docs/events.md` explains each rule.
+ * Finds out which messages of its peers this node has missed. `src/docs/notify.md` explains each rule.
  *
  * A peer sends its position with its messages. This node has all that its subscribers were owed up to there, unless the connection has broken
  * since, or a subscription was confirmed before the peer knew of it. In both cases it asks the peer for the channels after that position.

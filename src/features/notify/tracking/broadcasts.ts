@@ -1,5 +1,5 @@
 /**
- * Reports every changed key under some prefixes, in all databases (`src/docs/tracking.md`). It remembers only the versions that it
+ * Reports every changed key under some prefixes, in all databases (`src/docs/notify.md`). It remembers only the versions that it
  * has reported recently, to filter the notifications of further replicas. Forgetting one costs at most another report.
  */
 import { latin1, latin1Bytes } from '../../../base/bytes.ts';

@@ -1,4 +1,4 @@
-/** The keys that this node's clients have cached, each with the version that they read (`src/docs/tracking.md`). */
+/** The keys that this node's clients have cached, each with the version that they read (`src/docs/notify.md`). */
 
 import { latin1, latin1Bytes } from '../../../base/bytes.ts';
 import { databaseOf, storedKey } from '../../../base/databases.ts';

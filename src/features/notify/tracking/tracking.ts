@@ -1,4 +1,4 @@
-/** The clients of one node that cache keys, and the two ways in which they learn of changes (`src/docs/tracking.md`). */
+/** The clients of one node that cache keys, and the two ways in which they learn of changes (`src/docs/notify.md`). */
 import { type Membership, requireMembership } from '../../../membership/availability.ts';
 import { Broadcasts } from './broadcasts.ts';
 import { KeyTable } from './key-table.ts';

@@ -1,4 +1,4 @@
-/** The interface between a watch and the gateway that delivers it (`src/docs/watch.md`). */
+/** The interface between a watch and the gateway that delivers it (`src/docs/notify.md`). */
 import type { KvError } from '../../../base/errors.ts';
 import type { Value } from '../../../collections/collection.ts';
 import type { Version } from '../../../version/version.ts';

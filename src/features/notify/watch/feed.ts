@@ -1,5 +1,5 @@
 /**
- * Follows one key or prefix for all its watchers on this node (`src/docs/watch.md`). Notifications, listings and expiry
+ * Follows one key or prefix for all its watchers on this node (`src/docs/notify.md`). Notifications, listings and expiry
  * timers only say which keys to read. Every state in the log is the result of a majority read.
  *
  * A *round* reads the whole target again. One follows every gap in the subscriptions. A new watcher waits for a

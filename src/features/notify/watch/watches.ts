@@ -1,4 +1,4 @@
-/** The watches of one node (`src/docs/watch.md`): admits them, and shares one feed among those with the same target. */
+/** The watches of one node (`src/docs/notify.md`): admits them, and shares one feed among those with the same target. */
 
 import { latin1 } from '../../../base/bytes.ts';
 import { newCounters, WATCH_COUNTERS } from '../../../base/counters.ts';

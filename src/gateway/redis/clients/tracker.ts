@@ -1,4 +1,4 @@
-/** A connection with CLIENT TRACKING on: decides which of its reads count, and where their invalidations go (`src/docs/tracking.md`). */
+/** A connection with CLIENT TRACKING on: decides which of its reads count, and where their invalidations go (`src/docs/notify.md`). */
 import { latin1, latin1Bytes } from '../../../base/bytes.ts';
 import { databaseOf, userKey } from '../../../base/databases.ts';
 import type { Cache, OwnWrite } from '../../../features/notify/tracking/parts.ts';

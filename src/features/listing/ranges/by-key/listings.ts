@@ -1,4 +1,4 @@
-/** The coordinator's side of a listing: one attempt at a page of the cluster's keys, in key order (`src/docs/ordered-keys.md`). */
+/** The coordinator's side of a listing: one attempt at a page of the cluster's keys, in key order (`src/docs/listing.md`). */
 
 import { definite, requireKvError } from '../../../../base/errors.ts';
 import {
