@@ -3,7 +3,7 @@
  * transaction's view.
  *
  * An evaluation has no effect; the caller stores `next`. One that lacks a resource, such as work or memory, therefore just
- * throws, and its caller waits and evaluates again (`src/docs/budgets.md`).
+ * throws, and its caller waits and evaluates again (`src/docs/waits.md`).
  */
 import type { FoundKey } from './key-view.ts';
 import type { Outcome } from './operation-type.ts';

@@ -1,6 +1,6 @@
 /**
  * On whose behalf a request runs, whether it has been admitted, and which of its waits count against its timeout.
- * `src/docs/waits.md` lists those waits in order.
+ * `src/docs/waits.md` explains those waits.
  *
  * A gateway creates the terms, usually once per connection. Every responder, operation and job of the request has the same object, or
  * one that a method here derives from it, so a wrapper cannot lose a part. The timeout's length is not a term: it differs from step to

@@ -1,5 +1,5 @@
 /**
- * Paces all background work of a node (`src/docs/background-tasks.md`). A task works in steps of a millisecond or two,
+ * Paces all background work of a node (`src/docs/waits.md`). A task works in steps of a millisecond or two,
  * and waits for its turn between them. While the node serves no requests, a turn comes in every event-loop turn. Under load, the
  * tasks together get a {@link BusyShare} of the time, divided among them by weight (start-time fair queueing: Goyal,
  * Vin and Cheng 1996).

@@ -1,5 +1,5 @@
 /**
- * Shares a node's event loop between long requests and everything else; see `src/docs/budgets.md`.
+ * Shares a node's event loop between long requests and everything else; see `src/docs/waits.md`.
  *
  * The cost of a run is not known in advance, so the budget gives it an allowance. Normally that is the whole limit. Once the
  * long runs of a turn have taken `turnSteps`, the node rests from them. Meanwhile a run gets a trial, which is enough for an

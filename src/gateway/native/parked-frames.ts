@@ -28,6 +28,7 @@ const BYTES_MAX = 64 * 1024;
 const PACED = { framesMax: 4096, bytesMax: 16 * 1024 * 1024 };
 /** An estimate of the objects that hold one frame. */
 const OVERHEAD_BYTES = 512;
+/** After an overrun or an overdue request, no request waits for this long. That keeps goodput up under open-loop load. */
 const BYPASS_MS = 10_000;
 const TYPES_WITH_BUDGET: ReadonlySet<number> = new Set([CHANGE, COMMAND, EVAL, TRANSACT]);
 

@@ -1,5 +1,5 @@
 /**
- * The one budget for the memory that a node holds for its clients, whatever their protocol (`src/docs/budgets.md`). At the limit,
+ * The one budget for the memory that a node holds for its clients, whatever their protocol (`src/docs/waits.md`). At the limit,
  * requests wait, and the largest clients that make no progress are disconnected. No timer runs while nothing waits.
  */
 

@@ -1,4 +1,4 @@
-/** The totals of the memory that a node holds for its clients, and the rules that follow from them (`src/docs/budgets.md`). */
+/** The totals of the memory that a node holds for its clients, and the rules that follow from them (`src/docs/waits.md`). */
 import { planMemory } from '../../base/memory-plan.ts';
 
 const MIB = 1024 * 1024;

@@ -3,7 +3,7 @@
  * limits, or that could not finish in time ({@link LoadLimit}), and all of them on a node that is leaving or stopping.
  *
  * Gateways avoid the refusals for load by waiting in the line. The steps of a command that has passed it are not shed.
- * `src/docs/waits.md` lists these gates among all others, in order.
+ * `src/docs/waits.md` shows what else a request may wait for.
  */
 
 import { definite, type KvError, OVERLOADED, stoppingError } from '../../../base/errors.ts';
