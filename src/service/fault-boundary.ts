@@ -1,6 +1,6 @@
 /**
  * Confines a bug in a gateway to one connection, or to one HTTP request. Every way into that connection's code passes
- * what it throws to {@link FaultBoundary.onFault}. `src/docs/gateways.md` lists those ways.
+ * what it throws to {@link FaultBoundary.onFault}. `src/docs/gateways.md` gives the rules.
  */
 import { FatalError, messageOf, stackOf } from '../base/errors.ts';
 import type { Clock } from '../ports/clock.ts';
