@@ -20,7 +20,7 @@ export class CacheKeys {
   readonly sized: readonly CachePattern[];
   readonly #patterns: readonly CachePattern[];
   readonly #prefixes: Prefixes;
-  /** Those whose keys need no TTL to be evicted. */
+  /** The prefixes of the patterns without `volatile`, whose keys may be evicted even if they have no TTL. */
   readonly #allKeysPrefixes: Prefixes;
 
   private constructor(patterns: readonly CachePattern[]) {
@@ -111,7 +111,11 @@ function matches(byDatabase: Prefixes, key: KeyRef): boolean {
   return false;
 }
 
-/** No pattern restricts another, so that removing one never makes more keys evictable. One that seems to is refused. */
+/**
+ * Patterns only add evictable keys, so that removing a pattern never exposes more. This refuses a declaration that reads as if one
+ * pattern restricted another.
+ * @returns the error message, if there is a conflict.
+ */
 function conflictIn(patterns: readonly CachePattern[]): string | undefined {
   for (const inner of patterns)
     for (const outer of patterns.filter((one) => covers(one, inner))) {

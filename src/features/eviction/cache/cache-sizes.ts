@@ -14,7 +14,10 @@ import { type MeterParts, SizeMeter } from './size-meter.ts';
 
 /** Eviction aims this far below the size, so that its rounds are not tiny. */
 const SLACK_SHARE = 0.01;
-/** A sketch that dates from a far larger cache has fewer steps than this, and is replaced. */
+/**
+ * A sketch's `stepBytes` only grows, so the sketch is too coarse after its cache has become far smaller. It is replaced once both the
+ * size limit and the measured size are below this many steps.
+ */
 const STEPS_MIN = 2048;
 
 type SizeParts = MeterParts & Pick<ClusterParts, 'coordinator' | 'replica'>;
@@ -67,7 +70,10 @@ export class CacheSizes {
     }
   }
 
-  /** All replicas see the same excess, and a fast one runs several rounds during one of a slow one. So a round takes only a small part. */
+  /**
+   * All replicas of a slot see the same excess, and a fast replica runs several rounds during one round of a slow replica. Each round
+   * therefore frees only a part of the excess, or the replicas together would evict too much.
+   */
   fillOf(pattern: CachePattern): Fill {
     const [size, limit] = [this.#leastBytes(this.#meterOf(pattern)), pattern.limitBytes];
     return {

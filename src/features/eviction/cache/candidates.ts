@@ -10,10 +10,13 @@ import { ASKED_KEYS_MAX, type Recency, type UsedKey } from './recency.ts';
 
 /** A search ends after reading or visiting this many leaves at the latest. */
 const SEARCH = { leavesMax: 32, visitsMax: 512 };
-/** Steps of the golden ratio spread evenly, and reach each of n leaves within 3n visits. */
+/**
+ * Each visit advances by this fraction of the cache's leaves. Steps of the golden ratio spread evenly, and reach each of n leaves
+ * within 3n visits, which make one *cycle*.
+ */
 const STRIDE = (Math.sqrt(5) - 1) / 2;
 const VISITS_PER_CYCLE = 3;
-/** This many visits skip a leaf in which the declaration spares every key. */
+/** If `volatile` spares every key of a leaf, the next visits to that leaf skip it, this many times. */
 const SPARED_SKIPS = 32;
 
 type SearchParts = FootprintParts & Parts<'orderedKeys' | 'hasher'>;
@@ -31,7 +34,7 @@ export class Candidates {
   readonly #cache: CacheKeys;
   readonly #ranges: readonly KeyRange[];
   readonly #sample = new LeafSample();
-  /** The skips that are left, by the leaf's first position. */
+  /** The remaining skips of each spared leaf, by the leaf's first position. */
   readonly #spared = new Map<string, number>();
   #visits = 0;
   #searches = 0;
@@ -81,7 +84,10 @@ export class Candidates {
     return { candidates, keysRead: listed.length, progress: visits / cycle };
   }
 
-  /** Every other search starts with a heavy leaf, because a few of those may hold most of the cache. */
+  /**
+   * Lists the keys of the next leaves. Every second search starts with an unusually costly leaf, because a few may hold most of the
+   * cache.
+   */
   #read(keysMin: number, visitsMax: number) {
     const { orderedKeys, hasher } = this.#parts;
     const leaves: { range: KeyRange; keys: KeyRef[] }[] = [];

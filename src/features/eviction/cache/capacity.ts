@@ -22,9 +22,9 @@ export interface Reading {
   readonly planned?: number;
 }
 
-/** The share of the capacity that is left after the time in which a delete takes effect. */
+/** Under each level of pressure, the capacity is multiplied by this factor in each period (the constructor's `periodMs`). */
 const LEFT_PER_PERIOD = { over: 0.9, short: 0.7 };
-/** If the pressure outlasts this much shrinking, it has another cause. Only a shortage justifies more. */
+/** Under `over`, the capacity shrinks to no less than this fraction of its first value. Pressure that remains then has another cause. */
 const LEFT_MIN = 1 / 2;
 
 export class Capacity {
@@ -44,7 +44,8 @@ export class Capacity {
     if (pressure === 'none' || (needsCollection && !canCollect)) this.limit = Infinity;
     else if (planned !== undefined) this.limit = planned;
     else if (this.limit === Infinity) this.limit = this.#initial = Math.max(size, sizeMin);
-    // Shrinking waits for the evictions so far. A debt would otherwise pile up while they fail.
+    // The capacity shrinks only while eviction keeps up with it. Otherwise it would keep falling while deletes fail, and the node
+    // would evict far too much once they succeed.
     else if (pressure !== 'near' && canCollect && size * LEFT_PER_PERIOD.over <= this.limit) {
       const least = Math.max(sizeMin, pressure === 'over' ? this.#initial * LEFT_MIN : 0);
       const shrunk = this.limit * LEFT_PER_PERIOD[pressure] ** (elapsedMs / this.#periodMs);

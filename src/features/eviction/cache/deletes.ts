@@ -17,7 +17,7 @@ export type Outcome = 'evicted' | 'spared' | 'failed';
 
 interface Delete {
   readonly victim: Victim;
-  /** Those that take part in an early expiry; none if the victim needs an atomic operation. */
+  /** The replicas that take part in an early expiry. It is empty if the victim needs an atomic operation. */
   readonly replicas: readonly ReplicaPeer[];
   readonly needed: number;
   /** The replicas' verdicts so far. */
@@ -31,8 +31,9 @@ export class Deletes {
   readonly earlyExpiry: EarlyExpiry;
   readonly #parts: DeleteParts;
   /**
-   * The last round's victims that another node had evicted. This replica may have missed that, and would evict other keys in their place.
-   * It catches up a round later, so as not to take the majority from a node that is still at work.
+   * The last round's victims that another node had already evicted. The local replica may have missed those deletes, and would then
+   * count the keys as live and evict others in their place. So the next round expires them locally. Doing that at once could take a
+   * vote from the other node, which needs a majority to count its eviction.
    */
   #missed: readonly Delete[] = [];
 
@@ -71,7 +72,7 @@ export class Deletes {
     ]);
   }
 
-  /** The renewal of a lease changes only the expiry. */
+  /** Compares the expiry as well as the version, because the renewal of a lease keeps the version. */
   isUnchanged({ version, expiryMs }: Victim, found: FoundKey): boolean {
     if (found.value === undefined || found.isProvisional === true) return false;
     return isSameVersion(found.version, version) && found.expiryMs === expiryMs;

@@ -46,8 +46,9 @@ export class EarlyExpiry {
   }
 
   /**
-   * An atomic operation's result without a TTL may be a base of the fast path, which would skip the expired form. A key that is about to
-   * expire would get an `expired` event.
+   * Whether a version with this node field and expiry may be evicted without Paxos. Two kinds may not. The result of an atomic
+   * operation without a TTL may be the base of a fast-path write, which would not see the expired form. A key that is about to expire
+   * would get an `expired` event for its eviction.
    */
   allows(node: number, expiryMs: number): boolean {
     return expiryMs === 0 ? !isInChain(node) : expiryMs > this.#parts.clock.wallMs() + 2 * EARLY_MS;
@@ -76,7 +77,7 @@ export class EarlyExpiry {
     return { verdicts: verdicts.map((verdict, index) => (stands[index] ? verdict : VERDICT.refused)) };
   }
 
-  /** Leaves the key's record in the store. */
+  /** Returns a `VERDICT`. After `replaced`, `store.bytes` and `store.start` point to the key's record, which the caller uses. */
   #judge(key: KeyRef, time: number, node: number): number {
     const { store, votes } = this.#parts;
     if (votes.onKey(key.hashHi, key.hashLo) !== 'granted') return VERDICT.refused;

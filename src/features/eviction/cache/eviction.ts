@@ -25,7 +25,7 @@ import { Pacer } from './pacer.ts';
 import { Recency, type UsedKey } from './recency.ts';
 import { type Victim, Victims } from './victims.ts';
 
-/** After a declaration or a start, all keys look unused. The hot ones get this long to show. */
+/** After a declaration or a start, all keys look unused. Eviction waits this long, so that the hot keys are used first. */
 const WARM_UP_MS = 5000;
 /** A tombstone is collected within about this many grace periods. */
 const GRACE_PERIODS = 1.5;
@@ -54,7 +54,10 @@ interface Cache {
   readonly limits: readonly Limit[];
 }
 
-/** A limit's part of a run. Cycles and searches count from its last eviction. */
+/**
+ * The work that one run has spent on one limit. `cycles` counts the passes over the cache's leaves, and `searches` the searches, both
+ * since the limit's last eviction.
+ */
 interface Effort {
   readonly limit: Limit;
   cycles: number;
@@ -62,7 +65,7 @@ interface Effort {
   steppedAtMs: number;
 }
 
-/** The first cycle may only complete the sample. */
+/** Whether the limit has no key left to evict. That takes two cycles, because the first may only fill the sample of leaves. */
 function isExhausted({ limit, cycles, searches }: Effort): boolean {
   return limit.queue.length === 0 && (cycles >= 2 || searches >= SEARCHES_MAX);
 }
@@ -118,7 +121,7 @@ export class Eviction {
     else this.#start();
   }
 
-  /** A small cache can outgrow its size by far within one tick. */
+  /** Starts a run without waiting for the next tick, because a small cache can far outgrow its size within one tick. */
   #wake(): void {
     if (!this.#mayWake) return;
     this.#mayWake = false;
@@ -247,7 +250,8 @@ export class Eviction {
       const excesses = efforts.map(({ limit }) => excessOf(limit));
       if (!excesses.some((excess) => excess?.isLarge)) this.#keptUpAtMs = clock.monotonicMs();
       this.#mayWake = excesses.every((excess) => excess === undefined);
-      // Another limit may keep the run going for good.
+      // An exhausted limit searches again after a tick's time. It cannot wait for the next run, because another limit may keep this
+      // run going indefinitely.
       for (const effort of efforts)
         if (isExhausted(effort) && clock.monotonicMs() > effort.steppedAtMs + HEARTBEAT_INTERVAL_MS)
           effort.cycles = effort.searches = 0;
@@ -259,8 +263,9 @@ export class Eviction {
   }
 
   /**
-   * On a busy node, each wait takes as long as a client's whole pipeline. A node that is behind therefore takes large steps, searches during
-   * its rounds, and does not wait for its turn.
+   * Runs one round of deletes for a limit, and a search if its queue is empty. On a busy node, each await lasts as long as a client's
+   * whole pipeline. A node with a large excess therefore takes larger rounds, searches while it deletes, and does not wait for the
+   * scheduler.
    * @returns false if the deletes have failed.
    */
   async #step(effort: Effort, excess: Excess): Promise<boolean> {

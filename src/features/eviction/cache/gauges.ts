@@ -10,26 +10,33 @@ import type { Pressure, Reading } from './capacity.ts';
 
 /** The live keys' share of the planned capacity. The rest is for the tombstones of evictions. */
 export const LIVE_SHARE = 0.8;
-/** From this share of their own capacity on, a cache counts as full. */
+/** The memory is under pressure once the live keys reach this fraction of their `LIVE_SHARE`. */
 const NEAR_SHARE = 0.95;
 /**
- * For a store in memory, as shares of the measured use at which a shortage begins. The pressure ends well below its start, because each
- * garbage collection would otherwise lift the capacity.
+ * The pressure levels of a store in memory, as fractions of the use at which the node refuses keys. `nearEnds` is well below `near`,
+ * because each garbage collection would otherwise end the pressure and lift the capacity. `dataMin` is the lowest capacity, as a
+ * fraction of the memory budget.
  */
 const MEMORY = { near: 0.72, nearEnds: 0.61, over: 0.94, dataMin: 1 / 32 };
-/** Garbage looks like use, so the lowest reading of this many ticks counts. */
+/** The measured use includes uncollected garbage, so the gauge takes the lowest reading of this many ticks. */
 const MEMORY_TICKS = 4;
-/** Free space, in reserves. The status warns below 2. */
+/** The pressure levels of the disk, as free space in multiples of its reserve. `dataMin` is the lowest capacity, in the same unit. */
 const DISK = { near: 3, over: 2, dataMin: 1 / 4 };
 
-/** What a tombstone, promise or hint stores beside its key, at most. Too low a figure would make each eviction call for another. */
+/**
+ * A *stub* is a tombstone, promise or hint. This is an upper bound on its size without the key. If it were too low, the tombstone of
+ * each eviction would count as live data, and cause another eviction.
+ */
 const STUB_BYTES = 56;
 /**
- * On a disk, values make room for these stubs, which would otherwise take the room that merges need. That pays only for victims of several
- * times a stub's size, and only a share of the data yields.
+ * Stubs are not live data, but they take disk space that merges need. The disk gauge therefore adds their size to the live data, so
+ * that the node evicts further values to make room for them.
+ *
+ * Each such eviction leaves a stub itself, so this only helps if the victims are large. Stubs do not count while the mean victim is at
+ * most `stubsPerValue` times the size of a stub, and count fully from twice that. They add at most `share` of the live data.
  */
 const YIELDING = { stubsPerValue: 4, share: 1 / 3 };
-/** The mean key length covers about this many evictions. */
+/** The moving averages of key length and victim size cover about this many evictions. */
 const MEAN_KEYS = 10_000;
 
 export interface GaugeParts
@@ -144,7 +151,7 @@ export class Gauges {
     return isOver ? 'over' : isNear ? 'near' : 'none';
   }
 
-  /** What the engine holds, less everything that will go by itself. */
+  /** The data in the engine, without the parts that the node frees anyway: stubs, the journal of the ordered index, and unswept pages. */
   #liveData(): LiveData {
     const { engine, trees, promises, hints, pages, orderedKeys } = this.#parts;
     const { live, tombstones } = trees.totals;

@@ -7,9 +7,15 @@ import type { KeyRange } from '../../../base/key-range.ts';
 const OLDEST_SHARE = 1 / 5;
 const SAMPLED_LEAVES = 64;
 const POINTS_PER_LEAF = 32;
-/** Old keys that are this many times cheaper than the others stay, until they make up this share of the old keys' cost. */
+/**
+ * Old keys that are `ratio` times cheaper than the other old keys are spared, until they make up `share` of the old keys' cost. A
+ * large write would otherwise wait for thousands of small deletes.
+ */
 const CHEAP = { ratio: 16, share: 1 / 4 };
-/** A leaf that costs this many times the median stays in the sample, and stands only for itself. */
+/**
+ * A *heavy* leaf costs over `ratio` times the median. It stays in the sample, and is not extrapolated to the unsampled leaves as an
+ * ordinary leaf is.
+ */
 const HEAVY = { ratio: 8, leavesMax: 16 };
 
 export interface CostedUse {
@@ -21,7 +27,7 @@ interface Leaf {
   readonly range: KeyRange;
   readonly visit: number;
   readonly cost: number;
-  /** Each stands for an equal part of the leaf's cost. */
+  /** The leaf's keys, reduced to quantiles by age. Each point represents an equal part of the leaf's cost. */
   readonly points: readonly CostedUse[];
 }
 
@@ -74,7 +80,8 @@ export class LeafSample {
       return leaf.points.map(({ usedAtMs, cost }) => ({ usedAtMs, cost, weight }));
     });
     let old = firstShare(points.sort(byAge), OLDEST_SHARE);
-    // One huge key reaches into the oldest fifth however hot it is.
+    // A key that outweighs the whole oldest fifth would fall partly within it, however recently it was used. End the fifth before that
+    // key, if the older keys free enough.
     const oldCost = weightOf(old);
     const hugeAt = old.findIndex(({ cost }) => cost > oldCost);
     if (hugeAt > 0 && weightOf(old.slice(0, hugeAt)) >= oldCost * CHEAP.share) old = old.slice(0, hugeAt);

@@ -4,7 +4,7 @@ import type { Candidates } from './candidates.ts';
 import type { Footprint, Measure } from './gauges.ts';
 import type { UsedKey } from './recency.ts';
 
-/** With this much more than a limit, a node no longer gives way to requests. It warns if that lasts. */
+/** An excess above this fraction of the limit is *large*: eviction no longer yields to requests, and the node warns if it lasts. */
 const BEHIND_SHARE = 0.02;
 const TOLERANCE_LEFT_PER_TICK = 0.99;
 
@@ -21,7 +21,7 @@ export interface Limit {
   readonly read: () => (Fill & Measure) | undefined;
   readonly candidates: Candidates;
   queue: UsedKey[];
-  /** The pace counts from this multiple of the limit. */
+  /** Writes are slowed only for data above this multiple of the limit. It is 1 unless {@link tolerateExcess} has raised it. */
   tolerated: number;
 }
 

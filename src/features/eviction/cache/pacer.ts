@@ -6,15 +6,21 @@ import type { CacheKeys } from './cache-keys.ts';
 import type { GaugeParts } from './gauges.ts';
 import type { Limit } from './limit.ts';
 
+/** The values of a signal at which the slowing of writes begins, and at which it reaches the slowest pace. */
 type Span = readonly [free: number, slowest: number];
 
+/** Live data, as a multiple of its capacity or size limit. */
 const FILL: Span = [1.02, 1.25];
+/** Free disk space, in multiples of the reserve. */
 const FREE_RESERVES: Span = [2, 1.25];
-/** Shares of the capacity, counting the tombstones. */
+/** Keys and tombstones, as a fraction of the planned keys. */
 const KEYS: Span = [0.92, 0.995];
-/** The best reachable free space of this many ticks counts. They outlast the warm-up, in which the data has no capacity. */
+/**
+ * The disk's pace uses the highest `reachableReserves` of this many ticks. The window is longer than the warm-up, during which the
+ * disk has no capacity and the figure is too low.
+ */
 const DISK_TICKS = 20;
-/** Without progress for this long, waiting does not help. */
+/** If eviction makes no progress for this long, the node stops slowing writes, because their waiting would free nothing. */
 const STALLED_MS = 3000;
 /** Below this fill, a node will evict nothing soon, so its data is not what fills the disk. */
 const FILL_MIN = 0.9;
@@ -26,7 +32,7 @@ type PacerParts = Pick<GaugeParts, 'space' | 'memory' | 'diskWatch' | 'trees'> &
 export interface Progress {
   /** The highest ratio of live data to a capacity or size limit; 0 if none applies. */
   readonly fill: number;
-  /** The count so far. */
+  /** The number of keys that this node has evicted so far. */
   readonly evicted: number;
   /** The free disk space that a pause of all writes would lead to. */
   readonly reachableReserves: number;
@@ -43,7 +49,10 @@ export class Pacer {
   /** The lowest fill to which eviction has come back since it fell behind. */
   #bestFill = Infinity;
   #progressAtMs = 0;
-  /** A pattern with nothing to evict says nothing about the room that the others can make on the node. */
+  /**
+   * When a search last found nothing to evict, for the node's memory or disk, and for a pattern's size. They are separate, because
+   * other patterns can still free memory or disk when one has no keys to evict.
+   */
   readonly #exhaustedAtMs = { node: -Infinity, size: -Infinity };
 
   constructor(parts: PacerParts) {
@@ -109,7 +118,10 @@ export class Pacer {
     return Math.max(...[space, ...live].map(({ eviction }) => eviction.pace));
   }
 
-  /** A lowered limit can take long to reach. While eviction gains ground, writes may therefore have up to half of its rate. */
+  /**
+   * After a limit is lowered, the fill can be high for a long time. While the fill keeps falling, writes may run at up to half the
+   * rate of evictions, even if the fill alone calls for a slower pace.
+   */
   #fillPace({ fill, evicted }: Progress): number {
     let pace = paceIn(FILL, fill);
     if (pace === PACE.free) this.#bestFill = Infinity;
@@ -121,7 +133,10 @@ export class Pacer {
     return pace;
   }
 
-  /** Eviction that keeps up can still fill the capacity with tombstones. Waiting frees no other keys. */
+  /**
+   * Even when eviction keeps up, its tombstones can fill the planned keys, so writes slow down until tombstone GC catches up. If the
+   * other keys alone reach the threshold, waiting would not help, and writes are not slowed.
+   */
   #memoryPace(): number {
     const { memory, trees } = this.#parts;
     const others = memory.keys - trees.totals.tombstones;
@@ -130,7 +145,10 @@ export class Pacer {
       : paceIn(KEYS, memory.keys / memory.capacityKeys);
   }
 
-  /** If other data keeps the disk low, the steps span only the room above the reserve that waiting can bring back. */
+  /**
+   * Slows writes as the free space falls. If data outside the cache keeps the disk low, `FREE_RESERVES` is scaled down to the space
+   * that merges, tombstone GC and eviction can free. Writes would otherwise stay slow for ever.
+   */
   #diskPace(): number {
     const disk = this.#parts.diskWatch.status();
     const { fill } = this.#last;

@@ -20,7 +20,7 @@ export type MeterParts = FootprintParts & Parts<'orderedKeys' | 'hasher' | 'comm
 
 export class SizeMeter {
   readonly sketch = new SizeSketch();
-  /** Until then, the size is too low. */
+  /** Whether the first listing has ended. Before that, the sketch's size is too low. */
   isComplete = false;
   readonly #parts: MeterParts;
   readonly #database: number;

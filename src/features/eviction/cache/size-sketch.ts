@@ -5,7 +5,7 @@
 import type { KeyRef } from '../../../ring/key-ref.ts';
 import { type Slot, slotOf } from '../../../ring/slot.ts';
 
-/** With half as many, the standard error is 1.1 %. */
+/** A full sketch doubles `stepBytes`, which drops about half of its entries. With the remaining half, the standard error is 1.1 %. */
 const ENTRIES_MAX = 16_384;
 
 type Hash = Pick<KeyRef, 'hashHi' | 'hashLo'>;
@@ -19,7 +19,10 @@ export class SizeSketch {
   bytes = 0;
   /** The sum of the squares of the terms of {@link bytes}. */
   squares = 0;
-  /** A key of this size is certain to be held. A smaller one that is held stands for this much. */
+  /**
+   * A key of at least this size is always held. A smaller key is held with the probability `bytes / stepBytes`, and then counts as
+   * `stepBytes`.
+   */
   stepBytes = 1;
   readonly #entries = new Map<number, Entry>();
   #counts: (slot: Slot) => boolean = () => true;

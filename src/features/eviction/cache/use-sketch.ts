@@ -4,7 +4,7 @@
  */
 import { returnableWords } from '../../../base/returnable-memory.ts';
 
-/** The resolution of the stamps. At this one, they last for 17 years. */
+/** The resolution of the stamps. A 31-bit stamp of this unit overflows after 17 years. */
 export const STAMP_MS = 250;
 /** The age of a key that has not been used. */
 export const AGE_UNKNOWN = 0x7fffffff;

@@ -12,7 +12,10 @@ import { Coverage, lackOfQuorum, neededOf, type QuorumRounds, Retry } from './qu
 import { FLUSH_FENCE, FLUSH_KEYS, isBehindFence } from './rpcs.ts';
 
 const RENEWAL_MS = 1000;
-/** One stall can use up the time for retries, and cost an attempt to notice it and another to find the slow members. */
+/**
+ * A flush makes this many attempts even after its time for retries has passed. One stall can use up that time, and the flush then
+ * needs an attempt to notice the stall, and another to find the slow members.
+ */
 const ATTEMPTS_MIN = 4;
 
 export interface FenceOptions {
@@ -60,7 +63,7 @@ export class Fence {
     try {
       return await options.rounds.repeat(attempt, ATTEMPTS_MIN);
     } catch (error) {
-      // Under a fence, atomic operations delete keys.
+      // The error is indeterminate if any member had the fence, because its atomic operations may have deleted old keys.
       throw error instanceof KvError && hold.mayHaveFenced
         ? indefinite(error.code, error.message, error)
         : error;
@@ -157,7 +160,10 @@ export class Fence {
     }, ATTEMPTS_MIN);
   }
 
-  /** Every prepare round has reached a guard if the other owners of its slot are no majority. A smaller R asks for less. */
+  /**
+   * Checks that every majority of each slot includes a *guard*, a replica that has enforced the fence throughout. Every prepare round
+   * has then learned of the fence. If the flush's R is below a majority, R guards suffice.
+   */
   #checkGuards(placement: Placement, guards: ReadonlySet<ReplicaPeer>): Retry | undefined {
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       const owners = placement.owners(slot);

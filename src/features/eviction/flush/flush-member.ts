@@ -33,7 +33,7 @@ export class FlushMember {
   readonly #parts: ClusterParts;
   readonly #hasher: KeyHasher;
   readonly #onEnded: () => void;
-  /** Every peer relays the end of a flush. */
+  /** The flush that ended last. Every peer relays the end of a flush, so the same step arrives several times. */
   #lastEnded: FenceStep['id'] | undefined;
 
   constructor(parts: ClusterParts, hasher: KeyHasher, onEnded: () => void) {

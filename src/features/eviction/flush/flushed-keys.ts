@@ -8,9 +8,12 @@ import type { ClusterReads } from '../../listing/cluster-reads.ts';
 import type { VersionPage } from '../../listing/ranges/by-slot/scan-page.ts';
 import { exceedsDefaultQuorum, type ScanPlacement } from '../../listing/ranges/by-slot/scan-quorum.ts';
 
-/** In key order, a flush could follow a writer of ascending keys forever. It lists this many, and twice the present store. */
+/**
+ * In key order, a flush could follow a writer of ascending keys forever. It therefore switches to slot order after this many keys plus
+ * twice the number that the store held at its start.
+ */
 const LISTED_KEYS_MIN = 25_000;
-/** The least that a page counts, because it omits committed tombstones. */
+/** Each page counts as at least this many keys towards that bound, because it omits the committed tombstones that it has passed. */
 const PAGE_KEYS_MIN = 64;
 
 export interface FlushedKeysOptions {

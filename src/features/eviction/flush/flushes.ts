@@ -57,7 +57,7 @@ export class Flushes {
       }
       await fence?.requireUnbreached();
     } catch (error) {
-      // Under a fence, atomic operations delete keys too.
+      // The error is definite only if nothing was deleted. Once there is a fence, atomic operations may have deleted old keys.
       if (!(error instanceof KvError) || (deleted === 0 && fence === undefined)) throw error;
       throw indefinite(error.code, `${error.message}, after ${deleted} keys were deleted`, error);
     } finally {

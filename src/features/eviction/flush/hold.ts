@@ -10,7 +10,7 @@ import type { ReplyOf } from '../../../wire/peer-rpc.ts';
 import { Coverage, type QuorumRounds, Retry } from './quorum-rounds.ts';
 import { EXTRA_HOLD_MS_MAX, type FenceStep, FLUSH_FENCE, FLUSH_HOLD, isBehindFence } from './rpcs.ts';
 
-/** It outlives the attempts of one flush. */
+/** All attempts of a flush share one instance, so that a later attempt knows which members were slow. */
 export class Hold {
   /** Whether a member may have taken the fence of some attempt. */
   mayHaveFenced = false;
@@ -19,7 +19,7 @@ export class Hold {
   readonly #r: number;
   /** The members that an attempt has missed. Later attempts ask them first, so that the others' holds do not lapse meanwhile. */
   readonly #slow = new Set<ReplicaPeer>();
-  /** The members whose reports are in the last attempt's time. */
+  /** The members whose reports the last attempt used to choose the fence's time. */
   #reported = new Set<ReplicaPeer>();
   #lastId = '';
 
@@ -59,7 +59,7 @@ export class Hold {
       hasQuorum: () => coverage.isComplete,
     });
     if (clock.monotonicMs() - startMs > holdMsOf(coordinator.roundTrips)) await rounds.awaitReturn(live);
-    // A later report is not in the time.
+    // Copy the set, because a report that arrives from now on has not contributed to the returned time.
     this.#reported = new Set(reported);
     const missed = rounds.liveMembers().filter((member) => !reported.has(member));
     for (const member of missed) this.#slow.add(member);

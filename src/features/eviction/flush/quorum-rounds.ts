@@ -148,7 +148,7 @@ function takesPart({ isSelf, isLive }: ReplicaPeer): boolean {
 export class Coverage {
   readonly #placement: Placement;
   readonly #r: number;
-  /** Each with the slots on which it does not count. */
+  /** The members that have replied, each with the slots on which it has no vote. */
   readonly #members = new Map<ReplicaPeer, ReadonlySet<number>>();
 
   constructor(placement: Placement, r: number) {
