@@ -176,8 +176,12 @@ export function countKeysWithin(
 }
 
 /**
- * How many entries at one end of the ranks [from, to) lie in leaves that have at most `bytesMax` together. The first leaf always counts.
- * It reads only inner pages of that range. The result is wrong if one is missing.
+ * Counts the entries at one end of the ranks [from, to) whose leaves have at most `bytesMax` together. The outermost leaf always
+ * counts, so a caller that works in chunks makes progress.
+ *
+ * It walks inwards from that end, using the counts and sizes that inner pages store for their children, and reads no leaf. If an inner
+ * page is missing, the result is only an estimate.
+ * @param isLast whether to count backwards from `to`, instead of forwards from `from`.
  */
 export function countAtEnd(
   reader: NodeReader,
@@ -190,11 +194,13 @@ export function countAtEnd(
   let [count, left] = [0, bytesMax];
   const visit = (node: Inner, nodeStart: number): void => {
     spend(LEVEL_STEPS);
+    // Start at the child with the range's last entry in this node if counting backwards, and otherwise its first.
     const outermost = isLast ? Math.min(node.count, to - nodeStart) - 1 : Math.max(0, from - nodeStart);
     let { index, start } = childWithRank(node, outermost);
     for (start += nodeStart; ; index += isLast ? -1 : 1) {
       const [size, bytes] = [node.countAt(index), node.bytesAt(index)];
       const covered = Math.min(to, start + size) - Math.max(from, start);
+      // A leaf is never split. A subtree is opened only if it extends beyond the range, or does not fit in the remaining bytes.
       const isTakenWhole = node.height === 1 || (covered === size && bytes <= left);
       const child = isTakenWhole ? undefined : reader.child(node, index);
       if (child !== undefined) visit(child as Inner, start);
@@ -202,7 +208,9 @@ export function countAtEnd(
         left -= isTakenWhole ? bytes : (bytes * covered) / size;
         if (left >= 0 || count === 0) count += covered;
       }
+      // Stop when the bytes are spent, the range is counted, or this node has no further child in the walk's direction.
       if (left < 0 || count === to - from || index === (isLast ? 0 : node.size - 1)) return;
+      // `start` is the rank of a child's first entry, so a step backwards subtracts the count of the previous child.
       start += isLast ? -node.countAt(index - 1) : size;
     }
   };
