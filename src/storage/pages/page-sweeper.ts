@@ -17,6 +17,7 @@ import type { Ledger } from './ledger.ts';
 import type { FoundRoot } from './ledgers.ts';
 import type { PageStore } from './page-store.ts';
 
+/** The wait between a ledger's cut and its deletions, so that readers of replaced roots can finish. Safety does not depend on it. */
 export const GRACE_MS = 3000;
 /** The pause after a sweep has met an unreadable record or page. */
 const RETRY_MS = 5000;
