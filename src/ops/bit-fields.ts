@@ -34,7 +34,8 @@ const STEPS_PER_WRITTEN_BIT = 6;
 const KINDS = ['get', 'set', 'add'] as const;
 const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const;
 
-export const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
+const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
+  command: { name: 'bitfield_ro', category: 'bitmap', isFast: true },
   access: 'read',
   parse: parseFields,
   apply({ fields }, found) {
@@ -46,7 +47,8 @@ export const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
 };
 
 /** Applies the field operations in order. The value is first extended to cover every field that may be written. */
-export const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
+const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
+  command: { name: 'bitfield', category: 'bitmap' },
   access: 'write',
   parse: parseFields,
   apply({ fields }, found, _nowMs, listsEvents) {
@@ -59,6 +61,11 @@ export const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
       return { numbers: fields.map((field) => applyField(field, string, onWrite)?.toString() ?? null) };
     });
   },
+};
+
+export const BIT_FIELD_OPERATIONS = {
+  getFields: GET_FIELDS,
+  changeFields: CHANGE_FIELDS,
 };
 
 function parseFields(body: Body): Fields {

@@ -18,7 +18,8 @@ const CHUNK_BITS = 8192;
 const SEARCH_GROWTH = 8;
 
 /** The result is the previous bit. */
-export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
+const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
+  command: { name: 'setbit', category: 'bitmap' },
   access: 'write',
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0), bit: requireInteger(body, 'bit', 0, 1) }),
   apply({ offset, bit }, found, _nowMs, listsEvents) {
@@ -34,7 +35,8 @@ export const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
   },
 };
 
-export const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> = {
+const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> = {
+  command: { name: 'getbit', category: 'bitmap', isFast: true },
   access: 'read',
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0) }),
   apply({ offset }, found) {
@@ -45,7 +47,8 @@ export const GET_BIT: OperationType<{ readonly offset: number }, Exists & Bit> =
 };
 
 /** Counts the set bits in a range. */
-export const COUNT_BITS: OperationType<BitRange, Exists & { readonly count: number }> = {
+const COUNT_BITS: OperationType<BitRange, Exists & { readonly count: number }> = {
+  command: { name: 'bitcount', category: 'bitmap' },
   access: 'read',
   parse: (body, nowMs) => ({ ...GET_RANGE.parse(body, nowMs), inBits: body.inBits === true }),
   apply(range, found) {
@@ -65,10 +68,11 @@ export const COUNT_BITS: OperationType<BitRange, Exists & { readonly count: numb
  * The offset of the first bit in a range that equals `bit`, or −1. An absent key is all zeros, and so is what follows the
  * value if the range is open-ended.
  */
-export const FIND_BIT: OperationType<
+const FIND_BIT: OperationType<
   BitRange & Bit & { readonly isOpenEnded: boolean },
   Exists & { readonly offset: number }
 > = {
+  command: { name: 'bitpos', category: 'bitmap' },
   access: 'read',
   parse: (body, nowMs) => ({
     ...COUNT_BITS.parse(body, nowMs),
@@ -85,6 +89,13 @@ export const FIND_BIT: OperationType<
     const isFound = offset < to * unit || (from < to && bit === 0 && isOpenEnded);
     return { result: { exists: true, offset: isFound ? offset : -1 } };
   },
+};
+
+export const BIT_OPERATIONS = {
+  setBit: SET_BIT,
+  getBit: GET_BIT,
+  countBits: COUNT_BITS,
+  findBit: FIND_BIT,
 };
 
 /** Reports a write, and whether it changes a bit. */

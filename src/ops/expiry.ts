@@ -14,7 +14,9 @@ export const EXPIRE: OperationType<
   { readonly expiry: number; readonly if?: readonly ExpiryCondition[] },
   Done
 > = {
-  access: 'write',
+  command: { name: 'pexpireat', category: 'keyspace', isFast: true },
+  access: 'blind',
+  isChangeRequest: true,
   events: () => ['expire'],
   parse(body, nowMs) {
     const conditions: unknown[] =
@@ -33,14 +35,21 @@ export const EXPIRE: OperationType<
 };
 
 /** Removes the expiry. `done` is true only if there was one. */
-export const PERSIST: OperationType<NoArgs, Done> = {
-  access: 'write',
+const PERSIST: OperationType<NoArgs, Done> = {
+  command: { name: 'persist', category: 'keyspace', isFast: true },
+  access: 'blind',
+  isChangeRequest: true,
   events: () => ['persist'],
   parse: () => ({}),
   apply(_args, { value, expiryMs }) {
     if (value === undefined || expiryMs === 0) return { result: { done: false } };
     return { next: { value, expiryMs: 0 }, result: { done: true } };
   },
+};
+
+export const EXPIRY_OPERATIONS = {
+  expire: EXPIRE,
+  persist: PERSIST,
 };
 
 /** @param current 0 for no expiry. */

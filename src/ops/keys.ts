@@ -17,7 +17,7 @@ import { sliceOf } from '../collections/slice.ts';
 import type { Version } from '../version/version.ts';
 import { type Body, integerField } from '../wire/body.ts';
 import { expiryField, valueField } from './fields.ts';
-import { withExpiry } from './key-events.ts';
+import { type KeyEvent, withExpiry } from './key-events.ts';
 import { ABSENT, type FoundKey } from './key-view.ts';
 import type { Done, Exists, NoArgs, OperationType, Outcome } from './operation-type.ts';
 
@@ -56,10 +56,11 @@ export type SetArgs = {
 export type SliceArgs = { readonly offset?: number | undefined; readonly limit?: number | undefined };
 
 /** `size` comes with a slice, and counts the elements of the whole collection. */
-export const GET: OperationType<
+const GET: OperationType<
   AnyType & SliceArgs,
   Exists & { readonly entry: Entry | null; readonly size?: number }
 > = {
+  command: { name: 'get', category: 'string', isFast: true },
   access: 'read',
   parse(body) {
     const limit = integerField(body, 'limit', 1, Number.MAX_SAFE_INTEGER);
@@ -77,10 +78,11 @@ export const GET: OperationType<
 };
 
 /** Returns a key's existence, length in bytes and expiry, and the type of a collection, without its value. */
-export const DESCRIBE: OperationType<
+const DESCRIBE: OperationType<
   NoArgs,
   Exists & { readonly type?: CollectionType; readonly length: number; readonly expiry: number }
 > = {
+  command: GET.command,
   access: 'read',
   parse: () => ({}),
   apply: (_args, { value, expiryMs }) => ({
@@ -94,8 +96,11 @@ export const DESCRIBE: OperationType<
 };
 
 export const SET: OperationType<SetArgs, Done> = {
-  access: 'write',
-  events: ({ expiry }) => withExpiry('set', Boolean(expiry)),
+  command: { name: 'set', category: 'string' },
+  access: 'blind',
+  grows: true,
+  isChangeRequest: true,
+  events: setEvents,
   parse(body, nowMs) {
     const [value, keepExpiry] = [valueField(body), body.keepExpiry === true];
     return {
@@ -108,6 +113,10 @@ export const SET: OperationType<SetArgs, Done> = {
   apply: (args, found, nowMs) => setValue(args.value, args, found, nowMs),
 };
 
+export function setEvents({ expiry }: SetArgs): readonly KeyEvent[] {
+  return withExpiry('set', Boolean(expiry));
+}
+
 export function setValue(value: Value, args: SetArgs, found: FoundKey, nowMs: number): Outcome<Done> {
   if (!holds(args.if, found)) return { result: { done: false } };
   const expiryMs = args.keepExpiry === true ? found.expiryMs : (args.expiry ?? 0);
@@ -115,14 +124,23 @@ export function setValue(value: Value, args: SetArgs, found: FoundKey, nowMs: nu
 }
 
 /** Deleting an absent key writes no tombstone. */
-export const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done> = {
-  access: 'write',
+const DELETE: OperationType<{ readonly if?: Condition | undefined }, Done> = {
+  command: { name: 'del', category: 'keyspace' },
+  access: 'blind',
+  isChangeRequest: true,
   events: () => [],
   parse: (body) => ({ if: conditionField(body) }),
   apply({ if: condition }, found) {
     const done = found.value !== undefined && holds(condition, found);
     return { next: done ? ABSENT : undefined, result: { done } };
   },
+};
+
+export const KEY_OPERATIONS = {
+  get: GET,
+  describe: DESCRIBE,
+  set: SET,
+  delete: DELETE,
 };
 
 /** A copy of the key's value; null if it is absent. @throws KvError `WRONG_TYPE` */

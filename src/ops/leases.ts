@@ -6,12 +6,23 @@ import { definite } from '../base/errors.ts';
 import type { Body } from '../wire/body.ts';
 import { expiryField, valueField } from './fields.ts';
 import { UNKNOWN_VERSION } from './key-view.ts';
-import { conditionField, holds, isVersionPair, type SetArgs, setValue, type VersionPair } from './keys.ts';
+import {
+  conditionField,
+  holds,
+  isVersionPair,
+  SET,
+  type SetArgs,
+  setValue,
+  type VersionPair,
+} from './keys.ts';
 import type { Done, Exists, OperationType } from './operation-type.ts';
 
 /** A `set` whose version outlasts rewrites of the record. */
-export const SET_LEASED: OperationType<SetArgs, Done> = {
-  access: 'write',
+const SET_LEASED: OperationType<SetArgs, Done> = {
+  command: SET.command,
+  access: 'blind',
+  grows: true,
+  isChangeRequest: true,
   events: () => ['set', 'expire'],
   parse: (body, nowMs) => ({
     value: valueField(body),
@@ -25,8 +36,10 @@ export const SET_LEASED: OperationType<SetArgs, Done> = {
 };
 
 /** Postpones the expiry of one version, and keeps that version. A renewal that arrives late never undoes a newer one. */
-export const RENEW: OperationType<{ readonly if: VersionPair; readonly expiry: number }, Done & Exists> = {
-  access: 'write',
+const RENEW: OperationType<{ readonly if: VersionPair; readonly expiry: number }, Done & Exists> = {
+  command: SET.command,
+  access: 'blind',
+  isChangeRequest: true,
   events: () => ['expire'],
   parse(body, nowMs) {
     if (!isVersionPair(body.if)) throw definite('BAD_REQUEST', 'renew needs a version as its "if" condition');
@@ -37,6 +50,11 @@ export const RENEW: OperationType<{ readonly if: VersionPair; readonly expiry: n
     if (!result.done || found.expiryMs === 0 || found.expiryMs >= expiry) return { result };
     return { next: { ...found, expiryMs: expiry, keptVersion: found.version }, result };
   },
+};
+
+export const LEASE_OPERATIONS = {
+  setLeased: SET_LEASED,
+  renew: RENEW,
 };
 
 /** These run only as atomic operations of their own, because a transaction's writes get new versions. */

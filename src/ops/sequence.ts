@@ -7,7 +7,7 @@ import { arrayField, type Body, integerField } from '../wire/body.ts';
 import type { KeyEvent } from './key-events.ts';
 import { copiedBytesOf, type FoundKey, fillsProposal, KeyView } from './key-view.ts';
 import { hasVersion, isVersionPair, type VersionPair } from './keys.ts';
-import type { OperationType, Outcome } from './operation-type.ts';
+import type { CompositeOperation, Outcome } from './operation-type.ts';
 
 /** Bounds the memory of one sequence or transaction: its results and intermediate values together. */
 export const SEQUENCE_BYTES_MAX = 256 * 1024 * 1024;
@@ -39,7 +39,7 @@ export type SequenceResult = { readonly answers: readonly Body[] | null };
 /** @param run validates and applies one operation of the table. */
 export function sequenceOf(
   run: (body: Body, found: FoundKey, nowMs: number, listsEvents: boolean) => Outcome<Body>,
-): OperationType<SequenceArgs, SequenceResult> {
+): CompositeOperation<SequenceArgs, SequenceResult> {
   const attempt = (
     body: Body,
     found: FoundKey,

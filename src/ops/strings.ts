@@ -7,7 +7,13 @@ import { stringField } from '../wire/body.ts';
 import { addDecimals, formatDecimal, parseDecimal } from './decimal.ts';
 import { isInt64, NOT_AN_INTEGER, parseInt64, requireInt64, requireInteger, valueField } from './fields.ts';
 import type { FoundKey, FoundString } from './key-view.ts';
-import type { Exists, OperationType, Outcome, StringOperation } from './operation-type.ts';
+import {
+  type Exists,
+  type OperationType,
+  type Outcome,
+  onString,
+  type StringOperation,
+} from './operation-type.ts';
 import { editString, readString } from './string-value.ts';
 
 type Addend = { readonly by: string };
@@ -21,8 +27,11 @@ export type Range = { readonly first: number; readonly last: number };
 const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
 
 /** Adds to a 64-bit integer. */
-export const INCREMENT: StringOperation<Addend, Sum> = {
+const INCREMENT: StringOperation<Addend, Sum> = {
+  command: { name: 'incrby', category: 'string', isFast: true },
   access: 'write',
+  grows: true,
+  isChangeRequest: true,
   events: () => ['incrby'],
   parse: (body) => ({ by: requireInt64(stringField(body, 'by') ?? '1') }),
   apply({ by }, found) {
@@ -38,8 +47,11 @@ export const INCREMENT: StringOperation<Addend, Sum> = {
 };
 
 /** Adds to a decimal number. */
-export const ADD: StringOperation<Addend, Sum> = {
+const ADD: StringOperation<Addend, Sum> = {
+  command: { name: 'incrbyfloat', category: 'string', isFast: true },
   access: 'write',
+  grows: true,
+  isChangeRequest: true,
   events: () => ['incrbyfloat'],
   parse: (body) => ({ by: stringField(body, 'by') ?? '' }),
   apply({ by }, found) {
@@ -52,16 +64,22 @@ export const ADD: StringOperation<Addend, Sum> = {
   },
 };
 
-export const APPEND: OperationType<{ readonly value: Uint8Array }, Length> = {
-  access: 'write',
+const APPEND: OperationType<{ readonly value: Uint8Array }, Length> = {
+  command: { name: 'append', category: 'string', isFast: true },
+  access: 'blind',
+  grows: true,
+  isChangeRequest: true,
   events: () => ['append'],
   parse: (body) => ({ value: valueField(body) }),
   apply: ({ value }, found) => writeAt(readString(found).length, value, found),
 };
 
 /** Overwrites bytes from an offset on, after padding a shorter value with zeros. */
-export const OVERWRITE: OperationType<{ readonly offset: number; readonly value: Uint8Array }, Length> = {
-  access: 'write',
+const OVERWRITE: OperationType<{ readonly offset: number; readonly value: Uint8Array }, Length> = {
+  command: { name: 'setrange', category: 'string' },
+  access: 'blind',
+  grows: true,
+  isChangeRequest: true,
   events: () => ['setrange'],
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0, VALUE_BYTES_MAX), value: valueField(body) }),
   apply: ({ offset, value }, found) =>
@@ -69,6 +87,7 @@ export const OVERWRITE: OperationType<{ readonly offset: number; readonly value:
 };
 
 export const GET_RANGE: OperationType<Range, Exists & { readonly value: Uint8Array }> = {
+  command: { name: 'getrange', category: 'string' },
   access: 'read',
   parse: (body) => ({ first: requirePosition(body.first), last: requirePosition(body.last) }),
   apply(range, found) {
@@ -77,6 +96,14 @@ export const GET_RANGE: OperationType<Range, Exists & { readonly value: Uint8Arr
     spendOnCopy(part.length);
     return { result: { exists: found.value !== undefined, value: copyBytes(part) } };
   },
+};
+
+export const STRING_OPERATIONS = {
+  increment: onString(INCREMENT),
+  add: onString(ADD),
+  append: APPEND,
+  overwrite: OVERWRITE,
+  getRange: GET_RANGE,
 };
 
 /** The part of `length` items that a range covers, as [from, to). */

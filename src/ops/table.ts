@@ -1,66 +1,53 @@
 /**
  * The operation table. Every gateway turns a request into an {@link Operation} and encodes its result. Operations are
- * plain data, so that they can be authorized, forwarded and run in sequence. To add one, add an entry here and bind it
- * in the gateways.
+ * plain data, so that they can be authorized, forwarded and run in sequence. Each file of operations exports its
+ * own under their names, which are part of the wire format.
  */
 
 import { errorFor } from '../base/errors.ts';
 import { spend } from '../base/work-meter.ts';
 import { type Body, stringField } from '../wire/body.ts';
-import { CHANGE_FIELDS, GET_FIELDS } from './bit-fields.ts';
-import { COUNT_BITS, FIND_BIT, GET_BIT, SET_BIT } from './bits.ts';
+import { BIT_FIELD_OPERATIONS } from './bit-fields.ts';
+import { BIT_OPERATIONS } from './bits.ts';
 import { CHANGE_COLLECTION, READ_COLLECTION, SET_COLLECTION } from './collections/operations.ts';
-import { COMPARE_AND_DELETE, COMPARE_AND_SET } from './comparisons.ts';
-import { EXPIRE, PERSIST } from './expiry.ts';
-import { ADD_DISTINCT, COUNT_DISTINCT } from './hyperloglog/operations.ts';
+import { COMPARISON_OPERATIONS } from './comparisons.ts';
+import { EXPIRY_OPERATIONS } from './expiry.ts';
+import { HYPERLOGLOG_OPERATIONS } from './hyperloglog/operations.ts';
 import { eventsOfChange } from './key-events.ts';
-import { type FoundKey, requireString } from './key-view.ts';
-import { type AnyType, DELETE, DESCRIBE, type Entry, entryOf, GET, SET } from './keys.ts';
-import { RENEW, SET_LEASED } from './leases.ts';
-import type { OperationType, Outcome, StringOperation } from './operation-type.ts';
+import type { FoundKey } from './key-view.ts';
+import { type AnyType, type Entry, entryOf, KEY_OPERATIONS } from './keys.ts';
+import { LEASE_OPERATIONS } from './leases.ts';
+import type { CompositeOperation, OperationFacts, Outcome } from './operation-type.ts';
 import { type SequenceArgs, type SequenceResult, sequenceOf } from './sequence.ts';
-import { ADD, APPEND, GET_RANGE, INCREMENT, OVERWRITE } from './strings.ts';
+import { STRING_OPERATIONS } from './strings.ts';
 
-const SEQUENCE: OperationType<SequenceArgs, SequenceResult> = sequenceOf((body, found, nowMs, listsEvents) =>
-  applyOperation(parseOperation(body, nowMs), found, nowMs, listsEvents),
+const SEQUENCE: CompositeOperation<SequenceArgs, SequenceResult> = sequenceOf(
+  (body, found, nowMs, listsEvents) => applyOperation(parseOperation(body, nowMs), found, nowMs, listsEvents),
 );
 
-/** The names are part of the wire format. */
+/** The operations that are not composite. */
+const SIMPLE = {
+  ...KEY_OPERATIONS,
+  ...COMPARISON_OPERATIONS,
+  ...EXPIRY_OPERATIONS,
+  ...LEASE_OPERATIONS,
+  ...STRING_OPERATIONS,
+  ...BIT_OPERATIONS,
+  ...BIT_FIELD_OPERATIONS,
+  ...HYPERLOGLOG_OPERATIONS,
+  setCollection: SET_COLLECTION,
+};
+
 const TABLE = {
-  get: GET,
-  describe: DESCRIBE,
-  set: SET,
-  delete: DELETE,
-  compareAndSet: onString(COMPARE_AND_SET),
-  compareAndDelete: COMPARE_AND_DELETE,
-  expire: EXPIRE,
-  persist: PERSIST,
-  setLeased: SET_LEASED,
-  renew: RENEW,
-  increment: onString(INCREMENT),
-  add: onString(ADD),
-  append: APPEND,
-  overwrite: OVERWRITE,
-  getRange: GET_RANGE,
-  setBit: SET_BIT,
-  getBit: GET_BIT,
-  countBits: COUNT_BITS,
-  findBit: FIND_BIT,
-  getFields: GET_FIELDS,
-  changeFields: CHANGE_FIELDS,
-  addDistinct: onString(ADD_DISTINCT),
-  countDistinct: onString(COUNT_DISTINCT),
+  ...SIMPLE,
   readCollection: READ_COLLECTION,
   changeCollection: CHANGE_COLLECTION,
-  setCollection: SET_COLLECTION,
   sequence: SEQUENCE,
 };
 
-function onString<Args extends Body, Result extends Body>(
-  type: StringOperation<Args, Result>,
-): OperationType<Args, Result> {
-  return { ...type, apply: (args, found, nowMs) => type.apply(args, requireString(found), nowMs) };
-}
+export type SimpleOperationName = keyof typeof SIMPLE;
+
+export const OPERATION_FACTS: Readonly<Record<SimpleOperationName, OperationFacts>> = SIMPLE;
 
 type Table = typeof TABLE;
 export type OperationName = keyof Table;
@@ -74,7 +61,15 @@ export type Operation = {
 export type ResultOf<O extends Operation> = ReturnType<Table[O['op']]['apply']>['result'] &
   (O extends { readonly get: true } ? { readonly before: Entry | null } : unknown);
 
-const TYPES: ReadonlyMap<unknown, OperationType<Body, Body>> = new Map(Object.entries(TABLE));
+/** All entries get one object shape, which keeps the code that runs them monomorphic. */
+const TYPES = new Map<unknown, ReturnType<typeof uniform>>(
+  Object.entries(TABLE).map(([name, type]) => [name, uniform(type)]),
+);
+
+function uniform(type: CompositeOperation<Body, Body>) {
+  const { access, grows = false, isChangeRequest = false, parse, apply, events } = type;
+  return { access, grows, isChangeRequest, parse, apply, events };
+}
 
 const OPERATION_STEPS = 50;
 
@@ -121,18 +116,16 @@ export function applyOperation<O extends Operation>(
   };
 }
 
-export function accessOf({ op }: Operation): 'read' | 'write' {
+export function accessOf({ op }: Operation): OperationFacts['access'] {
   return TYPES.get(op)!.access;
 }
 
-/** They may add data. Whether a collection command does is part of its definition. */
-export const GROWING_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName>([
-  'set',
-  'compareAndSet',
-  'setCollection',
-  'setLeased',
-  'increment',
-  'add',
-  'append',
-  'overwrite',
-]);
+/** Whether a collection command may add data is part of its own definition. @param op need not be valid. */
+export function mayGrow(op: unknown): boolean {
+  return TYPES.get(op)?.grows === true;
+}
+
+/** @param op need not be valid. */
+export function isChangeRequest(op: unknown): boolean {
+  return TYPES.get(op)?.isChangeRequest === true;
+}

@@ -1,7 +1,7 @@
 /** The stored keys to which a native request may add data. Its body has not been validated. */
 import { DATABASE_COUNT, storedKey } from '../../base/databases.ts';
 import { keyIndexesIn } from '../../collections/key-positions.ts';
-import { GROWING_OPERATIONS } from '../../ops/table.ts';
+import { mayGrow } from '../../ops/table.ts';
 import { arrayField, type Body, frameBody, integerField, isMap } from '../../wire/body.ts';
 import type { Frame } from '../../wire/frame.ts';
 import { CHANGE, COMMAND, DELETE, EVAL, GET, SET } from '../../wire/message-type.ts';
@@ -22,7 +22,7 @@ export function growingKeys(frame: Frame): Uint8Array[] {
 
 function keysOfStep(step: Body, key: unknown): Uint8Array[] {
   const command = commandIn(step);
-  if (!GROWING_OPERATIONS.has(step.op) && command?.grows !== true) return [];
+  if (!mayGrow(step.op) && command?.grows !== true) return [];
   if (isBytes(key)) return [key];
   const args = (arrayField(step, 'args') ?? []).filter(isBytes);
   const indexes = command?.keys === undefined ? [0] : keyIndexesIn(command.keys, args);

@@ -5,7 +5,7 @@ import { definite } from '../../base/errors.ts';
 import { isPartCursor } from '../../features/backup/take/backup-trees.ts';
 import { isCursor } from '../../features/listing/scan/cursor.ts';
 import type { RequestTrace } from '../../features/load/request-trace.ts';
-import { type OperationName, unknownOperation } from '../../ops/table.ts';
+import { isChangeRequest, unknownOperation } from '../../ops/table.ts';
 import type { ClientClaims } from '../../service/client-claims.ts';
 import { replyOf } from '../../service/execution/executor.ts';
 import { type Body, frameBody } from '../../wire/body.ts';
@@ -68,21 +68,6 @@ export interface NativeRequest extends NativeCall {
   readonly knowsOrder: boolean;
 }
 
-/** The operations that a CHANGE request may name. */
-const CHANGE_OPERATIONS: ReadonlySet<unknown> = new Set<OperationName | 'command'>([
-  'command',
-  'set',
-  'setCollection',
-  'delete',
-  'increment',
-  'add',
-  'append',
-  'overwrite',
-  'expire',
-  'persist',
-  'setLeased',
-  'renew',
-]);
 /** Results up to this size are stored for deduplicating retries. */
 const RESULT_BYTES_MAX = 1024;
 
@@ -179,7 +164,7 @@ async function status({ overview }: RequestOf<typeof STATUS_RPC>, { store }: Nat
 async function change(call: NativeRequest): Promise<Body> {
   const { host, store, context, frame } = call;
   const [key, body] = [frame.key(), tracedBody(call)];
-  if (!CHANGE_OPERATIONS.has(body.op)) throw unknownOperation(body);
+  if (body.op !== 'command' && !isChangeRequest(body.op)) throw unknownOperation(body);
   const operation = operationFrom(host, body);
   // The library of 0.8.0 sends an `id` on a connection that has brought it no clock. No node deduplicates by that field, so a
   // retry would take effect twice. The refusal's clock makes the library switch to request ids.

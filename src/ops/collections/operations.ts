@@ -12,7 +12,7 @@ import { arrayField, bytesField, integerField } from '../../wire/body.ts';
 import { EXPIRE } from '../expiry.ts';
 import { expiryField, requireInteger, requireValueSize } from '../fields.ts';
 import { SET, type SetArgs, setValue } from '../keys.ts';
-import type { Done, OperationType } from '../operation-type.ts';
+import type { CompositeOperation, Done, OperationType } from '../operation-type.ts';
 import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.ts';
 import { COLLECTION_COMMANDS } from './all.ts';
 import { wrongArity } from './arguments.ts';
@@ -63,7 +63,10 @@ export const CHANGE_COLLECTION = commandOperation('write');
 
 /** Like `set`, with an encoded collection as the value. */
 export const SET_COLLECTION: OperationType<SetArgs, Done> = {
-  access: 'write',
+  command: SET.command,
+  access: 'blind',
+  grows: true,
+  isChangeRequest: true,
   events: () => ['restore'],
   parse: SET.parse,
   apply: (args, found, nowMs) => setValue(Collection.decode(args.value), args, found, nowMs),
@@ -117,7 +120,7 @@ function wordsOf({ keyName, args, packed }: CommandArgs): string[] {
   return words;
 }
 
-function commandOperation(access: 'read' | 'write'): OperationType<CommandArgs, CommandResult> {
+function commandOperation(access: 'read' | 'write'): CompositeOperation<CommandArgs, CommandResult> {
   return {
     access,
     parse(body, nowMs) {

@@ -2,16 +2,17 @@
 
 import { definite } from '../../base/errors.ts';
 import { arrayField } from '../../wire/body.ts';
-import type { Done, Exists, NoArgs, StringOperation } from '../operation-type.ts';
+import { type Done, type Exists, type NoArgs, onString, type StringOperation } from '../operation-type.ts';
 import { forEachPacked, type PackedArguments, packedField } from '../packed-arguments.ts';
 import { Sketch } from './sketch.ts';
 
 /** `done` if it has created the key or raised a register. Otherwise it writes nothing. */
-export const ADD_DISTINCT: StringOperation<
+const ADD_DISTINCT: StringOperation<
   { readonly elements: readonly Uint8Array[]; readonly packed?: PackedArguments },
   Done
 > = {
-  access: 'write',
+  command: { name: 'pfadd', category: 'hyperloglog', isFast: true },
+  access: 'blind',
   events: () => ['pfadd'],
   parse(body) {
     const elements = arrayField(body, 'elements');
@@ -29,7 +30,8 @@ export const ADD_DISTINCT: StringOperation<
 };
 
 /** The count has up to 63 bits, so it is a decimal string. */
-export const COUNT_DISTINCT: StringOperation<NoArgs, Exists & { readonly count: string }> = {
+const COUNT_DISTINCT: StringOperation<NoArgs, Exists & { readonly count: string }> = {
+  command: { name: 'pfcount', category: 'hyperloglog' },
   access: 'read',
   parse: () => ({}),
   apply: (_, { value }) => ({
@@ -38,4 +40,9 @@ export const COUNT_DISTINCT: StringOperation<NoArgs, Exists & { readonly count: 
       count: value === undefined ? '0' : String(new Sketch(value).count()),
     },
   }),
+};
+
+export const HYPERLOGLOG_OPERATIONS = {
+  addDistinct: onString(ADD_DISTINCT),
+  countDistinct: onString(COUNT_DISTINCT),
 };

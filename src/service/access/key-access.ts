@@ -3,7 +3,7 @@ import { latin1 } from '../../base/bytes.ts';
 import { keyIndexesIn } from '../../collections/key-positions.ts';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
 import type { ArgumentAt, CollectionCommand, SeveralKeys } from '../../ops/collections/command.ts';
-import { accessOf, OPERATION_NAMES, type Operation, type OperationName } from '../../ops/table.ts';
+import { accessOf, OPERATION_NAMES, type Operation } from '../../ops/table.ts';
 import { arrayField, type Body } from '../../wire/body.ts';
 
 /** A bit set. */
@@ -12,29 +12,16 @@ export const READ: KeyAccess = 1;
 export const WRITE: KeyAccess = 2;
 export const READ_WRITE: KeyAccess = 3;
 
-/** Writes whose result reveals nothing of the value but its length, or whether it has changed. Any other write also reads. */
-const BLIND_WRITES: ReadonlySet<OperationName> = new Set([
-  'set',
-  'delete',
-  'expire',
-  'persist',
-  'setLeased',
-  'renew',
-  'append',
-  'overwrite',
-  'addDistinct',
-  'setCollection',
-]);
-
 export function keyAccessOf(operation: Operation): KeyAccess {
   if (operation.op === 'sequence') {
     const access = operation.operations.reduce((all, each) => all | keyAccessOfBody(each), 0);
     return (operation.get === true || access === 0 ? access | READ : access) as KeyAccess;
   }
-  if (accessOf(operation) === 'read') return READ;
+  const access = accessOf(operation);
+  if (access === 'read') return READ;
   if (operation.get === true) return READ_WRITE;
   if (operation.op === 'changeCollection') return keyAccessOfChange(operation);
-  return BLIND_WRITES.has(operation.op) ? WRITE : READ_WRITE;
+  return access === 'blind' ? WRITE : READ_WRITE;
 }
 
 /** Whether it is a sequence of reads and blind writes. As for separate commands, one rule may allow its reads, and another its writes. */

@@ -4,7 +4,8 @@
  */
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
 import type { CollectionCommand, CollectionGroup } from '../../ops/collections/command.ts';
-import type { Operation, OperationName } from '../../ops/table.ts';
+import type { OperationFacts } from '../../ops/operation-type.ts';
+import { OPERATION_FACTS, type Operation, type SimpleOperationName } from '../../ops/table.ts';
 
 /** Redis's ACL categories, in its order. Some have no commands in Quoral, but rules written for Redis may name them. */
 export const CATEGORIES = [
@@ -42,9 +43,13 @@ export interface Permission {
 
 const permission = (name: string, ...categories: Category[]): Permission => ({ name, categories });
 
-export const GET = permission('get', 'read', 'string', 'fast');
-export const SET = permission('set', 'write', 'string', 'slow');
-export const DEL = permission('del', 'keyspace', 'write', 'slow');
+/** Reading or replacing a whole value needs the permission of GET or SET, whatever its type. */
+export const OF_OPERATION = {
+  ...permissionsOf(OPERATION_FACTS),
+  sequence: permission('exec', 'slow', 'transaction'),
+};
+
+export const { get: GET, set: SET, delete: DEL } = OF_OPERATION;
 export const SCAN = permission('scan', 'keyspace', 'read', 'slow');
 /** Every use of databases 1 to 15 needs it. */
 export const SELECT = permission('select', 'fast', 'connection');
@@ -109,33 +114,15 @@ export function secondPermissionOf(operation: Operation): Permission | undefined
     : undefined;
 }
 
-/** Reading or replacing a whole value needs the permission of GET or SET, whatever its type. */
-export const OF_OPERATION: Readonly<
-  Record<Exclude<OperationName, 'readCollection' | 'changeCollection'>, Permission>
-> = {
-  get: GET,
-  describe: GET,
-  set: SET,
-  setCollection: SET,
-  setLeased: SET,
-  renew: SET,
-  delete: DEL,
-  compareAndSet: SET,
-  compareAndDelete: permission('delex', 'write', 'string', 'fast'),
-  expire: permission('pexpireat', 'keyspace', 'write', 'fast'),
-  persist: permission('persist', 'keyspace', 'write', 'fast'),
-  increment: permission('incrby', 'write', 'string', 'fast'),
-  add: permission('incrbyfloat', 'write', 'string', 'fast'),
-  append: permission('append', 'write', 'string', 'fast'),
-  overwrite: permission('setrange', 'write', 'string', 'slow'),
-  getRange: permission('getrange', 'read', 'string', 'slow'),
-  setBit: permission('setbit', 'write', 'bitmap', 'slow'),
-  getBit: permission('getbit', 'read', 'bitmap', 'fast'),
-  countBits: permission('bitcount', 'read', 'bitmap', 'slow'),
-  findBit: permission('bitpos', 'read', 'bitmap', 'slow'),
-  getFields: permission('bitfield_ro', 'read', 'bitmap', 'fast'),
-  changeFields: permission('bitfield', 'write', 'bitmap', 'slow'),
-  addDistinct: permission('pfadd', 'write', 'hyperloglog', 'fast'),
-  countDistinct: permission('pfcount', 'read', 'hyperloglog', 'slow'),
-  sequence: permission('exec', 'slow', 'transaction'),
-};
+/** Operations with the same command share one permission. */
+function permissionsOf(
+  operations: Readonly<Record<SimpleOperationName, OperationFacts>>,
+): Readonly<Record<SimpleOperationName, Permission>> {
+  const byName = new Map<string, Permission>();
+  const entries = Object.entries(operations).map(([op, { command, access }]) => {
+    const own = [access === 'read' ? 'read' : 'write', command.category, command.isFast ? 'fast' : 'slow'];
+    const categories = CATEGORIES.filter((category) => own.includes(category));
+    return [op, byName.getOrInsert(command.name, permission(command.name, ...categories))];
+  });
+  return Object.fromEntries(entries);
+}

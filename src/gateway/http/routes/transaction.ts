@@ -2,7 +2,7 @@
 
 import { REQUEST_TIMEOUT_MS_MAX, VALUE_BYTES_MAX } from '../../../base/limits.ts';
 import { encodedBytesMax } from '../../../ops/sequence.ts';
-import { accessOf, GROWING_OPERATIONS } from '../../../ops/table.ts';
+import { accessOf, mayGrow } from '../../../ops/table.ts';
 import type { HttpResponse } from '../../../ports/http.ts';
 import { runConditional } from '../../../service/programs/conditional-transaction.ts';
 import type { HttpContext } from '../context.ts';
@@ -74,7 +74,7 @@ async function transact(context: HttpContext): Promise<HttpResponse> {
     context.trace.kind = 'get';
   if (host.service.feed.isActive)
     for (const { key, operation } of transaction.operations) feedStep(context, operation.op, key);
-  const growing = transaction.operations.filter(({ operation }) => GROWING_OPERATIONS.has(operation.op));
+  const growing = transaction.operations.filter(({ operation }) => mayGrow(operation.op));
   await context.pace(
     store,
     growing.map(({ key }) => key),
