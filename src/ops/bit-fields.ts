@@ -50,6 +50,7 @@ const GET_FIELDS: OperationType<Fields, Exists & FieldNumbers> = {
 const CHANGE_FIELDS: OperationType<Fields, FieldNumbers> = {
   command: { name: 'bitfield', category: 'bitmap' },
   access: 'write',
+  grows: true,
   parse: parseFields,
   apply({ fields }, found, _nowMs, listsEvents) {
     const end = fields.reduce(

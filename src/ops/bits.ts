@@ -21,6 +21,7 @@ const SEARCH_GROWTH = 8;
 const SET_BIT: OperationType<{ readonly offset: number } & Bit, Bit> = {
   command: { name: 'setbit', category: 'bitmap' },
   access: 'write',
+  grows: true,
   parse: (body) => ({ offset: requireInteger(body, 'offset', 0), bit: requireInteger(body, 'bit', 0, 1) }),
   apply({ offset, bit }, found, _nowMs, listsEvents) {
     const at = Math.floor(offset / 8);

@@ -13,6 +13,7 @@ const ADD_DISTINCT: StringOperation<
 > = {
   command: { name: 'pfadd', category: 'hyperloglog', isFast: true },
   access: 'blind',
+  grows: true,
   events: () => ['pfadd'],
   parse(body) {
     const elements = arrayField(body, 'elements');

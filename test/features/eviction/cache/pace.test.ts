@@ -6,6 +6,7 @@ import { evictionLine } from '../../../../src/monitoring/eviction-status.ts';
 import { reportedFields } from '../../../../src/monitoring/overview-member.ts';
 import { roomOf } from '../../../../src/storage/space/disk-budget.ts';
 import { PACE } from '../../../../src/storage/space/eviction-notice.ts';
+import { TRANSACT } from '../../../../src/wire/message-type.ts';
 import { answerOf, HttpRig } from '../../../gateway/http/rig.ts';
 import { ownConditionTexts } from '../../../monitoring/condition-texts.ts';
 import { RespClient } from '../../../support/resp-client.ts';
@@ -41,6 +42,9 @@ t.test('while another node is short, only writes that add to the cache wait, and
     await cluster.until(client.get('warm'));
     return () => run(client);
   };
+  const transact = (key: string, operation: object) =>
+    native((client) => client.call(TRANSACT, { operations: [{ key: Buffer.from(key), ...operation }] }));
+  const field = { kind: 'set', overflow: 'WRAP', offset: 0, bits: 8, isSigned: false, operand: '1' };
   const step = (key: string) => JSON.stringify({ op: 'set', key, value: 'v' });
   const waiting = {
     'c:1': redis('SET c:1 v'),
@@ -52,6 +56,9 @@ t.test('while another node is short, only writes that add to the cache wait, and
     'c:7': http('POST /v1/txn', `{"operations":[${step('c:7')}]}`),
     'c:8': native((client) => client.set('c:8', 'v'.repeat(100_000))),
     'c:9': native((client) => client.append('c:9', 'v')),
+    'c:10': transact('c:10', { op: 'setBit', offset: 7, bit: 1 }),
+    'c:11': transact('c:11', { op: 'changeFields', fields: [field] }),
+    'c:12': transact('c:12', { op: 'addDistinct', elements: [Buffer.from('e')] }),
   };
   const others = {
     redis: redis('GET c:0; DEL c:0; HDEL c:0 f; SET y v; SELECT 1; SET c:0 v'),
