@@ -6,6 +6,7 @@ import { type KeyAccess, READ, READ_WRITE } from '../../../service/access/key-ac
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { keywordAt, parseInteger, wideIntegerAt } from '../arguments.ts';
+import { commandFor } from '../catalog/operation-commands.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { BAD_OFFSET, BITS_MAX } from './bits.ts';
@@ -21,23 +22,19 @@ const OPERATIONS = [
 
 export const BIT_FIELD_COMMANDS: readonly Command[] = [
   {
+    ...commandFor('changeFields'),
     name: 'bitfield',
     syntax: `key [operation: ${OPERATIONS.join(' | ')} ...]`,
-    categories: ['bitmap'],
-    flags: ['write', 'denyoom'],
     keyAccess,
-    group: 'string',
     summary: 'Atomically gets, sets and increments integers of arbitrary width in a value.',
     since: '3.2.0',
     complexity: 'O(1) for each integer',
     begin: bitField,
   },
   {
+    ...commandFor('getFields'),
     name: 'bitfield_ro',
     syntax: 'key [get: GET encoding offset ...]',
-    categories: ['bitmap'],
-    flags: ['readonly', 'fast'],
-    group: 'string',
     summary: 'Gets integers of arbitrary width from a value.',
     since: '6.0.0',
     complexity: 'O(1) for each integer',

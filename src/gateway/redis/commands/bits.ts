@@ -4,6 +4,7 @@ import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
 import type { BitRange } from '../../../ops/bits.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { integerAt, keywordAt } from '../arguments.ts';
+import { commandFor } from '../catalog/operation-commands.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 
@@ -13,11 +14,9 @@ export const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 
 export const BIT_COMMANDS: readonly Command[] = [
   {
+    ...commandFor('setBit'),
     name: 'setbit',
     syntax: 'key offset value:integer',
-    categories: ['bitmap'],
-    flags: ['write', 'denyoom'],
-    group: 'string',
     summary: 'Sets or clears a bit and returns its previous value.',
     since: '2.2.0',
     begin(context, args) {
@@ -29,11 +28,9 @@ export const BIT_COMMANDS: readonly Command[] = [
     },
   },
   {
+    ...commandFor('getBit'),
     name: 'getbit',
     syntax: 'key offset',
-    categories: ['bitmap'],
-    flags: ['readonly', 'fast'],
-    group: 'string',
     summary: 'Returns the bit at an offset, or 0 past the end of the value.',
     since: '2.2.0',
     begin(context, args) {
@@ -43,22 +40,18 @@ export const BIT_COMMANDS: readonly Command[] = [
     },
   },
   {
+    ...commandFor('countBits'),
     name: 'bitcount',
     syntax: 'key [range: start:integer end:integer [unit: BYTE|BIT]]',
-    categories: ['bitmap'],
-    flags: ['readonly'],
-    group: 'string',
     summary: 'Counts the set bits in a value or in a range of it.',
     since: '2.6.0',
     complexity: 'O(N) where N is the length of the range',
     begin: bitCount,
   },
   {
+    ...commandFor('findBit'),
     name: 'bitpos',
     syntax: 'key bit:integer [range: start:integer [end-unit: end:integer [unit: BYTE|BIT]]]',
-    categories: ['bitmap'],
-    flags: ['readonly'],
-    group: 'string',
     summary: 'Returns the offset of the first set or clear bit in a value or in a range of it, or -1.',
     since: '2.8.7',
     complexity: 'O(N) where N is the length of the range',

@@ -5,6 +5,7 @@ import type { Comparison } from '../../../ops/comparisons.ts';
 import { READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { keywordAt } from '../arguments.ts';
+import { commandFor } from '../catalog/operation-commands.ts';
 import { WRONG_TYPE, wrongArguments } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { replyDone } from '../replies.ts';
@@ -20,7 +21,7 @@ const NOT_A_STRING = 'ERR Key should be of string type if conditions are specifi
 const LOWER_CASE_BIT = 0x20;
 const LOWER_CASE_I = 0x69;
 
-const DELETING = { group: 'string', flags: ['write', 'fast'], fence: 'release' } as const;
+const DELETING = { ...commandFor('compareAndDelete'), fence: 'release' } as const;
 
 export const CONDITIONAL_DELETES: readonly Command[] = [
   {

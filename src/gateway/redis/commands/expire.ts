@@ -1,15 +1,13 @@
 /** Commands that set or remove a key's expiry. */
 
 import type { ExpiryCondition } from '../../../ops/expiry.ts';
-import { WRITE } from '../../../service/access/key-access.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { errorArgumentAt, keywordAt, wideIntegerAt } from '../arguments.ts';
+import { commandFor } from '../catalog/operation-commands.ts';
 import { NOT_AN_INTEGER } from '../errors.ts';
 import type { Command } from '../execution/command-context.ts';
 import { replyDone } from '../replies.ts';
 import { cappedExpiryMs, invalidExpiry } from './set.ts';
-
-const GENERIC_WRITE = { flags: ['write', 'fast'], group: 'generic', keyAccess: WRITE } as const;
 
 export const EXPIRE_COMMANDS: readonly Command[] = [
   expireCommand('expire', '1.0.0', 'Sets the TTL of a key in seconds.', 'seconds'),
@@ -27,7 +25,7 @@ export const EXPIRE_COMMANDS: readonly Command[] = [
     'unix-time-milliseconds',
   ),
   {
-    ...GENERIC_WRITE,
+    ...commandFor('persist'),
     name: 'persist',
     syntax: 'key',
     since: '2.2.0',
@@ -40,7 +38,7 @@ function expireCommand(name: string, since: string, summary: string, unit: strin
   const isAbsolute = unit.startsWith('unix-time');
   const unitMs = unit.endsWith('milliseconds') ? 1n : 1000n;
   return {
-    ...GENERIC_WRITE,
+    ...commandFor('expire'),
     name,
     syntax: `key ${unit} [condition: NX|XX|GT|LT]`,
     since,

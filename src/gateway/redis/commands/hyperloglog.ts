@@ -3,26 +3,25 @@
 import { Sketch } from '../../../ops/hyperloglog/sketch.ts';
 import { eventsOfWrite } from '../../../ops/key-events.ts';
 import { requireString } from '../../../ops/key-view.ts';
-import { READ, READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
+import { READ, READ_WRITE } from '../../../service/access/key-access.ts';
 import type { TransactionView } from '../../../transactions/view.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { distinctFrom } from '../arguments.ts';
+import { commandFor } from '../catalog/operation-commands.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { operandsOf } from '../execution/operands.ts';
 
 const HYPERLOGLOG = {
-  group: 'hyperloglog',
   since: '2.8.9',
   complexity: 'O(N) where N is the number of arguments',
 } as const;
 
 export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
   {
+    ...commandFor('addDistinct'),
     ...HYPERLOGLOG,
     name: 'pfadd',
     syntax: 'key [element ...]',
-    flags: ['write', 'denyoom', 'fast'],
-    keyAccess: WRITE,
     keyFlags: [['RW', 'insert']],
     summary: 'Adds elements to a HyperLogLog. Returns 1 if that has changed it.',
     begin(context, args) {
@@ -33,10 +32,10 @@ export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
     },
   },
   {
+    ...commandFor('countDistinct'),
     ...HYPERLOGLOG,
     name: 'pfcount',
     syntax: 'key [key ...]',
-    flags: ['readonly'],
     needsView: true,
     order: 'keys',
     summary: 'Estimates the number of distinct elements in the union of HyperLogLogs.',
@@ -47,6 +46,7 @@ export const HYPERLOGLOG_COMMANDS: readonly Command[] = [
     name: 'pfmerge',
     syntax: 'destkey:key [sourcekey:key ...]',
     flags: ['write', 'denyoom'],
+    group: 'hyperloglog',
     firstKeyAccess: READ_WRITE,
     keyAccess: READ,
     keyFlags: [

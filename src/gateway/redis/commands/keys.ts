@@ -3,11 +3,12 @@
 import { definite } from '../../../base/errors.ts';
 import { decodeValue } from '../../../collections/collection.ts';
 import type { Entry } from '../../../ops/keys.ts';
-import { READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
+import { READ_WRITE } from '../../../service/access/key-access.ts';
 import { SELECT } from '../../../service/access/permission.ts';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { distinctFrom, keywordAt } from '../arguments.ts';
+import { commandFor } from '../catalog/operation-commands.ts';
 import { SYNTAX_ERROR } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { writeAll } from '../execution/key-writes.ts';
@@ -23,10 +24,10 @@ const NO_EXPIRY = -1;
 
 const READING = { syntax: 'key', flags: ['readonly', 'fast'], group: 'generic', since: '1.0.0' } as const;
 const MANY = { ...READING, syntax: 'key [key ...]', complexity: 'O(N) where N is the number of keys' };
-const DELETING = { ...MANY, keyAccess: WRITE, fence: 'release', begin: del } as const;
+const DELETING = { ...MANY, ...commandFor('delete'), fence: 'release', begin: del } as const;
 
 export const KEY_COMMANDS: readonly Command[] = [
-  { ...DELETING, name: 'del', flags: ['write'], summary: 'Deletes keys and returns how many existed.' },
+  { ...DELETING, name: 'del', summary: 'Deletes keys and returns how many existed.' },
   {
     ...DELETING,
     name: 'unlink',

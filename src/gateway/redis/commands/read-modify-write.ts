@@ -1,9 +1,9 @@
 /** Read-modify-write commands. Each runs as one atomic operation on its key. */
 
 import { requireValueSize } from '../../../ops/fields.ts';
-import { WRITE } from '../../../service/access/key-access.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { integerAt, wideIntegerAt } from '../arguments.ts';
+import { commandFor } from '../catalog/operation-commands.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { replyBefore, replyLength } from '../replies.ts';
@@ -13,11 +13,9 @@ const INT64_MIN = -(2n ** 63n);
 /** GETEX accepts PERSIST where SET accepts KEEPTTL. */
 const GETEX_KEYWORDS: ReadonlyMap<string, string> = new Map([['PERSIST', 'expiry']]);
 
-const FAST_WRITE = { group: 'string', flags: ['write', 'denyoom', 'fast'] } as const;
-
 export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
   {
-    ...FAST_WRITE,
+    ...commandFor('increment'),
     name: 'incr',
     syntax: 'key',
     summary: 'Increments an integer by one. A missing key counts as 0.',
@@ -25,7 +23,7 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
     begin: (context) => incrementBy(context, 1),
   },
   {
-    ...FAST_WRITE,
+    ...commandFor('increment'),
     name: 'decr',
     syntax: 'key',
     summary: 'Decrements an integer by one. A missing key counts as 0.',
@@ -33,7 +31,7 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
     begin: (context) => incrementBy(context, -1),
   },
   {
-    ...FAST_WRITE,
+    ...commandFor('increment'),
     name: 'incrby',
     syntax: 'key increment:integer',
     summary: 'Increments an integer by a number. A missing key counts as 0.',
@@ -45,7 +43,7 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
     },
   },
   {
-    ...FAST_WRITE,
+    ...commandFor('increment'),
     name: 'decrby',
     syntax: 'key decrement:integer',
     summary: 'Decrements an integer by a number. A missing key counts as 0.',
@@ -58,7 +56,7 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
     },
   },
   {
-    ...FAST_WRITE,
+    ...commandFor('add'),
     name: 'incrbyfloat',
     syntax: 'key increment',
     summary: 'Increments a decimal number, exactly up to 17 decimal places. A missing key counts as 0.',
@@ -67,20 +65,17 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
       context.execute({ op: 'add', by: args.text(2) }, (reply, { value }) => reply.text(value)),
   },
   {
-    ...FAST_WRITE,
+    ...commandFor('append'),
     name: 'append',
     syntax: 'key value',
-    keyAccess: WRITE,
     summary: 'Appends to a value and returns its new length.',
     since: '2.0.0',
     begin: (context, args) => context.execute({ op: 'append', value: args.copy(2) }, replyLength),
   },
   {
-    ...FAST_WRITE,
+    ...commandFor('overwrite'),
     name: 'setrange',
     syntax: 'key offset value',
-    flags: ['write', 'denyoom'],
-    keyAccess: WRITE,
     summary: 'Overwrites part of a value at an offset and returns its new length.',
     since: '2.2.0',
     begin(context, args) {
@@ -100,19 +95,20 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
     },
   },
   {
-    ...FAST_WRITE,
     name: 'getdel',
     syntax: 'key',
+    flags: ['write', 'denyoom', 'fast'],
+    group: 'string',
     fence: 'release',
     summary: 'Returns the value of a key and deletes the key.',
     since: '6.2.0',
     begin: (context) => context.execute({ op: 'delete', get: true }, replyBefore),
   },
   {
-    ...FAST_WRITE,
     name: 'getex',
     syntax: `key [expiration: ${EXPIRY_SYNTAX} | PERSIST]`,
     flags: ['write', 'fast'],
+    group: 'string',
     summary: 'Returns the value of a key and sets or removes its TTL.',
     since: '6.2.0',
     begin: getAndExpire,

@@ -10,6 +10,7 @@ import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-a
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { integerAt, keywordAt, wideIntegerAt } from '../arguments.ts';
 import type { Fence } from '../catalog/command.ts';
+import { commandFor } from '../catalog/operation-commands.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { replyBefore, replyDone } from '../replies.ts';
@@ -21,10 +22,9 @@ export const EXPIRY_SYNTAX =
 
 export const SET_COMMANDS: readonly Command[] = [
   {
+    ...commandFor('set'),
     name: 'set',
     syntax: `key value [condition: NX | XX | ${COMPARISON_SYNTAX}] [GET] [expiration: ${EXPIRY_SYNTAX} | KEEPTTL]`,
-    flags: ['write', 'denyoom'],
-    group: 'string',
     summary: 'Sets the value of a key, optionally with a TTL or a condition.',
     since: '1.0.0',
     fence: fenceOfSet,
@@ -82,12 +82,10 @@ function keyAccessOfSet(args: RequestArguments, keyIndex: number): KeyAccess {
 
 function setForCommand(name: string, since: string, unit: string, unitMs: number): Command {
   return {
+    ...commandFor('set'),
     name,
     syntax: `key ${unit} value`,
-    flags: ['write', 'denyoom'],
-    keyAccess: WRITE,
     isPlainWrite: true,
-    group: 'string',
     summary: `Sets the value of a key with a TTL in ${unit}.`,
     since,
     begin(context, args) {

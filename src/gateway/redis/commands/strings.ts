@@ -4,16 +4,16 @@ import { WRITE } from '../../../service/access/key-access.ts';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { integerAt } from '../arguments.ts';
+import { commandFor } from '../catalog/operation-commands.ts';
 import { NOT_AN_INTEGER, wrongArguments } from '../errors.ts';
 import type { Command, CommandContext, HeldValue } from '../execution/command-context.ts';
 import { OK, replyDone } from '../replies.ts';
 
 export const STRING_COMMANDS: readonly Command[] = [
   {
+    ...commandFor('get'),
     name: 'get',
     syntax: 'key',
-    flags: ['readonly', 'fast'],
-    group: 'string',
     summary: 'Returns the value of a key.',
     since: '1.0.0',
     begin: (context) => context.get(),
@@ -38,10 +38,9 @@ export const STRING_COMMANDS: readonly Command[] = [
     needsView: true,
   },
   {
+    ...commandFor('describe'),
     name: 'strlen',
     syntax: 'key',
-    flags: ['readonly', 'fast'],
-    group: 'string',
     summary: 'Returns the length of a value in bytes, or 0 if the key is missing.',
     since: '2.2.0',
     begin: (context) =>
@@ -112,10 +111,9 @@ function setIfAllAbsent(context: CommandContext, pairs: readonly Pair[]): void {
 
 function rangeCommand(name: string, since: string, summary: string): Command {
   return {
+    ...commandFor('getRange'),
     name,
     syntax: 'key start:integer end:integer',
-    flags: ['readonly'],
-    group: 'string',
     summary,
     since,
     complexity: 'O(N) where N is the length of the range',
