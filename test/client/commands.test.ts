@@ -15,7 +15,7 @@ const see = (promise: Promise<unknown>) => outcome(cluster, promise);
 const BINARY = Uint8Array.of(0xff, 0);
 
 t.test("the library's table agrees with the definitions of the commands", async (t) => {
-  const remedy = 'if not, run node dist/cli/build/client-commands.js';
+  const remedy = 'if not, run npm run generate';
   const commands = [...COLLECTION_COMMANDS.values()];
   t.strictSame(
     READ_COMMANDS,

@@ -87,7 +87,7 @@ async function check(source: Replies, cluster?: Replies, db?: number) {
 
 t.test("kvcli's list of commands agrees with the command table", async (t) => {
   const names = new Set(COMMANDS.all().map(({ fullName }) => fullName));
-  t.strictSame([...COMMAND_NAMES], [...names].sort(), 'if not, run node dist/cli/build/command-names.js');
+  t.strictSame([...COMMAND_NAMES], [...names].sort(), 'if not, run npm run generate');
 });
 
 t.test('what no application depends on is not reported, and needs no cluster', async (t) => {
