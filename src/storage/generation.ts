@@ -5,7 +5,7 @@
  * even if the storage works again. So from then on, every method here throws KvError `STORAGE_FAILED`, and a later tick begins the task again.
  */
 import { assert, definite, messageOf } from '../base/errors.ts';
-import type { EngineCallback, EngineScan, NamelessEntry, StorageEngine } from '../ports/storage-engine.ts';
+import type { EngineCallback, EngineReader, EngineScan, NamelessEntry } from '../ports/storage-engine.ts';
 import { type ChunkHandler, type ChunkSize, type ChunksRead, readChunks } from './chunks.ts';
 import type { GroupCommitter } from './commit/group-committer.ts';
 import { SYNC_KEY } from './keyspace.ts';
@@ -13,11 +13,11 @@ import { SYNC_KEY } from './keyspace.ts';
 const EMPTY = new Uint8Array(0);
 
 export class Generation {
-  readonly #engine: StorageEngine;
+  readonly #engine: EngineReader;
   readonly #committer: GroupCommitter;
   readonly #isCurrent: () => boolean;
 
-  constructor(engine: StorageEngine, committer: GroupCommitter, isCurrent: () => boolean) {
+  constructor(engine: EngineReader, committer: GroupCommitter, isCurrent: () => boolean) {
     this.#engine = engine;
     this.#committer = committer;
     this.#isCurrent = isCurrent;

@@ -18,7 +18,7 @@
 import { equalBytes } from '../base/bytes.ts';
 import { assert, messageOf } from '../base/errors.ts';
 import type { Log } from '../ports/log.ts';
-import type { StorageEngine } from '../ports/storage-engine.ts';
+import type { EngineReader } from '../ports/storage-engine.ts';
 import { EngineReopener } from './commit/engine-reopener.ts';
 import {
   type Commits,
@@ -65,8 +65,7 @@ export interface StorageOptions extends Omit<GroupCommitterOptions, 'owner' | 'o
 }
 
 export class Storage {
-  /** For reads. */
-  readonly engine: StorageEngine;
+  readonly engine: EngineReader;
   /** Whether other nodes can supply all that this one stores. Only then does it reopen without some of its data files. */
   hasSources: () => Promise<boolean> = async () => false;
   readonly #options: StorageOptions;
@@ -187,7 +186,7 @@ export class Storage {
   async watchFiles(): Promise<void> {
     if (this.#isWatching || this.#state !== 'open') return;
     this.#isWatching = true;
-    const hasFiles = await this.engine.hasItsFiles();
+    const hasFiles = await this.#options.engine.hasItsFiles();
     this.#isWatching = false;
     // The engine now fails every write, but an idle node would make none.
     if (!hasFiles) this.#committer.put(SYNC_KEY, new Uint8Array(0));
@@ -256,12 +255,12 @@ export class Storage {
   }
 
   async #checkFiles(): Promise<void> {
-    const found = await this.engine.findFiles();
+    const found = await this.#options.engine.findFiles();
     const obstacle = await obstacleOf(found, this.hasSources);
     if (obstacle !== undefined) this.#stayFailed(obstacle);
     // Only the opened store can show whether it has this run's marker.
     if (this.#obstacle !== OTHER_STORE) this.#obstacle = undefined;
-    if (found === 'incomplete') this.engine.giveUpFiles();
+    if (found === 'incomplete') this.#options.engine.giveUpFiles();
   }
 
   #stayFailed(obstacle: Obstacle): never {

@@ -1,6 +1,6 @@
 /** A node with `--storage memory`: its files, with their garbage, count against its memory limit. */
 import t from 'tap';
-import type { DiskRoom } from '../../src/ports/storage-engine.ts';
+import type { DiskRoom, StorageEngine } from '../../src/ports/storage-engine.ts';
 import { CacheCluster, MIB, named } from '../features/eviction/cache/cache-cluster.ts';
 
 /** It leaves 10 MiB after the reserve. */
@@ -74,7 +74,7 @@ t.test('without a limit, the data counts against the heap limit', async (t) => {
 
 t.test('without a limit, writes wait for merges once most of the store is garbage', async (t) => {
   const { node } = await start(0);
-  const { engine } = node.cluster.machine('a').parts!.storage;
+  const engine = node.cluster.machine('a').parts!.storage.engine as StorageEngine;
   let room: DiskRoom | undefined;
   engine.onRoom = (latest) => (room = latest);
   const hasRoom = async (liveBytes: number, diskBytes: number) => {

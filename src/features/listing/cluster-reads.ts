@@ -215,10 +215,9 @@ export class ClusterReads {
     return records < SAMPLE_RECORDS ? 0 : records / slots;
   }
 
-  /** About the number of records in the slot, if a scan of a part of it reads only that part; otherwise 0. */
+  /** About the number of records in the slot, from which a scan chooses how large a part of the slot to read. */
   divisibleRecordsIn(slot: number): number {
-    const isDivisible = this.#parts.storage.engine.tagKeys !== undefined;
-    return isDivisible ? this.recordsPerSlot(slotRange(slot as Slot).from) : 0;
+    return this.recordsPerSlot(slotRange(slot as Slot).from);
   }
 
   /** The slot of a key, its hash, and its replicas. @throws KvError `NOT_A_MEMBER`. */

@@ -3,7 +3,7 @@
  * restart the loser until it found the winner stopped, and it would then take the winner's place.
  */
 import { definite } from '../../base/errors.ts';
-import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineReader } from '../../ports/storage-engine.ts';
 import { DUPLICATE_KEY } from '../../storage/keyspace.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { decodeBody, encodeBody, stringField } from '../../wire/body.ts';
@@ -27,7 +27,7 @@ export function clearDuplicateMark({ engine, generation }: Storage): void {
 }
 
 /** @throws KvError `NOT_A_MEMBER` if the data directory has the mark. It does not apply in a fork, which has another id. */
-export function requireUnmarked(engine: StorageEngine, clusterId: string, name: string): void {
+export function requireUnmarked(engine: EngineReader, clusterId: string, name: string): void {
   const stored = engine.getSync(DUPLICATE_KEY);
   const mark = (stored && decodeBody(stored)) ?? {};
   if (mark.clusterId !== clusterId) return;

@@ -18,7 +18,7 @@
 import type { CommitCounters } from '../../ports/commit-counters.ts';
 import type { Log } from '../../ports/log.ts';
 import type { PositionNote } from '../../ports/position-note.ts';
-import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineReader, StorageEngine } from '../../ports/storage-engine.ts';
 import {
   ANY_STEPS,
   LogHistory,
@@ -175,7 +175,7 @@ function evidenceOfLastRun({ engine, bootId, commitCounters }: RunPorts): RunEvi
 }
 
 /** The run marker, if the previous run did not shut down gracefully. */
-function lastRun(engine: StorageEngine): s.Infer<typeof RUN_MARKER> | undefined {
+function lastRun(engine: EngineReader): s.Infer<typeof RUN_MARKER> | undefined {
   const stored = engine.getSync(RUN_KEY);
   return stored === undefined ? undefined : s.parse(RUN_MARKER, decodeBody(stored));
 }

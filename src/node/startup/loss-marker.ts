@@ -5,7 +5,7 @@
  *
  * It holds one bit per slot, or nothing for all slots. For a full loss, one more byte follows the bits.
  */
-import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineReader, StorageEngine } from '../../ports/storage-engine.ts';
 import { lossInRecovery } from '../../replication/recovery/recovering-slots.ts';
 import type { Loss, LostSlots } from '../../replication/recovery/recovery-quorum.ts';
 import { NonVotingSlots } from '../../replication/replica/non-voting-slots.ts';
@@ -25,7 +25,7 @@ export function combineLosses(...found: (LostSlots | undefined)[]): LostSlots | 
   return { loss, slots: [...new Set(losses.flatMap(({ slots }) => slots))] };
 }
 
-export function storedLoss(engine: StorageEngine): LostSlots | undefined {
+export function storedLoss(engine: EngineReader): LostSlots | undefined {
   const stored = engine.getSync(LOSS_KEY);
   if (stored === undefined) return undefined;
   if (stored.length === 0) return LOST_TAIL;
@@ -35,7 +35,7 @@ export function storedLoss(engine: StorageEngine): LostSlots | undefined {
 }
 
 /** The worst loss that the node has yet to recover from, whether this run or an earlier one found it. */
-export function pendingLoss(engine: StorageEngine): Loss | undefined {
+export function pendingLoss(engine: EngineReader): Loss | undefined {
   const losses = [storedLoss(engine)?.loss, lossInRecovery(engine.getSync(UNSYNCED_KEY))];
   return losses.includes('everything') ? 'everything' : (losses[0] ?? losses[1]);
 }

@@ -6,7 +6,7 @@ import { definite } from '../../base/errors.ts';
 import { type OneShotPorts, type OneShotRequest, requestOnce } from '../../links/request-once.ts';
 import { type ClusterConfig, memberNamed, parseConfig } from '../../membership/config/cluster-config.ts';
 import { type Address, isWildcard } from '../../ports/network.ts';
-import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineReader } from '../../ports/storage-engine.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { type Body, stringField } from '../../wire/body.ts';
 import { RING } from '../../wire/message-type.ts';
@@ -19,7 +19,7 @@ export interface StoredMembership {
   readonly config: ClusterConfig;
   /** The advertised address. */
   readonly address: Address;
-  readonly engine: StorageEngine;
+  readonly engine: EngineReader;
   readonly storage: Storage;
 }
 

@@ -1,7 +1,7 @@
 /** The components through which background tasks and the service work on this node's records. */
 
 import type { Log } from '../../ports/log.ts';
-import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineReader } from '../../ports/storage-engine.ts';
 import type { KeyHasher } from '../../ring/hash.ts';
 import type { Scheduler } from '../../scheduling/scheduler.ts';
 import type { HybridClock } from '../../version/hybrid-clock.ts';
@@ -19,7 +19,7 @@ export interface LocalParts extends ReplicaParts {
 
 interface LocalPorts {
   readonly log: Log;
-  readonly engine: StorageEngine;
+  readonly engine: EngineReader;
   readonly hasher: KeyHasher;
 }
 

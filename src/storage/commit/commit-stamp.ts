@@ -5,7 +5,7 @@
  */
 
 import { readU64, viewOf, wholeOf, writeU64 } from '../../base/bytes.ts';
-import type { EngineBatch, StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineBatch, EngineReader } from '../../ports/storage-engine.ts';
 import { COMMIT_KEY } from '../keyspace.ts';
 import { readMetadata } from '../read-metadata.ts';
 
@@ -18,7 +18,7 @@ export function stampBatch(batch: EngineBatch, seq: number): void {
 }
 
 /** The number of the last stamped batch in the store; 0 when there is none, or it cannot be read. */
-export function lastStamp(engine: StorageEngine): number {
+export function lastStamp(engine: EngineReader): number {
   const stored = readMetadata(engine, COMMIT_KEY);
   return stored?.length === BYTES ? readU64(viewOf(stored), 0) : 0;
 }

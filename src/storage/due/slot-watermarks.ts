@@ -19,7 +19,7 @@
  */
 import { encodeU64, readU64, viewOf } from '../../base/bytes.ts';
 import { assert } from '../../base/errors.ts';
-import type { EngineRange, StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineRange, EngineReader } from '../../ports/storage-engine.ts';
 import { ALL_SLOTS, isSlot, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
 import { readChunks } from '../chunks.ts';
 import type { CommitWriter } from '../commit/group-committer.ts';
@@ -184,7 +184,7 @@ const TIME_BYTES = 8;
 
 /** Reads the `count` numbers of each slot that has an entry in `range`, and finds the slots whose entry is corrupt. */
 async function loadTimes(
-  engine: StorageEngine,
+  engine: EngineReader,
   range: EngineRange,
   keyOf: (slot: Slot) => Uint8Array,
   count: number,

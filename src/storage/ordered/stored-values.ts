@@ -3,7 +3,7 @@ import { setU32At, u32At } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
-import type { EngineRange, StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineRange, EngineReader } from '../../ports/storage-engine.ts';
 import { ChunkSize } from '../chunks.ts';
 import type { CommitWriter } from '../commit/group-committer.ts';
 
@@ -17,7 +17,7 @@ export interface OrderedLimits {
 export interface IndexStorage {
   readonly clock: Clock;
   readonly random: Random;
-  readonly engine: StorageEngine;
+  readonly engine: EngineReader;
   readonly committer: CommitWriter;
   readonly limits?: OrderedLimits | undefined;
   /** The node's limit; 0 or undefined for none. */
@@ -74,7 +74,7 @@ export class NumberedValues {
   }
 }
 
-export async function isRangeEmpty(engine: StorageEngine, range: EngineRange): Promise<boolean> {
+export async function isRangeEmpty(engine: EngineReader, range: EngineRange): Promise<boolean> {
   const iterator = engine.iterate({ ...range, isKeysOnly: true });
   try {
     return (await iterator.next(1)).length === 0 && iterator.corruptSlots.size === 0;

@@ -2,7 +2,7 @@
 
 import { copyBytes } from '../../base/bytes.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineReader } from '../../ports/storage-engine.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import { slotOf } from '../../ring/slot.ts';
 import { checkRecord, recordRoot } from '../../version/record.ts';
@@ -19,13 +19,13 @@ export const TRACKED_KEYS_MAX = 32_768;
 
 export interface LedgersOptions {
   readonly clock: Clock;
-  readonly engine: StorageEngine;
+  readonly engine: EngineReader;
   readonly store: Pick<RecordStore, 'peekCommitted'>;
 }
 
 export class Ledgers {
   readonly #clock: Clock;
-  readonly #engine: StorageEngine;
+  readonly #engine: EngineReader;
   readonly #store: LedgersOptions['store'];
   readonly #slots: PageSlots;
   readonly #byId = new Map<string, Ledger>();

@@ -1,5 +1,5 @@
 /** Which slots have ever had pages, and which of them may have pages that no ledger knows. */
-import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineReader } from '../../ports/storage-engine.ts';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../ring/slot.ts';
 import type { CommitWriter } from '../commit/group-committer.ts';
 import { PAGE_SLOTS_KEY, pageRange } from '../keyspace.ts';
@@ -11,7 +11,7 @@ export class PageSlots {
   readonly #unlisted = new Set<Slot>();
   #listing = 0;
 
-  constructor(engine: StorageEngine, committer: CommitWriter) {
+  constructor(engine: EngineReader, committer: CommitWriter) {
     this.#committer = committer;
     try {
       const stored = engine.getSync(PAGE_SLOTS_KEY);

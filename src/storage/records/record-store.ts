@@ -15,9 +15,9 @@ import type { Log, LogFields } from '../../ports/log.ts';
 import type {
   Borrowed,
   EngineIterator,
+  EngineReader,
   EngineScan,
   NamelessEntry,
-  StorageEngine,
 } from '../../ports/storage-engine.ts';
 import type { KeyHasher } from '../../ring/hash.ts';
 import { hashedKey, type KeyRef } from '../../ring/key-ref.ts';
@@ -101,7 +101,7 @@ export interface RecordStoreOptions {
 }
 
 export class RecordStore {
-  readonly #engine: StorageEngine;
+  readonly #engine: EngineReader;
   readonly #committer: RecordWriter;
   readonly #cache: RecordCache;
   readonly #versions: LoggedVersions;
@@ -266,7 +266,7 @@ export class RecordStore {
     return state === ABSENT ? MISSING : state;
   }
 
-  /** See {@link StorageEngine.isCold}. */
+  /** See {@link EngineReader.isCold}. */
   get isCold(): boolean {
     return this.#engine.isCold;
   }

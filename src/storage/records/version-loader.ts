@@ -5,7 +5,7 @@
 import type { Clock } from '../../ports/clock.ts';
 import { messageOrCrash } from '../../ports/fatal-assertion.ts';
 import type { Log } from '../../ports/log.ts';
-import type { EngineEntry, StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineEntry, EngineReader } from '../../ports/storage-engine.ts';
 import type { KeyHasher } from '../../ring/hash.ts';
 import { KeyRef } from '../../ring/key-ref.ts';
 import { type Slot, slotOf } from '../../ring/slot.ts';
@@ -27,7 +27,7 @@ const SMALL_STORE_BYTES = 32 * 1024 * 1024;
 
 export interface VersionLoaderOptions {
   readonly versions: LoggedVersions;
-  readonly engine: StorageEngine;
+  readonly engine: EngineReader;
   readonly storage: Storage;
   readonly cache: Pick<RecordCache, 'limitBytes'>;
   readonly trees: Pick<SlotTrees, 'isBuilt' | 'recordsIn'>;

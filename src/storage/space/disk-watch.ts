@@ -10,7 +10,7 @@
 import type { NodeStatus } from '../../base/node-status.ts';
 import type { Disk, DiskSpace } from '../../ports/disk.ts';
 import type { Log } from '../../ports/log.ts';
-import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineReader, StorageEngine } from '../../ports/storage-engine.ts';
 import type { Commits } from '../commit/group-committer.ts';
 import type { Storage } from '../storage.ts';
 import type { Descriptors } from './descriptors.ts';
@@ -25,7 +25,7 @@ const FILES_NEAR_RESERVES = 6;
 export interface DiskWatchOptions {
   /** Undefined if the storage is not on a disk. */
   readonly disk: Disk | undefined;
-  readonly engine: StorageEngine;
+  readonly engine: EngineReader & Pick<StorageEngine, 'onRoom' | 'reclaim'>;
   readonly storage: Pick<Storage, 'isFailed' | 'watchFiles'>;
   readonly committer: Commits;
   readonly space: Space;

@@ -8,7 +8,7 @@
 
 import { readU64, u32At, viewOf, writeU64 } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
-import type { StorageEngine } from '../../ports/storage-engine.ts';
+import type { EngineReader } from '../../ports/storage-engine.ts';
 import { SLOT_COUNT } from '../../ring/slot.ts';
 import type { Generation } from '../generation.ts';
 import { TREES_KEY, treePageKey } from '../keyspace.ts';
@@ -110,7 +110,7 @@ export async function loadCheckpoint(trees: SlotTrees, { engine, generation }: S
 /** Reads the pages that a marker lists. Returns undefined if they do not match its checksum. */
 async function readPages(
   marker: Uint8Array,
-  engine: StorageEngine,
+  engine: EngineReader,
 ): Promise<Map<number, Uint8Array> | undefined> {
   const found = new Map<number, Uint8Array>();
   const present: number[] = [];

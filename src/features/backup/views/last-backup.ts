@@ -1,7 +1,7 @@
 /** The time of the last completed backup, which each member stores for monitoring. */
 
 import { u64At, viewOf, writeU64 } from '../../../base/bytes.ts';
-import type { StorageEngine } from '../../../ports/storage-engine.ts';
+import type { EngineReader } from '../../../ports/storage-engine.ts';
 import type { CommitWriter } from '../../../storage/commit/group-committer.ts';
 import { LAST_BACKUP_KEY } from '../../../storage/keyspace.ts';
 import { readMetadata } from '../../../storage/read-metadata.ts';
@@ -10,7 +10,7 @@ import type { Storage } from '../../../storage/storage.ts';
 export class LastBackup {
   /** Milliseconds since 1970, by the clock of that backup's initiator. */
   takenAtMs: number | undefined;
-  readonly #engine: StorageEngine;
+  readonly #engine: EngineReader;
   readonly #committer: CommitWriter;
 
   constructor(storage: Storage) {

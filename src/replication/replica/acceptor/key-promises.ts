@@ -17,7 +17,7 @@
 import { latin1Bytes, readU64, viewOf, wholeOf, writeU64 } from '../../../base/bytes.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { StorageEngine } from '../../../ports/storage-engine.ts';
+import type { EngineReader } from '../../../ports/storage-engine.ts';
 import type { KeyHasher } from '../../../ring/hash.ts';
 import { hashedKey, KeyRef } from '../../../ring/key-ref.ts';
 import { type Slot, slotOf } from '../../../ring/slot.ts';
@@ -483,7 +483,7 @@ function keyOf({ id, hashHi, hashLo }: KeyPromise): KeyRef {
 }
 
 /** Whether the engine has an intact record of the key at or above this version. */
-function holds(engine: StorageEngine, key: KeyRef, { time, node }: Version): boolean {
+function holds(engine: EngineReader, key: KeyRef, { time, node }: Version): boolean {
   let record: Uint8Array | undefined;
   try {
     record = engine.getSync(engineKey(slotOf(key.hashHi), key.key()));
