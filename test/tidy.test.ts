@@ -261,6 +261,9 @@ t.test('assertions that coerce, or match anything', async (t) => {
     ['t.same(a, 0);', /use strictSame/],
     ['t.match(a, { b: 0 });', /match coerces/],
     ['t.has(a, { b: 0 });', /has coerces/],
+    ['t.not(await exec(a), ABORTED);', /error reply for success/],
+    ['t.notMatch(\n  (await a.lines(b)).at(-1), /x/);', /error reply for success/],
+    ['t.not(brief(a), "BUSY!");', /error reply for success/],
     ['t.matchStrict(a, []);', /matches anything/],
     ['t.matchStrict(f(a, b), {}, "why");', /matches anything/],
     ['t.matchStrict(a, {\n  b: [{ c: [ ] }],\n});', /matches anything/],
@@ -275,6 +278,7 @@ t.test('assertions that coerce, or match anything', async (t) => {
   }
   const fine = [
     't.strictSame(a, []);',
+    't.notMatch(succeeded(await a.run(b)), /x/);',
     't.matchStrict(f([], {}), { b: { length: 0 } });',
     't.matchStrict(a, /[]{}/, `${[]}`);',
     't.matchStrict(a, { b: f([]), c: "[]" });',

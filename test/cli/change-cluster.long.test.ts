@@ -76,7 +76,9 @@ t.test('leave without --wait returns at once, and status, members, ring and move
   t.matchStrict((await kvcli(cluster, 'a', 'members')).text, /BECOMES\n.*\nb .* is leaving\n/);
   t.matchStrict((await kvcli(cluster, 'a', 'ring')).text, /BECOMES\n.*\nb .* is leaving\n/);
   t.equal((await kvcli(cluster, 'c', 'cluster', 'abort', '--wait')).exitCode, 0);
-  t.notMatch((await kvcli(cluster, 'a', 'members')).text, 'BECOMES');
+  const listed = await kvcli(cluster, 'a', 'members');
+  t.equal(listed.exitCode, 0);
+  t.notMatch(listed.text, 'BECOMES');
   t.equal(await members(cluster, 'a'), 'a1 b1 c1 d1');
 });
 

@@ -188,7 +188,9 @@ t.test('status names a slot with an unreadable key, and repair --accept-loss rel
   const released = await kvcli(cluster, 'a', ...advice![1]!.split(' '));
   t.matchStrict(released, { exitCode: 0, text: /1 unreadable record given up/ });
   await cluster.run(3000);
-  t.notMatch((await kvcli(cluster, 'a', 'status')).text, /unreadable/);
+  const status = await kvcli(cluster, 'a', 'status');
+  t.equal(status.exitCode, 0);
+  t.notMatch(status.text, /unreadable/);
   t.equal((await kvcli(cluster, 'a', 'get', 'key')).exitCode, 1);
   t.equal((await kvcli(cluster, 'a', 'get', 'other')).text, 'v');
 });

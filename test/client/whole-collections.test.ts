@@ -54,7 +54,7 @@ t.test('setCollection stores only if its condition holds', async (t) => {
   t.equal(await run(kv.setCollection('if', HASH, { if: 'present' })), null);
   const first = (await run(kv.setCollection('if', HASH, { if: 'absent', expiresAtMs: 4e12 })))!;
   t.equal(await run(kv.setCollection('if', HASH, { if: 'absent' })), null);
-  t.not(await run(kv.setCollection('if', COLLECTIONS[1]!, { if: first, keepExpiry: true })), null);
+  t.ok(await run(kv.setCollection('if', COLLECTIONS[1]!, { if: first, keepExpiry: true })));
   t.equal(await run(kv.setCollection('if', HASH, { if: first })), null);
   t.hasStrict(await run(kv.getAny('if')), { type: 'set', expiresAtMs: 4e12 });
 });

@@ -3,7 +3,7 @@ import t from 'tap';
 import { toBytes } from '../../src/base/bytes.ts';
 import { collectionFromJson } from '../../src/collections/json.ts';
 import type { Body } from '../../src/wire/body.ts';
-import { CHANGE, COMMAND, HELLO, SCAN, TRANSACT } from '../../src/wire/message-type.ts';
+import { CHANGE, COMMAND, HELLO, SCAN, TRANSACT, WELCOME } from '../../src/wire/message-type.ts';
 import { connected } from '../client/on-cluster.ts';
 import { AccessRig } from '../service/access/rig.ts';
 import { Cluster } from '../support/cluster.ts';
@@ -28,7 +28,8 @@ t.test('a client up to 0.5.0 is refused, and told to upgrade', async (t) => {
   };
   const greet = (body: Body) => cluster.until(cluster.client('a').call(HELLO, body));
   t.matchStrict(await greet(hello), { code: 'PROTOCOL', message: /0.5.0 or earlier: upgrade/ });
-  t.not(brief(await greet({ ...hello, fieldTtls: true })), 'PROTOCOL!');
+  // The test client reports a frame that answers no ordinary request by its type.
+  t.matchStrict(await greet({ ...hello, fieldTtls: true }), { code: `type ${WELCOME}` });
 });
 
 t.test('a request for a string gets WRONG_TYPE', async (t) => {

@@ -64,7 +64,7 @@ t.test('a write that overtakes a write-back does not count as committed', async 
   await cluster.run(1.5);
   const writing = d.set(key, 'v2');
   const seen = [brief(await cluster.until(reading)), brief(await cluster.until(c.get(key)))];
-  t.not(seen.join(), 'v2,v1', 'a later read does not go back');
+  t.matchStrict(seen.join(), /^(v1,v1|v1,v2|v2,v2)$/, 'a later read does not go back');
   t.equal(brief(await cluster.until(writing)), 'done');
 });
 

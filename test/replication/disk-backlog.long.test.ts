@@ -73,7 +73,7 @@ t.test('the writes succeed, and reach the replica once its disk works again', as
   cluster.disk('c').writeMs = [0.1, 0.1];
   await cluster.run(HANG_MS);
   await cluster.eventually(async () => cluster.storedBytes('c', 'k99') !== undefined, 120_000);
-  t.notOk(brief(await cluster.until(cluster.client('c').set('last', 'v', { quorum: 3 }))).includes('!'));
+  t.equal(brief(await cluster.until(cluster.client('c').set('last', 'v', { quorum: 3 }))), 'done');
 });
 
 t.test('a write that needs the replica learns the cause', async (t) => {

@@ -7,6 +7,17 @@ import type { VirtualSocket } from './virtual-network.ts';
 
 export { encodeCommand };
 
+/**
+ * Returns the reply, for a check of what it does not contain. An error would pass such a check too.
+ * @throws if the reply is an error or contains one, or if the connection closed instead.
+ */
+export function succeeded(reply: string): string {
+  const withoutStrings = reply.replace(/"(?:[^"\\]|\\.)*"/g, '""');
+  if (reply === 'closed' || /(?:^|[[{]|[,:] )[-!]/.test(withoutStrings))
+    throw new Error(`the command failed: ${reply}`);
+  return reply;
+}
+
 export class RespClient {
   /** Every reply so far, as `show` says it; without those that {@link ask} has returned. */
   readonly replies: string[] = [];

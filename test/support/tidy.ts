@@ -164,6 +164,13 @@ const LOOSE: readonly Banned[] = [
   },
 ];
 
+/** The tests' clients return an error as a text, which differs from the unwanted reply just as a success does. */
+const NEGATED_REPLY: Banned = {
+  pattern:
+    /\b(?:t|tt|tap|test|child)\.(not|notMatch|notSame|strictNotSame)\([\s(]*(?:brief|await (?:[\w.]+\.)?(?:run|lines|ask|exec|evaluate|redis|kvcli))\(/g,
+  message: '$1 takes an error reply for success: assert the expected reply, or pass it through succeeded()',
+};
+
 /** Everything that is wrong with one file. */
 export function checkFile(path: string, text: string): Finding[] {
   const source = readSource(path, text);
@@ -331,7 +338,7 @@ function checkAssertions(source: SourceText): Finding[] {
   const { path, bare } = source;
   const message = 'an empty [] or {} in a pattern matches anything: use strictSame, or { length: 0 }';
   const empty = emptyPatternsIn(bare).map((at) => ({ path, line: lineAt(bare, at), message }));
-  return [...search(source, bare, LOOSE), ...empty];
+  return [...search(source, bare, [...LOOSE, NEGATED_REPLY]), ...empty];
 }
 
 function search(source: SourceText, text: string, rules: readonly Banned[]): Finding[] {

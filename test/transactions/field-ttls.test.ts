@@ -128,7 +128,7 @@ for (const [kind, test, rigOf, padding] of [
     await t.test('commits while fields keep expiring', async (t) => {
       const key = await draining();
       const counts = counting(t);
-      t.not(await evaluate(COUNT_AND_WRITE, key), ':0');
+      t.matchStrict(await evaluate(COUNT_AND_WRITE, key), /^:[1-9]\d*$/);
       t.ok(counts.runs <= 2);
       await b.run('DEL', key);
     });

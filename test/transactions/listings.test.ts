@@ -15,7 +15,7 @@ import { show } from '../clients/resp-reply.ts';
 import { patch } from '../simulation/planted/planted-bug.ts';
 import { Cluster } from '../support/cluster.ts';
 import { inLong } from '../support/long.ts';
-import { RespClient } from '../support/resp-client.ts';
+import { RespClient, succeeded } from '../support/resp-client.ts';
 import { countersOn } from './rig.ts';
 
 const ROUNDS = inLong(20, 5);
@@ -262,7 +262,7 @@ await t.test('a listing finishes beside fields that keep expiring', async (t) =>
   t.teardown(patch(JobListings.prototype, { validate: validateLater }));
   t.strictSame(JSON.parse(await a.run('KEYS', 'p:*')).sort(), hashes);
   t.ok(validations > 1 && validations <= 5, `${validations} validations`);
-  t.not(await a.run('HLEN', 'p:3'), ':1', 'before the last field has expired');
+  t.not(succeeded(await a.run('HLEN', 'p:3')), ':1', 'before the last field has expired');
 });
 
 await t.test('a large transaction claims its patterns before its attempt', async (t) => {

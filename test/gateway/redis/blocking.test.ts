@@ -1,7 +1,7 @@
 /** What a connection does while its command waits. */
 import t from 'tap';
 import { Cluster } from '../../support/cluster.ts';
-import { RespClient } from '../../support/resp-client.ts';
+import { RespClient, succeeded } from '../../support/resp-client.ts';
 import { HttpRig } from '../http/rig.ts';
 
 const cluster = await Cluster.formed({ options: { disconnectWhenCutOff: true } });
@@ -30,7 +30,7 @@ t.test('earlier replies are sent, and later commands wait for as long as it take
   await ask('RPUSH q x');
   await cluster.run(100);
   t.strictSame(client.replies, [':1', '["q", "x"]', ':2', '+PONG']);
-  t.notMatch(await ask('SLOWLOG GET'), /blpop/i);
+  t.notMatch(succeeded(await ask('SLOWLOG GET')), /blpop/i);
   t.matchStrict(await ask('INFO clients'), /blocked_clients:0\\r/);
 });
 

@@ -29,7 +29,7 @@ t.test('PFCOUNT, and a PFADD that raises no register, do not write the key', asy
   const exec = async (...lines: string[]) =>
     (await admin.lines('WATCH seen', ...lines, 'MULTI', 'PFCOUNT seen', 'EXEC')).at(-1)!;
   t.equal(await exec('PFADD seen a', 'PFADD seen', 'PFCOUNT seen', 'PFCOUNT seen none'), '[:1]');
-  t.notMatch(await exec('PFADD seen b'), /^\[/);
+  t.equal(await exec('PFADD seen b'), '*-1');
 });
 
 t.test(

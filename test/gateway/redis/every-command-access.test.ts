@@ -1,6 +1,7 @@
 /** Who may run each command of the table. A new command fails here until it has an example in `every-command.ts`. */
 import t from 'tap';
 import * as permissions from '../../../src/service/access/permission.ts';
+import { succeeded } from '../../support/resp-client.ts';
 import {
   ADMINISTRATIVE,
   BEFORE_LOGIN,
@@ -102,7 +103,12 @@ t.test('a user with every command but only read access to keys cannot write', as
 
 t.test('the commands outside @write and @admin change nothing', async (t) => {
   const [client, before] = [await rig.user('other', '~* &* +@all -@write -@admin'), await state()];
-  for (const line of [...HARMLESS, ...SUBSCRIBING])
-    t.notMatch((await client.lines(line))[0], /^-(NOPERM|NOAUTH|ERR (wrong number|syntax|unknown))/, line);
+  // These errors come from the command itself, so they too prove that it ran.
+  const ownError =
+    /^-(WRONGTYPE|NOSCRIPT|NOTBUSY|ERR (Quoral does not track|DISCARD without|This instance has cluster|Function not found|QUORAL TRACKING SYNC needs))/;
+  for (const line of [...HARMLESS, ...SUBSCRIBING]) {
+    const reply = await client.run(...line.split(' '));
+    t.ok(ownError.test(reply) || succeeded(reply), line);
+  }
   t.strictSame(await state(), before);
 });

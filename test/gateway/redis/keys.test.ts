@@ -269,5 +269,9 @@ t.test('a partly applied multi-key command is indeterminate', async (t) => {
   t.matchStrict(await client.run('MSET', kept, 'v', lost, 'v'), partly);
   await client.lines('RESET');
   t.equal(await client.run('GET', kept), '"v"', 'one key is set');
-  t.notMatch(await client.run('DEL', 'none', lost), /may have happened/, 'nothing was there to delete');
+  t.matchStrict(
+    await client.run('DEL', 'none', lost),
+    /^-QUORUM_UNAVAILABLE (?!.*may have happened)/,
+    'nothing was there to delete',
+  );
 });

@@ -1,6 +1,7 @@
 /** Channel rules, limits, and the commands that describe subscribers. */
 import t from 'tap';
 import { TOPICS_MAX } from '../../../src/features/notify/pubsub/local-subscribers.ts';
+import { succeeded } from '../../support/resp-client.ts';
 import { takePayloads } from './pubsub-rig.ts';
 import { SecuredRig } from './secured-rig.ts';
 
@@ -83,7 +84,7 @@ t.test('CLIENT and INFO describe subscribers', async (t) => {
     await admin.run('CLIENT', 'LIST', 'TYPE', 'pubsub'),
     /^"id=\d+ .* flags=P db=0 sub=2 psub=1 ssub=1 /,
   );
-  t.notMatch(await admin.run('CLIENT', 'LIST', 'TYPE', 'normal'), /user=listed/);
+  t.notMatch(succeeded(await admin.run('CLIENT', 'LIST', 'TYPE', 'normal')), /user=listed/);
   t.matchStrict(
     await admin.run('INFO', 'stats'),
     /pubsub_channels:2.*pubsub_patterns:1.*pubsubshard_channels:1/,

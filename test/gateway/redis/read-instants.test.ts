@@ -11,7 +11,7 @@ import { patch } from '../../simulation/planted/planted-bug.ts';
 import { itemsOf } from '../../simulation/redis-port.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { longTest } from '../../support/long-test.ts';
-import { RespClient } from '../../support/resp-client.ts';
+import { RespClient, succeeded } from '../../support/resp-client.ts';
 
 const keysOf = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
 const gets = (keys: readonly string[]) => keys.map((key) => ['GET', key]);
@@ -151,5 +151,5 @@ longTest('EXISTS finishes on a hash whose fields keep expiring', async (t) => {
   await cluster.run(startMs + 50 - cluster.clock.wallMs());
   const transactions = t.capture(ServiceSession.prototype, 'transact', transact);
   t.strictSame([await client.run('EXISTS', 'hash', 'none'), transactions().length], [':1', 1]);
-  t.not(await client.run('HLEN', 'hash'), ':1', 'before the last field has expired');
+  t.not(succeeded(await client.run('HLEN', 'hash')), ':1', 'before the last field has expired');
 });

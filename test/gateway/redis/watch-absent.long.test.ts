@@ -9,11 +9,11 @@ const ABORTED = '*-1';
 const COMMITTED = '[+OK]';
 const WRITE = ['SET k mine'];
 const TRANSACTIONS = {
-  'writes the key': WRITE,
-  'writes another key': ['SET other mine'],
-  'reads the key': ['GET k'],
-  'reads several keys': ['GET k', 'GET other'],
-  'is empty': [],
+  'writes the key': { commands: WRITE, reply: COMMITTED },
+  'writes another key': { commands: ['SET other mine'], reply: COMMITTED },
+  'reads the key': { commands: ['GET k'], reply: '[$-1]' },
+  'reads several keys': { commands: ['GET k', 'GET other'], reply: '[$-1, $-1]' },
+  'is empty': { commands: [], reply: '[]' },
 };
 
 async function start() {
@@ -36,7 +36,7 @@ function neighborOfK(cluster: Cluster): string {
   for (let i = 0; ; i++) if (slotOf(`n${i}`) === slotOf('k')) return `n${i}`;
 }
 
-for (const [name, commands] of Object.entries(TRANSACTIONS)) {
+for (const [name, { commands, reply }] of Object.entries(TRANSACTIONS)) {
   t.test(`a transaction that ${name} aborts after a SET and DEL whose tombstone was collected`, async (t) => {
     const { cluster, watcher, writer } = await start();
     await watcher.lines('WATCH k');
@@ -44,7 +44,7 @@ for (const [name, commands] of Object.entries(TRANSACTIONS)) {
     await untilCollected(cluster, 'k');
     t.equal(await exec(watcher, commands), ABORTED);
     await watcher.lines('WATCH k');
-    t.not(await exec(watcher, commands), ABORTED, 'the retry succeeds');
+    t.equal(await exec(watcher, commands), reply, 'the retry succeeds');
   });
 
   t.test(`a transaction that ${name} succeeds when an earlier tombstone is collected`, async (t) => {
@@ -54,7 +54,7 @@ for (const [name, commands] of Object.entries(TRANSACTIONS)) {
     await watcher.lines('WATCH k');
     t.strictSame(cluster.storedValues('k'), ['-', '-', '-']);
     await untilCollected(cluster, 'k');
-    t.not(await exec(watcher, commands), ABORTED);
+    t.equal(await exec(watcher, commands), reply);
   });
 
   t.test(`a transaction that ${name} aborts after a SET and DEL that left a tombstone`, async (t) => {

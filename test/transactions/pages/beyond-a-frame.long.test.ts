@@ -21,7 +21,7 @@ t.test('whole reads report its size, and load nothing', async (t) => {
     t.matchStrict(await first(client.watch(key)), omitted);
     t.matchStrict(await cluster.client('a').call(SCAN, options), { code: 'TOO_LARGE' }, 'an older client');
     t.equal(await a.ask('OBJECT', 'ENCODING', key), '"hashtable"');
-    t.notMatch(await a.ask('MGET', key), /^-/);
+    t.equal(await a.ask('MGET', key), '[$-1]');
   });
   t.ok(sent < 200_000, `${sent} bytes`);
 });

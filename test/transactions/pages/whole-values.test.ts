@@ -4,6 +4,7 @@ import { PageFetcher } from '../../../src/replication/pages/fetcher.ts';
 import { holdsRoot } from '../../../src/version/record.ts';
 import { HttpRig } from '../../gateway/http/rig.ts';
 import { patch } from '../../simulation/planted/planted-bug.ts';
+import { succeeded } from '../../support/resp-client.ts';
 import { valueText, WatchRecorder } from '../../support/watch-recorder.ts';
 import { sessionOn } from '../rig.ts';
 import { first, numbers, pagedCluster } from './rig.ts';
@@ -83,7 +84,7 @@ t.test('requests that return no elements load no page', async (t) => {
   for (const line of ['GET /v1/kv', `GET /v1/keys?prefix=${key}`])
     t.matchStrict((await http.ask(line)).text, new RegExp(`"key":"${key}","type":"list"`));
   for (const line of ['MGET KEY', 'MGET KEY x', 'EXISTS KEY x', 'TYPE KEY', 'MEMORY USAGE KEY'])
-    t.notMatch(await a.run(...line.replace('KEY', key).split(' ')), /^-/);
+    t.ok(succeeded(await a.run(...line.replace('KEY', key).split(' '))), line);
   t.equal((await http.ask(`DELETE /v1/kv/${key}`, { headers: { 'if-none-match': '"other"' } })).status, 204);
   t.equal(fetches, 0);
 });

@@ -3,6 +3,7 @@ import t from 'tap';
 import { ClusterSettings } from '../../../../src/service/system/cluster-settings.ts';
 import { answerOf, HttpRig } from '../../../gateway/http/rig.ts';
 import { SecuredRig } from '../../../gateway/redis/secured-rig.ts';
+import { succeeded } from '../../../support/resp-client.ts';
 
 const rig = await SecuredRig.formed();
 const { admin, cluster } = rig;
@@ -50,7 +51,7 @@ t.test('the rule holds in MULTI and over HTTP, and a denied request sets nothing
   const answer = answerOf(gateway, 'POST /redis', { headers, body: JSON.stringify(words) });
   t.matchStrict((await cluster.until(answer)).text, denial);
   t.equal(await declared(), '');
-  t.notMatch(await admin.run('CONFIG', 'GET', 'slowlog-max-len'), /"7"/);
+  t.notMatch(succeeded(await admin.run('CONFIG', 'GET', 'slowlog-max-len')), /"7"/);
 });
 
 t.test("a node's outdated copy lets no user bring back a pattern that was removed", async (t) => {

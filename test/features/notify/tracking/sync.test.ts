@@ -10,7 +10,7 @@ import { SecuredRig } from '../../../gateway/redis/secured-rig.ts';
 import { Rig, sample } from '../../../service/transfers/rig.ts';
 import { patch } from '../../../simulation/planted/planted-bug.ts';
 import type { ClusterOptions } from '../../../support/cluster.ts';
-import { RespClient } from '../../../support/resp-client.ts';
+import { RespClient, succeeded } from '../../../support/resp-client.ts';
 import { sessionAt } from '../../../support/watch-recorder.ts';
 import { ALL, exchange, invalidation, send, tracking } from './rig.ts';
 
@@ -210,7 +210,7 @@ t.test('BCAST reports every kind of change through another node', async (t) => {
     'GETEX k EX 100',
     'MULTI; GET other; EXPIRE k 200; EXEC',
   ]) {
-    t.notMatch((await writer.lines(...lines.split('; '))).at(-1), /^-/);
+    t.ok((await writer.lines(...lines.split('; '))).every(succeeded), lines);
     t.strictSame(
       (await sync()).filter((line) => line !== invalidation('other')),
       [K, '+OK'],
