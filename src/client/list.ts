@@ -1,7 +1,7 @@
 /** Ordered listings and counts. Each page is a request of its own, whose cursor any node accepts. */
 import { type BytesLike, copyBytes } from '../base/bytes.ts';
 import { boundsPast } from '../base/key-bounds.ts';
-import { VALUE_TYPES } from '../collections/collection.ts';
+import { TYPE_CODES, typeWithCode } from '../collections/types.ts';
 import type { Version } from '../version/version.ts';
 import type { ReplyOf, RequestOf } from '../wire/requests/client-rpc.ts';
 import { LIST_LIMIT_MAX, LIST_RPC, type ListItem } from '../wire/requests/list.ts';
@@ -18,7 +18,7 @@ export class ListEntry extends ScanEntry {
   readonly version: Version;
 
   constructor([key, expiryMs, bytes, typeCode, time, node]: ListItem, hasValue: boolean) {
-    const type = VALUE_TYPES[typeCode]!;
+    const type = typeWithCode(typeCode)!;
     super(key, hasValue ? listedValue(bytes, type) : undefined, expiryMs || null, type);
     this.version = { time, node };
   }
@@ -88,7 +88,10 @@ function pageRequest(body: ListBody): Call<ListBody, ListReply> {
 }
 
 function pageOf(reply: ListReply, hasValues: boolean): ListPage | undefined {
-  if (hasValues && reply.entries.some(([, , value, typeCode]) => value === null && typeCode === 0))
+  if (
+    hasValues &&
+    reply.entries.some(([, , value, typeCode]) => value === null && typeCode === TYPE_CODES.string)
+  )
     return undefined;
   const { entries, count, cursor, unreadable = [] } = reply;
   return { entries: entries.map((item) => new ListEntry(item, hasValues)), count, cursor, unreadable };

@@ -48,6 +48,7 @@ import {
   STRING_CODE,
   shapesOf,
   TIMED_HASH_CODE,
+  TYPE_CODES,
   VALUE_TYPES,
   type ValueType,
   WIDTHS,
@@ -110,7 +111,7 @@ export class Collection {
   }
 
   static of(type: CollectionType, sections: readonly Section[]): Collection {
-    return Collection.flat(VALUE_TYPES.indexOf(type), sections);
+    return Collection.flat(TYPE_CODES[type], sections);
   }
 
   /** @param runs the encoded entries of each section. */
@@ -434,7 +435,7 @@ export function copyValue(value: Value): Value {
 
 /** A stand-in of which only the type may be read. */
 export function standInFor(type: ValueType): Value {
-  return type === 'string' ? new Uint8Array(0) : Collection.decode(Uint8Array.of(VALUE_TYPES.indexOf(type)));
+  return type === 'string' ? new Uint8Array(0) : Collection.decode(Uint8Array.of(TYPE_CODES[type]));
 }
 
 export function withoutContents(value: Value): Value {

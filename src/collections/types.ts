@@ -4,10 +4,17 @@ import { HASH_SECTION } from './hash/layout.ts';
 import type { SectionShape, Width } from './section-editor.ts';
 import { malformed } from './strings.ts';
 
-/** As Redis's TYPE names them. The index is the type's code in the encoding. */
-export const VALUE_TYPES = ['string', 'hash', 'set', 'zset', 'list', 'stream'] as const;
-export type ValueType = (typeof VALUE_TYPES)[number];
+/**
+ * The types, as Redis's TYPE names them, and their codes. Records, backups and the native protocol contain the codes, so a code never
+ * changes. A new type must also avoid the {@link VARIANT_CODES}.
+ */
+export const TYPE_CODES = { string: 0, hash: 1, set: 2, zset: 3, list: 4, stream: 5 } as const;
+export type ValueType = keyof typeof TYPE_CODES;
 export type CollectionType = Exclude<ValueType, 'string'>;
+export const VALUE_TYPES = Object.keys(TYPE_CODES) as readonly ValueType[];
+
+const TYPES_BY_CODE: (ValueType | undefined)[] = [];
+for (const type of VALUE_TYPES) TYPES_BY_CODE[TYPE_CODES[type]] = type;
 
 /** The width of the entries in each section. `FORMAT.md` gives their meaning. */
 export const WIDTHS: Readonly<Record<CollectionType, readonly Width[]>> = {
@@ -18,8 +25,8 @@ export const WIDTHS: Readonly<Record<CollectionType, readonly Width[]>> = {
   stream: [2, 2, 2, 2, 2, 1],
 };
 
-export const HASH_CODE = 1;
-export const STREAM_CODE = 5;
+export const HASH_CODE = TYPE_CODES.hash;
+export const STREAM_CODE = TYPE_CODES.stream;
 /** A hash in which some field has a TTL. Its type is `hash` too. */
 export const TIMED_HASH_CODE = 6;
 const TIMED_HASH_WIDTHS: readonly Width[] = [2, 2, 1, 1];
@@ -30,6 +37,24 @@ const STRING_SHAPES: readonly SectionShape[] = [
   { width: 1, isSorted: false, staysInRoot: true },
 ];
 
+/** The codes of the further encodings that a type has. Clients see only the type. */
+export const VARIANT_CODES: readonly { readonly code: number; readonly type: ValueType }[] = [
+  { code: TIMED_HASH_CODE, type: 'hash' },
+  { code: STRING_CODE, type: 'string' },
+  { code: ORDERED_HASH_CODE, type: 'hash' },
+];
+
+/** The inverse of {@link TYPE_CODES}. */
+export function typeWithCode(code: number): ValueType | undefined {
+  return TYPES_BY_CODE[code];
+}
+
+/** The code of the type whose encoding starts with this byte. */
+export function typeCodeOf(encodingCode: number): number {
+  for (const { code, type } of VARIANT_CODES) if (code === encodingCode) return TYPE_CODES[type];
+  return encodingCode;
+}
+
 /** The type code of an encoding, after any prefix. It is no valid code if a prefix precedes anything but a hash. */
 export function codeIn(encoded: Uint8Array): number {
   const prefix = prefixOf(encoded);
@@ -39,14 +64,14 @@ export function codeIn(encoded: Uint8Array): number {
 
 /** @throws KvError */
 export function collectionTypeOf(code: number): CollectionType {
-  const type = code === TIMED_HASH_CODE ? 'hash' : VALUE_TYPES[code];
+  const type = code === TIMED_HASH_CODE ? 'hash' : TYPES_BY_CODE[code];
   if (type === undefined || type === 'string') throw malformed(`unknown type ${code}`);
   return type;
 }
 
 /** @param hasTtls counts only for a hash. */
 export function codeOf(type: CollectionType, hasTtls: boolean): number {
-  return hasTtls && type === 'hash' ? TIMED_HASH_CODE : VALUE_TYPES.indexOf(type);
+  return hasTtls && type === 'hash' ? TIMED_HASH_CODE : TYPE_CODES[type];
 }
 
 /** @throws KvError */

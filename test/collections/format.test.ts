@@ -14,8 +14,16 @@ import { collectionFromJson, collectionToJson } from '../../src/collections/json
 import { StoredPage } from '../../src/collections/page.ts';
 import { parseCollection } from '../../src/collections/parse.ts';
 import { scoreIn, scoreKey } from '../../src/collections/score-key.ts';
+import {
+  TYPE_CODES,
+  typeCodeOf,
+  typeWithCode,
+  VALUE_TYPES,
+  VARIANT_CODES,
+} from '../../src/collections/types.ts';
 import { applyOperation, parseOperation } from '../../src/ops/table.ts';
 import { NO_VERSION } from '../../src/version/version.ts';
+import { TYPE_SHIFT } from '../../src/wire/client-messages.ts';
 import { codeBlocks, readPage } from '../docs/pages.ts';
 import { COLLECTION_EXAMPLES } from '../support/collection-examples.ts';
 import { fc } from '../support/fast-check.ts';
@@ -64,6 +72,20 @@ t.test('the example in FORMAT.md is what the editor writes', async (t) => {
     ['bo', -1.5],
     ['ann', 2],
   ]);
+});
+
+t.test('the released codes keep their types', async (t) => {
+  const types = Array.from({ length: 9 }, (_, code) => typeWithCode(typeCodeOf(code)));
+  t.strictSame(types, ['string', 'hash', 'set', 'zset', 'list', 'stream', 'hash', 'string', 'hash']);
+  for (const type of VALUE_TYPES) t.equal(typeWithCode(TYPE_CODES[type]), type);
+  for (const { code } of VARIANT_CODES)
+    t.equal(typeWithCode(code), undefined, `${code} is no type on the wire`);
+});
+
+t.test('no two types or variants share a code, and each code fits the flags of a frame', async (t) => {
+  const codes = [...Object.values(TYPE_CODES), ...VARIANT_CODES.map(({ code }) => code)];
+  t.strictSame([...new Set(codes)], codes);
+  t.ok(Math.max(...codes) << TYPE_SHIFT <= 0xff);
 });
 
 t.test('score keys sort as their numbers do, and give them back', async (t) => {

@@ -5,7 +5,8 @@
 
 import { readU64 } from '../../base/bytes.ts';
 import { EXPIRY_MS_MAX } from '../../base/limits.ts';
-import { decodeValue, VALUE_TYPES, type ValueType } from '../../collections/collection.ts';
+import { decodeValue, type ValueType } from '../../collections/collection.ts';
+import { typeWithCode } from '../../collections/types.ts';
 import { isClientValueShape, RECORD_CRC_BYTES, recordExpiryMs, valueStart } from '../../version/record.ts';
 import { VERSION_BYTES, VERSION_TIME_MAX, type Version } from '../../version/version.ts';
 import { type Body, frameBody } from '../../wire/body.ts';
@@ -58,7 +59,7 @@ export function readEntry(frame: Frame): Entry | null | undefined {
 
 /** For a GET with FLAG_ANY_TYPE. */
 export function readAnyEntry(frame: Frame): AnyEntry | null | undefined {
-  const [entry, type] = [readEntry(frame), VALUE_TYPES[frame.flags >> TYPE_SHIFT]];
+  const [entry, type] = [readEntry(frame), typeWithCode(frame.flags >> TYPE_SHIFT)];
   if (entry === null) return null;
   if (entry === undefined || type === undefined) return undefined;
   return new AnyEntry(type, decodeValue(entry.value, type !== 'string'), entry.version, entry.expiresAtMs);
@@ -67,7 +68,7 @@ export function readAnyEntry(frame: Frame): AnyEntry | null | undefined {
 /** For a GET with FLAG_ANY_TYPE and FLAG_NO_VALUE. */
 export function readType(frame: Frame): ValueType | null | undefined {
   if (frame.type === ABSENT) return null;
-  return valueOffset(frame, FLAG_NO_VALUE) < 0 ? undefined : VALUE_TYPES[frame.flags >> TYPE_SHIFT];
+  return valueOffset(frame, FLAG_NO_VALUE) < 0 ? undefined : typeWithCode(frame.flags >> TYPE_SHIFT);
 }
 
 /** Like {@link readType}, with the version and the expiry. */

@@ -1,7 +1,8 @@
 /** LIST: one page of a range, in key order. */
 
-import { encodeValue, VALUE_TYPES } from '../../collections/collection.ts';
+import { encodeValue } from '../../collections/collection.ts';
 import { lacksContents } from '../../collections/omitted.ts';
+import { TYPE_CODES } from '../../collections/types.ts';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.ts';
 import type { LIST_RPC } from '../../wire/requests/list.ts';
 import type { NativeCall } from './call.ts';
@@ -23,7 +24,7 @@ export async function list(
       key,
       expiryMs,
       returns === 'values' && !lacksContents(value) ? encodeValue(valueFor(knowsOrder, value)) : null,
-      VALUE_TYPES.indexOf(type),
+      TYPE_CODES[type],
       version.time,
       version.node,
     ]),

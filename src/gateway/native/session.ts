@@ -9,8 +9,7 @@ import { toBytes } from '../../base/bytes.ts';
 import { definite, type ErrorCode, OVERLOADED, requireKvError, stoppingError } from '../../base/errors.ts';
 import { EXPIRY_MS_MAX, VALUE_BYTES_MAX } from '../../base/limits.ts';
 import { FROM_FRAME } from '../../base/origin.ts';
-import { ORDERED_HASH_CODE } from '../../collections/field-order.ts';
-import { STRING_CODE, TIMED_HASH_CODE, VALUE_TYPES } from '../../collections/types.ts';
+import { typeCodeOf, typeWithCode } from '../../collections/types.ts';
 import type { RequestTrace } from '../../features/load/request-trace.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { ttlStartMs } from '../../ports/clock.ts';
@@ -408,7 +407,7 @@ export class NativeSession implements FrameConsumer, Results {
       if ((flags & FLAG_ANY_TYPE) !== 0) writeValue(outbox, id, bytes, start, length, noValue, typeCode);
       else if (typeCode === 0 || noValue) writeValue(outbox, id, bytes, start, length, noValue);
       else
-        writeError(outbox, id, 'WRONG_TYPE', `the key holds a ${VALUE_TYPES[typeCode]}, not a string`, true);
+        writeError(outbox, id, 'WRONG_TYPE', `the key holds a ${typeWithCode(typeCode)}, not a string`, true);
     }
     this.#onResponded();
   }
@@ -560,11 +559,4 @@ export class NativeSession implements FrameConsumer, Results {
       this.#resumeIfIdle();
     });
   }
-}
-
-/** Only its encoding distinguishes a timed or ordered hash from an ordinary one, and a paged string from a plain one. */
-function typeCodeOf(encodingCode: number): number {
-  if (encodingCode === STRING_CODE) return VALUE_TYPES.indexOf('string');
-  const isHash = encodingCode === TIMED_HASH_CODE || encodingCode === ORDERED_HASH_CODE;
-  return isHash ? VALUE_TYPES.indexOf('hash') : encodingCode;
 }

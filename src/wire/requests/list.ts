@@ -1,7 +1,7 @@
 /** LIST and SCAN, which read one page of keys. */
 import { DATABASE_PREFIX_BYTES } from '../../base/databases.ts';
 import { KEY_BYTES_MAX } from '../../base/limits.ts';
-import { VALUE_TYPES, type ValueType } from '../../collections/collection.ts';
+import { typeWithCode, VALUE_TYPES, type ValueType } from '../../collections/types.ts';
 import { LIST, SCAN } from '../message-type.ts';
 import * as s from '../schema.ts';
 import { expiry, readQuorum, versionTime } from './fields.ts';
@@ -24,7 +24,7 @@ const item = s.tuple(
   s.bytes,
   expiry,
   s.nullable(s.bytes),
-  s.integer(0, VALUE_TYPES.length - 1),
+  s.where(s.count, (code) => typeWithCode(code) !== undefined),
   versionTime,
   s.count,
 );
