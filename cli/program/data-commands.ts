@@ -1,4 +1,5 @@
 /** Defines `get`, `set` and the other commands that read and write keys. */
+import { typeNames, VALUE_TYPES } from '../../src/collections/types.ts';
 import { argument, type Command, integerParser, Option } from '../command-line.ts';
 import { compareAndDelete, compareAndSet } from '../commands/atomic.ts';
 import { get, set, showType, ttl } from '../commands/data.ts';
@@ -66,7 +67,7 @@ export function addDataCommands(program: Command, action: ActionMaker): void {
     .action(action<Ttl>('writes', (session, words, { ttl: ttlMs }) => setMany(session, words, ttlMs)));
   program
     .command('type <key>')
-    .description('print the type of a key: string, hash, set, zset, list or stream')
+    .description(`print the type of a key: ${typeNames(VALUE_TYPES)}`)
     .action(action('reads', (session, [key]) => showType(session, key!)));
   program
     .command('ttl <key>')

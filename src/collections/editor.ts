@@ -6,12 +6,13 @@ import { piecesOf } from './bulk.ts';
 import { Collection, type CollectionType, WIDTHS } from './collection.ts';
 import { EMPTY_SECTION } from './entries.ts';
 import type { SectionEditor } from './section-editor.ts';
+import { COLLECTION_TYPES } from './types.ts';
 
 /** Sorts after every string of bytes. */
 export const AFTER_ALL = '\u0100';
 
 const EMPTY = new Map(
-  (Object.keys(WIDTHS) as CollectionType[]).map((type) => [
+  COLLECTION_TYPES.map((type) => [
     type,
     Collection.of(
       type,

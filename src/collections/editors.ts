@@ -230,5 +230,5 @@ export const EDITORS = {
   zset: SortedSetEditor,
   list: ListEditor,
   stream: StreamEditor,
-} as const;
+} as const satisfies Record<CollectionType, unknown>;
 export type EditorOf<Type extends CollectionType> = InstanceType<(typeof EDITORS)[Type]>;

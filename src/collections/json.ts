@@ -37,6 +37,63 @@ export type CollectionJson = {
 /** Strings have one character per byte. */
 type Element = readonly [name: string] | readonly [name: string, value: string | number];
 
+/** The JSON form of a type whose value is one array or object of elements. */
+interface Form {
+  /** The value is an object of names and values, and not an array. */
+  readonly hasPairs: boolean;
+  /** The order of the pairs has a meaning. */
+  readonly isRanked?: true;
+  /** An element that the array repeats is stored once. */
+  readonly dropsRepeats?: true;
+  /** The stored size of a pair, if it is not the sum of its name and its value. */
+  readonly pairBytes?: (nameBytes: number) => number;
+  read(collection: Collection, from: number, to: number): readonly Element[];
+  /** @throws KvError `BAD_REQUEST` */
+  build(contents: unknown, convert: (text: unknown) => string): Editor;
+}
+
+const FORMS: Readonly<Record<Exclude<CollectionType, 'stream'>, Form>> = {
+  hash: {
+    hasPairs: true,
+    read: (hash, from, to) => new HashEditor(hash).pairs(from, to),
+    build(contents, convert) {
+      const hash = new HashEditor();
+      for (const [field, value] of pairsIn('hash', contents)) hash.set(convert(field), convert(value));
+      return hash;
+    },
+  },
+  set: {
+    hasPairs: false,
+    dropsRepeats: true,
+    read: (set, from, to) => new SetEditor(set).members(from, to).map((member) => [member]),
+    build(contents, convert) {
+      const set = new SetEditor();
+      for (const member of itemsIn('set', contents)) set.add(convert(member));
+      return set;
+    },
+  },
+  zset: {
+    hasPairs: true,
+    isRanked: true,
+    pairBytes: (memberBytes) => 2 * (memberBytes + SCORE_BYTES),
+    read: (set, from, to) => new SortedSetEditor(set).range(from, to),
+    build(contents, convert) {
+      const set = new SortedSetEditor();
+      for (const [member, score] of pairsIn('zset', contents)) set.set(convert(member), scoreOf(score));
+      return set;
+    },
+  },
+  list: {
+    hasPairs: false,
+    read: (list, from, to) => new ListEditor(list).elements(from, to).map((element) => [element]),
+    build(contents, convert) {
+      const list = new ListEditor();
+      for (const element of itemsIn('list', contents)) list.insert(list.size, convert(element));
+      return list;
+    },
+  },
+};
+
 const NAME_SHOWN_MAX = 64;
 const ELEMENT_STEPS = 20;
 const PIECE_BYTES = 32 * 1024;
@@ -54,25 +111,23 @@ export function valueJson(value: Value): CollectionJson | Record<string, string>
 
 /** Plain data, for applications. @param isBase64 uses base64 even if all strings are UTF-8. */
 export function collectionToJson(collection: Collection, isBase64 = false): CollectionJson {
-  return toJson(collection, isBase64, Object.fromEntries);
+  return toJson(collection, isBase64, false);
 }
 
 /** Like {@link collectionToJson}, but `JSON.stringify` writes a sorted set in rank order, even if its members are integers. */
 export function printableJson(collection: Collection, isBase64 = false): CollectionJson {
-  return toJson(collection, isBase64, collection.type === 'zset' ? orderedObject : Object.fromEntries);
+  return toJson(collection, isBase64, true);
 }
 
-function toJson(
-  stored: Collection,
-  isBase64: boolean,
-  objectOf: (pairs: [string, string | number][]) => CollectionContents,
-): CollectionJson {
+function toJson(stored: Collection, isBase64: boolean, keepsRanks: boolean): CollectionJson {
   const collection = stored.exported(true);
   const { type, size } = collection;
   if (type === 'stream') return JSON.parse(`{${[...streamPieces(collection, isBase64)].join('')}}`);
-  const elements = elementsOf(collection, 0, size);
+  const form = FORMS[type];
+  const objectOf = keepsRanks && form.isRanked ? orderedObject : Object.fromEntries;
+  const elements = elementsOf(form, collection, 0, size);
   const contents = (convert: Conversion): CollectionContents =>
-    hasPairs(type)
+    form.hasPairs
       ? objectOf(elements.map(([name, value]) => [convert(name), scalarJson(value!, convert)]))
       : elements.map(([name]) => convert(name));
   const deadlines = (convert: Conversion) =>
@@ -89,22 +144,23 @@ export function* collectionJsonPieces(stored: Collection): Generator<string> {
   const collection = stored.exported(true);
   const { type, size } = collection;
   if (type === 'stream') return yield* streamPieces(collection, false);
+  const form = FORMS[type];
   const count = Math.ceil((PIECE_BYTES * size) / collection.length);
   let convert = asText;
   for (let at = 0; at < size && convert === asText; at += count) {
-    if (!elementsOf(collection, at, Math.min(size, at + count)).every(isText)) convert = asBase64;
+    if (!elementsOf(form, collection, at, Math.min(size, at + count)).every(isText)) convert = asBase64;
     yield '';
   }
-  yield `"type":"${type}","${convert === asText ? 'value' : 'valueBase64'}":${hasPairs(type) ? '{' : '['}`;
+  yield `"type":"${type}","${convert === asText ? 'value' : 'valueBase64'}":${form.hasPairs ? '{' : '['}`;
   const json = (scalar: string | number): string => JSON.stringify(scalarJson(scalar, convert));
   for (let at = 0; at < size; at += count) {
-    const elements = elementsOf(collection, at, Math.min(size, at + count));
+    const elements = elementsOf(form, collection, at, Math.min(size, at + count));
     const texts = elements.map(([name, value]) =>
       value === undefined ? json(name) : `${json(name)}:${json(value)}`,
     );
     yield `${at === 0 ? '' : ','}${texts.join()}`;
   }
-  yield hasPairs(type) ? '}' : ']';
+  yield form.hasPairs ? '}' : ']';
   if (collection.fieldState === undefined) return;
   let before = ',"fieldExpiresAt":{';
   for (const run of deadlineRuns(collection, convert)) {
@@ -127,7 +183,7 @@ export function collectionFromJson(
   if (fieldExpiresAt !== undefined && type !== 'hash')
     throw invalid(`only a hash can have "fieldExpiresAt", not a ${type}`);
   if (type === 'stream') return parseCollection(streamFromJson(contents, isBase64).encode());
-  const editor = editorOf(type, contents, (text) => parseString(text, isBase64));
+  const editor = FORMS[type].build(contents, (text) => parseString(text, isBase64));
   if (fieldExpiresAt !== undefined) setDeadlines(editor as HashEditor, fieldExpiresAt, isBase64);
   const collection = editor.seal();
   if (collection === undefined) throw invalid(`a ${type} must have at least one element`);
@@ -145,17 +201,20 @@ export function encodedBytesMin(type: CollectionType, contents: unknown, isBase6
     return 1 + (isBase64 ? Math.max(0, Math.floor((length * 3) / 4) - 2) : length);
   };
   if (type === 'stream') return streamBytesMin(contents, sizeOf);
+  const { dropsRepeats, pairBytes } = FORMS[type];
   let bytes = 0;
   if (Array.isArray(contents))
-    for (const text of type === 'set' ? new Set(contents) : contents) bytes += sizeOf(text);
+    for (const text of dropsRepeats ? new Set(contents) : contents) bytes += sizeOf(text);
   else if (typeof contents === 'object' && contents !== null) {
     for (const name of Object.keys(contents))
-      bytes +=
-        type === 'zset'
-          ? 2 * (sizeOf(name) + SCORE_BYTES)
-          : sizeOf(name) + sizeOf(Reflect.get(contents, name));
+      bytes += pairBytes?.(sizeOf(name)) ?? sizeOf(name) + sizeOf(Reflect.get(contents, name));
   }
   return bytes;
+}
+
+/** Whether the type's `value` is an object of names and values. */
+export function hasPairs(type: CollectionType): boolean {
+  return type !== 'stream' && FORMS[type].hasPairs;
 }
 
 function* streamPieces(stream: Collection, isBase64: boolean): Generator<string> {
@@ -189,20 +248,9 @@ function* deadlineRuns(
   }
 }
 
-function elementsOf(collection: Collection, from: number, to: number): readonly Element[] {
-  const { type } = collection;
+function elementsOf(form: Form, collection: Collection, from: number, to: number): readonly Element[] {
   spend((to - from) * ELEMENT_STEPS);
-  if (type === 'hash') return new HashEditor(collection).pairs(from, to);
-  if (type === 'zset') return new SortedSetEditor(collection).range(from, to);
-  const names =
-    type === 'set'
-      ? new SetEditor(collection).members(from, to)
-      : new ListEditor(collection).elements(from, to);
-  return names.map((name): Element => [name]);
-}
-
-function hasPairs(type: CollectionType): boolean {
-  return type === 'hash' || type === 'zset';
+  return form.read(collection, from, to);
 }
 
 function isText(element: Element): boolean {
@@ -214,24 +262,15 @@ function scalarJson(scalar: string | number, convert: Conversion): number | stri
   return Number.isFinite(scalar) ? scalar : scalar > 0 ? 'inf' : '-inf';
 }
 
-function editorOf(type: CollectionType, contents: unknown, convert: (text: unknown) => string): Editor {
-  if (type === 'set' || type === 'list') {
-    if (!Array.isArray(contents)) throw invalid(`the value of a ${type} must be an array of strings`);
-    const [set, list] = [new SetEditor(), new ListEditor()];
-    for (const text of contents) {
-      if (type === 'set') set.add(convert(text));
-      else list.insert(list.size, convert(text));
-    }
-    return type === 'set' ? set : list;
-  }
+function itemsIn(type: CollectionType, contents: unknown): readonly unknown[] {
+  if (!Array.isArray(contents)) throw invalid(`the value of a ${type} must be an array of strings`);
+  return contents;
+}
+
+function pairsIn(type: CollectionType, contents: unknown): [name: string, value: unknown][] {
   if (typeof contents !== 'object' || contents === null || Array.isArray(contents))
     throw invalid(`the value of a ${type} must be an object`);
-  const [hash, sortedSet] = [new HashEditor(), new SortedSetEditor()];
-  for (const [name, value] of Object.entries(contents)) {
-    if (type === 'hash') hash.set(convert(name), convert(value));
-    else sortedSet.set(convert(name), scoreOf(value));
-  }
-  return type === 'hash' ? hash : sortedSet;
+  return Object.entries(contents);
 }
 
 function setDeadlines(hash: HashEditor, deadlines: unknown, isBase64: boolean): void {

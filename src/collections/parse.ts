@@ -1,5 +1,6 @@
 /** Validates the encoding of a collection that comes from outside the cluster, as in an import or a restore. */
 
+import { unreachable } from '../base/errors.ts';
 import { Collection } from './collection.ts';
 import { Entries, isFragmented } from './entries.ts';
 import { requireOrder } from './field-order.ts';
@@ -8,14 +9,15 @@ import { isOversized } from './page.ts';
 import { isScoreKey } from './score-key.ts';
 import { StreamCheck } from './stream/check.ts';
 import { malformed } from './strings.ts';
-import { codeIn, TIMED_HASH_CODE, widthsOf } from './types.ts';
+import { codeIn, TIMED_HASH_CODE, TRAITS, widthsOf } from './types.ts';
 
 /** The result refers to `bytes`. @throws KvError `BAD_REQUEST` or `TOO_LARGE` */
 export function parseCollection(bytes: Uint8Array): Collection {
   const collection = Collection.decode(bytes);
   if (collection.isPaged) throw malformed('a directory is incomplete');
   const { type, sections } = collection;
-  if (sections[0]!.count === 0 && type !== 'stream') throw malformed('it is empty');
+  const { isSorted, mayBeEmpty } = TRAITS[type];
+  if (sections[0]!.count === 0 && !mayBeEmpty) throw malformed('it is empty');
   if (sections.some(isFragmented)) throw malformed('it has too many pages');
   if (sections.some(({ pages }) => pages.some(isOversized))) throw malformed('a page is too large');
   if (collection.hasOrder) requireOrder(bytes, sections[0]!.count);
@@ -23,16 +25,28 @@ export function parseCollection(bytes: Uint8Array): Collection {
   const decoded = widthsOf(code).map((width, i) => {
     const entries = new Entries(sections[i]!, width);
     const strings = entries.slice();
-    for (let at = width; type !== 'list' && at < strings.length; at += width)
+    for (let at = width; isSorted && at < strings.length; at += width)
       if (strings[at - width]! >= strings[at]!) throw malformed('its entries are not sorted');
     return { entries, strings };
   });
-  if (type === 'zset') requireSameMembers(decoded[0]!.strings, decoded[1]!.entries);
-  if (code === TIMED_HASH_CODE) requireDeadlines(decoded.map(({ entries }) => entries));
-  if (type === 'stream') {
-    const check = new StreamCheck();
-    for (const [section, { strings }] of decoded.entries()) check.add(section, strings);
-    check.finish();
+  switch (type) {
+    case 'hash':
+      if (code === TIMED_HASH_CODE) requireDeadlines(decoded.map(({ entries }) => entries));
+      break;
+    case 'zset':
+      requireSameMembers(decoded[0]!.strings, decoded[1]!.entries);
+      break;
+    case 'stream': {
+      const check = new StreamCheck();
+      for (const [section, { strings }] of decoded.entries()) check.add(section, strings);
+      check.finish();
+      break;
+    }
+    case 'set':
+    case 'list':
+      break;
+    default:
+      unreachable(type);
   }
   return collection;
 }

@@ -12,9 +12,17 @@ import { SECTION } from './stream/layout.ts';
 const SLICE_BYTES_MAX = 64 * 1024;
 const SEARCH_BYTES_MAX = 4 * 1024 * 1024;
 
+const SHOWN_SECTIONS: Readonly<Record<CollectionType, readonly number[]>> = {
+  hash: [0],
+  set: [0],
+  zset: [1],
+  list: [0],
+  stream: ROW_SECTIONS,
+};
+
 /** The sections that users see, in their order: a sorted set by score. The others derive from them. */
 export function shownSections(type: CollectionType): readonly number[] {
-  return type === 'stream' ? ROW_SECTIONS : [type === 'zset' ? 1 : 0];
+  return SHOWN_SECTIONS[type];
 }
 
 /**

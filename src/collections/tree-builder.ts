@@ -20,7 +20,7 @@ import { malformed } from './strings.ts';
 import { Appender } from './tree/appender.ts';
 import type { NamedPage, PageSource } from './tree/page-source.ts';
 import { encodeRoot } from './tree/root.ts';
-import { type CollectionType, codeOf, shapesOf } from './types.ts';
+import { type CollectionType, codeOf, shapesOf, TRAITS } from './types.ts';
 
 interface OpenSection extends SectionShape {
   readonly appender: Appender;
@@ -29,7 +29,29 @@ interface OpenSection extends SectionShape {
   lastKey?: string;
 }
 
+/** Validates the rules that a type has beyond the size and order of its entries. Each method may throw KvError `BAD_REQUEST`. */
+interface TypeCheck {
+  /** Receives the strings of each part. */
+  add?(section: number, strings: readonly string[]): void;
+  /** Receives each entry of a sorted section. */
+  addEntry?(entry: readonly string[]): void;
+  finish?(): void;
+}
+
 const STEPS_PER_STRING = 20;
+
+const TYPE_CHECKS: Readonly<Record<CollectionType, (balances: MultisetHash) => TypeCheck>> = {
+  hash: () => ({}),
+  set: () => ({}),
+  zset: (balances) => ({
+    addEntry([key, score]) {
+      if (score !== undefined && !isScoreKey(score)) throw malformed('a score is invalid');
+      balances.add((score ?? '') + key!, score === undefined ? -1 : 1);
+    },
+  }),
+  list: () => ({}),
+  stream: (balances) => new StreamCheck(balances),
+};
 
 export class TreeBuilder {
   readonly #type: CollectionType;
@@ -38,7 +60,7 @@ export class TreeBuilder {
   readonly #finished: NamedPage[] = [];
   /** Compares the sections that index each other. */
   readonly #balances: MultisetHash;
-  readonly #streamCheck: StreamCheck | undefined;
+  readonly #typeCheck: TypeCheck;
   #section = 0;
   /** The earliest deadline so far, or 0. */
   #nextMs = 0;
@@ -51,7 +73,7 @@ export class TreeBuilder {
     this.#code = codeOf(type, hasTtls);
     this.#type = type;
     this.#balances = new MultisetHash(seed);
-    this.#streamCheck = type === 'stream' ? new StreamCheck(this.#balances) : undefined;
+    this.#typeCheck = TYPE_CHECKS[type](this.#balances);
     this.#sections = shapesOf(this.#code).map((shape) => ({
       ...shape,
       appender: new Appender(shape, source, (page) => this.#finished.push(page)),
@@ -77,7 +99,7 @@ export class TreeBuilder {
     if (index < this.#section) throw malformed('its sections are out of order');
     spend(strings.length * STEPS_PER_STRING * (hasTtls ? 2 : 1));
     spendOnScan(part.length);
-    this.#streamCheck?.add(index, strings);
+    this.#typeCheck.add?.(index, strings);
     this.#section = index;
     if (!hasTtls) this.#append(index, strings, part);
     else if (index === 0) this.#addTimedValues(strings);
@@ -90,9 +112,9 @@ export class TreeBuilder {
 
   /** @returns the remaining pages, and the root. @throws KvError `BAD_REQUEST` */
   finish(): { pages: NamedPage[]; root: Uint8Array } {
-    if (this.#streamCheck !== undefined) this.#streamCheck.finish();
-    else if (this.#sections[0]!.count === 0) throw malformed('it is empty');
-    else if (!this.#balances.areZero) throw malformed('its two sections differ');
+    if (this.#sections[0]!.count === 0 && !TRAITS[this.#type].mayBeEmpty) throw malformed('it is empty');
+    this.#typeCheck.finish?.();
+    if (!this.#balances.areZero) throw malformed('its two sections differ');
     if (this.#nextMs > 0)
       this.#append(HASH_SECTION.state, [encodeFieldState(withNothingHidden(this.#nextMs))]);
     const code = codeOf(this.#type, this.#nextMs > 0);
@@ -131,9 +153,6 @@ export class TreeBuilder {
     if (section.lastKey !== undefined && section.lastKey >= key)
       throw malformed('its entries are not sorted');
     section.lastKey = key;
-    if (this.#type !== 'zset') return;
-    const score = entry[1];
-    if (score !== undefined && !isScoreKey(score)) throw malformed('a score is invalid');
-    this.#balances.add((score ?? '') + key, score === undefined ? -1 : 1);
+    this.#typeCheck.addEntry?.(entry);
   }
 }

@@ -1,4 +1,9 @@
-/** The types of values, and the sections of each type of collection. */
+/**
+ * The types of values, and the sections of each type of collection.
+ *
+ * Code that depends on the type uses a table of all types or an exhaustive `switch`. A new entry in {@link TYPE_CODES} therefore makes the
+ * compiler list the places that must handle it.
+ */
 import { ORDERED_HASH_CODE, prefixBytes, prefixOf } from './field-order.ts';
 import { HASH_SECTION } from './hash/layout.ts';
 import type { SectionShape, Width } from './section-editor.ts';
@@ -12,6 +17,7 @@ export const TYPE_CODES = { string: 0, hash: 1, set: 2, zset: 3, list: 4, stream
 export type ValueType = keyof typeof TYPE_CODES;
 export type CollectionType = Exclude<ValueType, 'string'>;
 export const VALUE_TYPES = Object.keys(TYPE_CODES) as readonly ValueType[];
+export const COLLECTION_TYPES: readonly CollectionType[] = VALUE_TYPES.filter((type) => type !== 'string');
 
 const TYPES_BY_CODE: (ValueType | undefined)[] = [];
 for (const type of VALUE_TYPES) TYPES_BY_CODE[TYPE_CODES[type]] = type;
@@ -23,6 +29,23 @@ export const WIDTHS: Readonly<Record<CollectionType, readonly Width[]>> = {
   zset: [2, 1],
   list: [1],
   stream: [2, 2, 2, 2, 2, 1],
+};
+
+interface Traits {
+  /** Its entries are sorted by their first strings, which are distinct. Otherwise they keep their positions. */
+  readonly isSorted: boolean;
+  /** Its key outlives its last element. */
+  readonly mayBeEmpty: boolean;
+  /** Some blocking command waits for its elements. */
+  readonly mayHaveWaiters: boolean;
+}
+
+export const TRAITS: Readonly<Record<CollectionType, Traits>> = {
+  hash: { isSorted: true, mayBeEmpty: false, mayHaveWaiters: false },
+  set: { isSorted: true, mayBeEmpty: false, mayHaveWaiters: false },
+  zset: { isSorted: true, mayBeEmpty: false, mayHaveWaiters: true },
+  list: { isSorted: false, mayBeEmpty: false, mayHaveWaiters: true },
+  stream: { isSorted: true, mayBeEmpty: true, mayHaveWaiters: true },
 };
 
 export const HASH_CODE = TYPE_CODES.hash;
@@ -43,6 +66,11 @@ export const VARIANT_CODES: readonly { readonly code: number; readonly type: Val
   { code: STRING_CODE, type: 'string' },
   { code: ORDERED_HASH_CODE, type: 'hash' },
 ];
+
+/** For messages and help: "hash, set or list". */
+export function typeNames(types: readonly ValueType[]): string {
+  return `${types.slice(0, -1).join(', ')} or ${types.at(-1)}`;
+}
 
 /** The inverse of {@link TYPE_CODES}. */
 export function typeWithCode(code: number): ValueType | undefined {
@@ -90,6 +118,6 @@ const SHAPES: Record<number, readonly SectionShape[]> = { [STRING_CODE]: STRING_
 function deriveShapes(code: number): SectionShape[] {
   return widthsOf(code).map((width, section) => {
     const staysInRoot = code === TIMED_HASH_CODE && section === HASH_SECTION.state;
-    return { width, isSorted: !staysInRoot && collectionTypeOf(code) !== 'list', staysInRoot };
+    return { width, isSorted: !staysInRoot && TRAITS[collectionTypeOf(code)].isSorted, staysInRoot };
   });
 }

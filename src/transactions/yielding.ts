@@ -1,5 +1,6 @@
 /** A transaction *yields* to the blocked clients from which it would take something (`src/docs/notify.md`). Keys are stored keys in Latin-1. */
 import { type Collection, isTypedCollection, type Value } from '../collections/collection.ts';
+import { TRAITS } from '../collections/types.ts';
 import type { KeyState } from '../ops/key-view.ts';
 import type { Deadline } from './deadline.ts';
 
@@ -78,5 +79,5 @@ export class Yielding {
 }
 
 function mayServe(value: Value | undefined): value is Collection {
-  return isTypedCollection(value) && value.type !== 'hash' && value.type !== 'set';
+  return isTypedCollection(value) && TRAITS[value.type].mayHaveWaiters;
 }

@@ -12,14 +12,7 @@ import { u32At, u64At, writeU64 } from '../base/bytes.ts';
 import { databaseOf } from '../base/databases.ts';
 import { definite } from '../base/errors.ts';
 import { ENTRY_BYTES_MAX, EXPIRY_MS_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../base/limits.ts';
-import {
-  decodeValue,
-  encodeValue,
-  isCollection,
-  isPaged,
-  typeOf,
-  type Value,
-} from '../collections/collection.ts';
+import { decodeValue, encodeValue, isCollection, isPaged, type Value } from '../collections/collection.ts';
 import { PART_HEADER_BYTES } from '../collections/parts.ts';
 import { codeIn, TIMED_HASH_CODE } from '../collections/types.ts';
 
@@ -42,11 +35,6 @@ const LAST = 1;
 /** Whether the record is a string of database 0, which is all that the first backup format holds. */
 export function isPlainRecord({ key, value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
   return !isCollection(value) && part === undefined && databaseOf(key) === 0;
-}
-
-/** Whether the record is a stream or a part. */
-export function isStreamOrPart({ value, part }: Omit<BackupRecord, 'expiryMs'>): boolean {
-  return part !== undefined || typeOf(value) === 'stream';
 }
 
 /** Whether the record is a hash with field TTLs or a part of one. */

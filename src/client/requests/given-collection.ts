@@ -1,7 +1,13 @@
 /** Validates the collection that `setCollection` stores. */
 import { definite } from '../../base/errors.ts';
-import { Collection, type CollectionType, VALUE_TYPES } from '../../collections/collection.ts';
-import { type CollectionJson, collectionFromJson, requireMilliseconds } from '../../collections/json.ts';
+import { Collection, type CollectionType } from '../../collections/collection.ts';
+import {
+  type CollectionJson,
+  collectionFromJson,
+  hasPairs,
+  requireMilliseconds,
+} from '../../collections/json.ts';
+import { COLLECTION_TYPES, typeNames } from '../../collections/types.ts';
 import { isList, isPair } from './iterables.ts';
 
 /** The `contents` or the `collection` of an entry. A Set, a Map or another iterable may replace the array or object in `contents`. */
@@ -20,11 +26,11 @@ export type GivenCollection =
 export function collectionOf(given: GivenCollection): Collection {
   if (given instanceof Collection) return given;
   const { type, value, valueBase64, fieldExpiresAt } = Object(given) as Record<string, unknown>;
-  const known = VALUE_TYPES.find((name) => name === type);
-  if (known === undefined || known === 'string' || (value === undefined) === (valueBase64 === undefined))
+  const known = COLLECTION_TYPES.find((name) => name === type);
+  if (known === undefined || (value === undefined) === (valueBase64 === undefined))
     throw definite(
       'BAD_REQUEST',
-      'a collection must be { type, value }, with the type hash, set, zset, list or stream',
+      `a collection must be { type, value }, with the type ${typeNames(COLLECTION_TYPES)}`,
     );
   const deadlines = jsonOf('hash', fieldExpiresAt);
   requireMilliseconds(deadlines);
@@ -35,7 +41,7 @@ export function collectionOf(given: GivenCollection): Collection {
 function jsonOf(type: CollectionType, contents: unknown): unknown {
   if (!isList(contents)) return contents;
   const items = [...contents];
-  if ((type !== 'hash' && type !== 'zset') || !items.every(isPair)) return items;
+  if (!hasPairs(type) || !items.every(isPair)) return items;
   if (items.every(([name]) => typeof name === 'string')) return Object.fromEntries(items);
   throw definite('BAD_REQUEST', 'the elements of a collection must be strings');
 }

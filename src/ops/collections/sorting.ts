@@ -1,4 +1,6 @@
 /** SORT's options, order and result. The caller reads the keys that its patterns name. */
+
+import { wrongType } from '../../base/errors.ts';
 import { holdScratch, STRING_BYTES } from '../../base/scratch-memory.ts';
 import { COPIED_BYTES_PER_STEP, spend, spendOnScan } from '../../base/work-meter.ts';
 import { EntryRun } from '../../collections/bulk.ts';
@@ -84,17 +86,26 @@ interface Source {
 /** @param byBytes a set of integers is not in numeric order. */
 function sourceOf(key: string, keys: Workspace, byBytes: boolean): Source {
   const type = keys.typeOf(key);
-  if (type === 'zset') {
-    const set = keys.open(key, type);
-    return { size: set.size, read: (from, to) => set.range(from, to).map(([member]) => member) };
+  switch (type) {
+    case 'zset': {
+      const set = keys.open(key, type);
+      return { size: set.size, read: (from, to) => set.range(from, to).map(([member]) => member) };
+    }
+    case 'set': {
+      const set = keys.open(key, type);
+      const small = byBytes ? undefined : membersOfSmallSet(set);
+      return { size: set.size, read: (from, to) => small?.slice(from, to) ?? set.members(from, to) };
+    }
+    case 'list':
+    case undefined: {
+      const list = keys.open(key, 'list');
+      return { size: list.size, read: (from, to) => list.elements(from, to) };
+    }
+    case 'string':
+    case 'hash':
+    case 'stream':
+      throw wrongType();
   }
-  if (type === 'set') {
-    const set = keys.open(key, type);
-    const small = byBytes ? undefined : membersOfSmallSet(set);
-    return { size: set.size, read: (from, to) => small?.slice(from, to) ?? set.members(from, to) };
-  }
-  const list = keys.open(key, 'list');
-  return { size: list.size, read: (from, to) => list.elements(from, to) };
 }
 
 /** The elements within LIMIT, in order. */

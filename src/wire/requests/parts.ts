@@ -1,5 +1,5 @@
 /** The steps of PARTS, which downloads or uploads a collection of any size. */
-import { type CollectionType, WIDTHS } from '../../collections/collection.ts';
+import { COLLECTION_TYPES } from '../../collections/types.ts';
 import { PARTS } from '../message-type.ts';
 import * as s from '../schema.ts';
 
@@ -9,7 +9,7 @@ export const TRANSFER_LEASE_MS = 30_000;
 const RUN_LENGTH_MAX = 128;
 
 const transfer = s.string;
-const type = s.oneOf(...(Object.keys(WIDTHS) as CollectionType[]));
+const type = s.oneOf(...COLLECTION_TYPES);
 const restore = s.map({ run: s.where(s.string, ({ length }) => length <= RUN_LENGTH_MAX), block: s.count });
 const version = s.tuple(s.count, s.count);
 

@@ -2,6 +2,7 @@
 
 import { definite } from '../../../base/errors.ts';
 import { decodeValue } from '../../../collections/collection.ts';
+import { typeNames, VALUE_TYPES } from '../../../collections/types.ts';
 import type { Entry } from '../../../ops/keys.ts';
 import { READ_WRITE } from '../../../service/access/key-access.ts';
 import { SELECT } from '../../../service/access/permission.ts';
@@ -46,7 +47,7 @@ export const KEY_COMMANDS: readonly Command[] = [
   {
     ...READING,
     name: 'type',
-    summary: 'Returns the type of a key: string, hash, set, zset, list or stream, or none if it is missing.',
+    summary: `Returns the type of a key: ${typeNames(VALUE_TYPES)}, or none if it is missing.`,
     begin: (context) =>
       context.execute({ op: 'describe' }, (reply, { exists, type }) =>
         reply.status(type ?? (exists ? 'string' : 'none')),
