@@ -76,13 +76,24 @@ async function printSlices(session: Session, collection: SpooledCollection): Pro
   await writeLine(session.output, isBase64 ? '}' : '');
 }
 
-function* jsonPieces(collection: SpooledCollection, isBase64: boolean): Generator<string> {
-  if (collection.type === 'stream')
-    return yield* streamJsonPieces(
-      (section) => stringsOf(collection, section),
-      isBase64 ? asBase64 : asText,
-      showJson,
-    );
+function jsonPieces(collection: SpooledCollection, isBase64: boolean): Iterable<string> {
+  switch (collection.type) {
+    case 'hash':
+    case 'set':
+    case 'zset':
+    case 'list':
+      return joinedSlices(collection, isBase64);
+    case 'stream':
+      return streamJsonPieces(
+        (section) => stringsOf(collection, section),
+        isBase64 ? asBase64 : asText,
+        showJson,
+      );
+  }
+}
+
+/** Joins the arrays or objects of the slices into one. */
+function* joinedSlices(collection: SpooledCollection, isBase64: boolean): Generator<string> {
   let closing = '';
   for (const slice of collection.slices()) {
     const json = printableJson(slice, isBase64);

@@ -12,6 +12,15 @@ import { plainPairs } from './timed-hash.ts';
 
 const MEMORY_BYTES = 16 * 1024 * 1024;
 
+/** The sections that are read from the pieces. {@link CollectionSorter.finish} must derive the others. */
+const GIVEN_SECTIONS: Readonly<Record<CollectionType, readonly number[]>> = {
+  hash: [0],
+  set: [0],
+  zset: [0],
+  list: [0],
+  stream: ROW_SECTIONS,
+};
+
 export class CollectionSorter {
   /** Whether a piece had field TTLs. */
   isTimed = false;
@@ -35,7 +44,7 @@ export class CollectionSorter {
     this.#isEmpty = false;
     // A later piece may have the first TTL, so every hash is sorted in the timed form.
     const lacksDeadlines = this.#type === 'hash' && !isTimed(piece);
-    for (const section of this.#type === 'stream' ? ROW_SECTIONS : [0])
+    for (const section of GIVEN_SECTIONS[this.#type])
       for (const strings of stringsOf(piece, section))
         this.#sections[section]!.add(lacksDeadlines ? timedPairs(strings) : strings);
   }

@@ -1,6 +1,7 @@
 /** An external merge sort of the entries of one section. Of entries with the same first string, the last one wins. */
 import { type CollectionType, WIDTHS } from '../../../src/collections/collection.ts';
 import { decodePart, encodePart } from '../../../src/collections/parts.ts';
+import { TRAITS } from '../../../src/collections/types.ts';
 import { Spool } from './spool.ts';
 import { PART_BYTES } from './spooled-collection.ts';
 
@@ -60,14 +61,14 @@ export class SectionSorter {
     const entries = this.#unsorted;
     [this.#unsorted, this.#unsortedBytes] = [[], 0];
     this.#startRun();
-    for (const strings of batches(this.#type === 'list' ? entries : sortedOnce(entries), BLOCK_BYTES))
+    for (const strings of batches(TRAITS[this.#type].isSorted ? sortedOnce(entries) : entries, BLOCK_BYTES))
       this.#extendRun(strings);
   }
 
   /** A list is in order already, so all of it is one run. */
   #startRun(): void {
     const { count } = this.#spool;
-    if (this.#type !== 'list' || this.#runs.length === 0)
+    if (TRAITS[this.#type].isSorted || this.#runs.length === 0)
       this.#runs.push({ from: count, to: count, blockBytesMax: 0 });
   }
 

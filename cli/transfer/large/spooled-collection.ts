@@ -91,12 +91,20 @@ export function inMemory(collection: AnyCollection): Collection {
 
 /** The number of elements, but of a stream the number of all rows. */
 export function rowCount(collection: AnyCollection): number {
-  let count = collection.size;
-  if (collection.type !== 'stream') return count;
-  for (const section of shownSections('stream'))
-    if (section !== SECTION.entries)
-      for (const strings of stringsOf(collection, section)) count += strings.length / 2;
-  return count;
+  switch (collection.type) {
+    case 'hash':
+    case 'set':
+    case 'zset':
+    case 'list':
+      return collection.size;
+    case 'stream': {
+      let count = collection.size;
+      for (const section of shownSections('stream'))
+        if (section !== SECTION.entries)
+          for (const strings of stringsOf(collection, section)) count += strings.length / 2;
+      return count;
+    }
+  }
 }
 
 /** The strings of each part of a section. */

@@ -2,7 +2,7 @@
 
 import { createHash, type Hash, hash as hashOnce } from 'node:crypto';
 import { assert } from '../../../src/base/errors.ts';
-import type { ValueType } from '../../../src/collections/collection.ts';
+import type { CollectionType, ValueType } from '../../../src/collections/collection.ts';
 import { splitTimedValue } from '../../../src/collections/hash/layout.ts';
 import { decodeGroup, decodePending, decodeState, SECTION } from '../../../src/collections/stream/layout.ts';
 import { type AnyCollection, isTimed, stringsOf, typeOfAny } from '../large/spooled-collection.ts';
@@ -63,6 +63,15 @@ const GROUP_SECTIONS: readonly (readonly [section: number, fields: RowFields])[]
   ],
 ];
 
+/** Digests what a type stores outside its first section. Undefined if its other sections only index the first. */
+const FURTHER_DIGESTS: Readonly<Record<CollectionType, typeof groupsDigestOf | undefined>> = {
+  hash: undefined,
+  set: undefined,
+  zset: undefined,
+  list: undefined,
+  stream: groupsDigestOf,
+};
+
 /**
  * @param pause is awaited between the parts of a collection.
  * @param endOf converts a deadline to the clock of `endsAtMs`.
@@ -77,7 +86,8 @@ export async function summaryOf(
   // The inversion tells a string from a collection that is hashed as the same bytes.
   if (value instanceof Uint8Array)
     return { type, size: bytes, bytes, digest: BigInt.asUintN(64, ~digestOf(value)), endsAtMs };
-  const groupsDigest = type === 'stream' ? await groupsDigestOf(value, precision, pause) : undefined;
+  const digestRest = FURTHER_DIGESTS[value.type];
+  const groupsDigest = digestRest && (await digestRest(value, precision, pause));
   const hash = createHash('sha256').update(`${type}:${groupsDigest}:`);
   if (isTimed(value))
     return { type, size: value.size, bytes, endsAtMs, ...(await timedContents(value, hash, pause, endOf)) };

@@ -24,7 +24,7 @@ import { collectionPieces, stringPieces } from './pieces.ts';
 import { bytesIn, type Command, integerIn, itemsIn, stringIn } from './pipeline.ts';
 import type { RedisServer } from './server.ts';
 import { groupPieces, groupProgress } from './stream-pieces.ts';
-import { COMMANDS, collectionOf } from './types.ts';
+import { COMMANDS, collectionOf, REDIS_TRAITS } from './types.ts';
 
 export interface ReaderOptions {
   readonly collectionBytesMax: number;
@@ -158,8 +158,7 @@ export class KeyReader {
     const overhead = count * ELEMENT_BYTES;
     if (count > this.#collectionBytesMax) throw this.#tooLarge(type, count);
     const bytes = memory?.type === 'integer' ? integerIn(memory) : undefined;
-    // Redis stores the field names that a stream's entries share only once, and keeps deleted entries.
-    if (bytes !== undefined && type !== 'stream' && count <= SAMPLES) {
+    if (bytes !== undefined && REDIS_TRAITS[type].isMemoryUsageReliable && count <= SAMPLES) {
       if (bytes <= PIECE_BYTES) return { type, count, items: count, bytes };
       if (bytes > ALLOCATION_FACTOR * this.#collectionBytesMax + overhead) throw this.#tooLarge(type, count);
     }

@@ -15,6 +15,7 @@ import { CLOCK_ERROR_MS } from '../remote-clock.ts';
 import { type Command, integerIn } from './pipeline.ts';
 import { RedisStore, type RedisStoreOptions } from './redis-store.ts';
 import { bytesOfCommands, type RedisServer } from './server.ts';
+import { REDIS_TRAITS } from './types.ts';
 import { commandsToBuild } from './value-commands.ts';
 import { requireNoError, WriteBatches } from './write-batches.ts';
 import { type Leftovers, TEMPORARY_PREFIX, WriteFence } from './write-fence.ts';
@@ -35,8 +36,6 @@ const TEMPORARY_TTL_MS = '600000';
 /** A key whose TTL has run out during its copy must still outlive its RENAME. */
 const RENAMED_TTL_MS_MIN = 100;
 const STEP_BYTES = 256 * 1024;
-/** XGROUP CREATECONSUMER and XTRIM MINID. */
-const STREAMS_VERSION_MIN = 6.2;
 const STREAM_COUNTERS_VERSION_MIN = 7;
 
 export class RedisTarget extends RedisStore implements Target {
@@ -69,8 +68,10 @@ export class RedisTarget extends RedisStore implements Target {
 
   async requireStorable(key: StoreKey, state: KeyState): Promise<void> {
     const [{ database }, { value }] = [key, state];
-    if (typeOfAny(value) === 'stream' && this.#version < STREAMS_VERSION_MIN)
-      throw new KeyProblem('type', `a stream needs Redis ${STREAMS_VERSION_MIN} or later`);
+    const type = typeOfAny(value);
+    const { versionMin } = REDIS_TRAITS[type];
+    if (this.#version < versionMin)
+      throw new KeyProblem('type', `a ${type} needs Redis ${versionMin} or later`);
     if (!this.#hasFieldTtls && hasFieldTtls(value))
       throw new KeyProblem(
         'field-ttl',
@@ -150,7 +151,7 @@ export class RedisTarget extends RedisStore implements Target {
     for (const step of stepsOf(commandsToBuild(temporary, state.value, this))) {
       yield* checkedStep(temporary, step);
       // Only a stream and a timed hash have other commands in their later steps.
-      if (typeOfAny(state.value) !== 'stream' && !hasFieldTtls(state.value)) break;
+      if (REDIS_TRAITS[typeOfAny(state.value)].isBuiltUniformly && !hasFieldTtls(state.value)) break;
     }
     yield* this.#renaming({ ...key, name: temporary }, key, state);
   }
@@ -186,7 +187,9 @@ export class RedisTarget extends RedisStore implements Target {
 
 /** A transaction does not undo its earlier commands if one fails, as those of a stream can. */
 function isBuiltInPlace(value: AnyValue): boolean {
-  return value instanceof Uint8Array || (value.length <= STEP_BYTES && value.type !== 'stream');
+  return (
+    value instanceof Uint8Array || (value.length <= STEP_BYTES && REDIS_TRAITS[value.type].isBuiltUniformly)
+  );
 }
 
 function checkedStep(name: string, step: readonly Command[]): Command[] {

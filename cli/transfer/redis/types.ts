@@ -22,17 +22,48 @@ export const COMMANDS: Readonly<Record<ValueType, TypeCommands>> = {
   stream: { size: 'XLEN', read: (key) => describeStream(key, 0) },
 };
 
+interface RedisTraits {
+  /** The first version of Redis to which kvcli can write the type. */
+  readonly versionMin: number;
+  /** One kind of command builds the value, and it cannot fail because of the elements. */
+  readonly isBuiltUniformly: boolean;
+  /** MEMORY USAGE is a measure of its stored size in Quoral. */
+  readonly isMemoryUsageReliable: boolean;
+}
+
+const PLAIN: RedisTraits = { versionMin: 0, isBuiltUniformly: true, isMemoryUsageReliable: true };
+
+export const REDIS_TRAITS: Readonly<Record<ValueType, RedisTraits>> = {
+  string: PLAIN,
+  hash: PLAIN,
+  set: PLAIN,
+  zset: PLAIN,
+  list: PLAIN,
+  stream: {
+    // XGROUP CREATECONSUMER and XTRIM MINID need this version.
+    versionMin: 6.2,
+    isBuiltUniformly: false,
+    // Redis stores the field names that a stream's entries share only once, and keeps deleted entries.
+    isMemoryUsageReliable: false,
+  },
+};
+
 /** A list is read in pieces by index instead. */
 export const SCAN_COMMANDS = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' } as const;
 
 /** A lower bound on the stored size of these items of a reply. A sorted set stores each member and score twice. */
 export function storedBytesMin(type: Exclude<CollectionType, 'stream'>, items: readonly Reply[]): number {
-  let bytes = 0;
-  for (const [i, item] of items.entries()) {
-    const { length } = bytesIn(item);
-    bytes += type !== 'zset' ? length + 1 : 2 * (i % 2 === 0 ? length + 1 : SCORE_BYTES);
+  switch (type) {
+    case 'hash':
+    case 'set':
+    case 'list':
+      return items.reduce((sum, item) => sum + bytesIn(item).length + 1, 0);
+    case 'zset':
+      return items.reduce((sum, item, i) => {
+        const { length } = bytesIn(item);
+        return sum + 2 * (i % 2 === 0 ? length + 1 : SCORE_BYTES);
+      }, 0);
   }
-  return bytes;
 }
 
 /** Converts the items of the reply to the type's `read`. Undefined if there are none. */

@@ -1,7 +1,7 @@
 /** The plain commands that build a value in Redis. Unlike a payload for RESTORE, they suit every version of the server. */
 
 import { latin1 } from '../../../src/base/bytes.ts';
-import { Collection } from '../../../src/collections/collection.ts';
+import { Collection, type CollectionType } from '../../../src/collections/collection.ts';
 import { HashEditor } from '../../../src/collections/editors.ts';
 import { SCORE_BYTES, scoreIn } from '../../../src/collections/score-key.ts';
 import { shownSections } from '../../../src/collections/slice.ts';
@@ -14,7 +14,21 @@ import { type StreamFeatures, streamCommands } from './stream-commands.ts';
 const COMMAND_BYTES_MAX = 128 * 1024;
 const COMMAND_ELEMENTS_MAX = 1000;
 
-const ADD_COMMANDS = { hash: 'HSET', set: 'SADD', zset: 'ZADD', list: 'RPUSH' } as const;
+/** The command that adds the elements of a type. */
+interface Adder {
+  readonly command: string;
+  /** The strings of an entry in the type's shown section. */
+  readonly width: number;
+  /** Converts an entry to the command's arguments, if they differ. */
+  readonly wordsOf?: (entry: readonly string[]) => readonly string[];
+}
+
+const ADDERS: Readonly<Record<Exclude<CollectionType, 'stream'>, Adder>> = {
+  hash: { command: 'HSET', width: 2 },
+  set: { command: 'SADD', width: 1 },
+  zset: { command: 'ZADD', width: 1, wordsOf: ([entry]) => scoreAndMember(entry!) },
+  list: { command: 'RPUSH', width: 1 },
+};
 
 /**
  * The key must be absent, and gets no TTL. A collection is read a part at a time, so it must stay open until the last command.
@@ -27,7 +41,10 @@ export function* commandsToBuild(
 ): Generator<Command> {
   if (value instanceof Uint8Array) yield ['SET', name, latin1(value)];
   else if (value.type === 'stream') yield* streamCommands(name, value, features);
-  else for (const words of batchesOf(elementsOf(value))) yield [ADD_COMMANDS[value.type], name, ...words];
+  else {
+    const adder = ADDERS[value.type];
+    for (const words of batchesOf(elementsOf(value, adder))) yield [adder.command, name, ...words];
+  }
   // They come last and in order, so the hash disappears on the way only if all its fields have expired.
   for (const [deadlineMs, group] of deadlineGroups(value))
     for (const fields of batchesOf(group))
@@ -49,15 +66,15 @@ function* deadlineGroups(value: AnyValue): Generator<readonly [number, string[][
 }
 
 /** The arguments that add each element. */
-function* elementsOf(collection: AnyCollection): Generator<readonly string[]> {
+function* elementsOf(collection: AnyCollection, { width, wordsOf }: Adder): Generator<readonly string[]> {
   if (collection instanceof Collection && collection.hasOrder)
     return yield* new HashEditor(collection).pairsAsAdded()!;
-  const { type } = collection;
-  const width = type === 'hash' ? 2 : 1;
-  for (const part of stringsOf(collection, shownSections(type)[0]!)) {
+  for (const part of stringsOf(collection, shownSections(collection.type)[0]!)) {
     const strings = isTimed(collection) ? plainPairs(part) : part;
-    for (let at = 0; at < strings.length; at += width)
-      yield type === 'zset' ? scoreAndMember(strings[at]!) : strings.slice(at, at + width);
+    for (let at = 0; at < strings.length; at += width) {
+      const entry = strings.slice(at, at + width);
+      yield wordsOf?.(entry) ?? entry;
+    }
   }
 }
 

@@ -35,8 +35,9 @@ interface Position extends Query {
   readonly trail?: readonly PageReader[];
 }
 
-export function CollectionView({ bytes: key, entry: { type }, onChanged }: CollectionViewProps) {
-  const kind = KINDS[type as CollectionType];
+export function CollectionView({ bytes: key, entry, onChanged }: CollectionViewProps) {
+  const type = entry.type as CollectionType;
+  const kind = KINDS[type];
   const { db } = usePlace();
   const identity = useIdentity();
   const lookupDenial = denialOfAction(identity, `look up ${kind.nouns}`, kind.permissions);

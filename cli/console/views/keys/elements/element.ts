@@ -1,6 +1,7 @@
 /** An element of a collection, in one form for all types, and a page of them. */
 import { compareBytes } from '../../../../../src/base/bytes.ts';
 import { textOf } from '../../../../../src/base/text-bytes.ts';
+import type { CollectionType } from '../../../../../src/collections/collection.ts';
 import { fromBase64 } from '../../../format.ts';
 
 export interface Element {
@@ -30,22 +31,36 @@ export function elementsOfSlice(json: Uint8Array, offset: number): Element[] {
   const contents = value ?? valueBase64;
   const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
   const bytes = value === undefined ? fromBase64 : utf8;
-  if (type === 'set') return (contents as string[]).map((name) => ({ name: bytes(name) }));
-  if (type === 'list')
-    return (contents as string[]).map((item, i) => ({ rank: offset + i, value: bytes(item) }));
-  if (type === 'stream')
-    return (contents.entries as { id: string; fields: string[] }[]).map(({ id, fields }) => ({
-      name: utf8(id),
-      fields: fields.map(bytes),
-    }));
-  const deadlines = new Map(Object.entries<number>(fieldExpiresAt));
-  // JavaScript moves an object's numeric names to the front, so the order must be restored.
-  const byName = Object.entries(contents)
-    .map(([name, item]) => ({ name: bytes(name), text: String(item), expiresAtMs: deadlines.get(name) }))
+  switch (type as CollectionType) {
+    case 'set':
+      return (contents as string[]).map((name) => ({ name: bytes(name) }));
+    case 'list':
+      return (contents as string[]).map((item, i) => ({ rank: offset + i, value: bytes(item) }));
+    case 'stream':
+      return (contents.entries as { id: string; fields: string[] }[]).map(({ id, fields }) => ({
+        name: utf8(id),
+        fields: fields.map(bytes),
+      }));
+    case 'hash': {
+      const deadlines = new Map(Object.entries<number>(fieldExpiresAt));
+      return pairsByName(contents, bytes).map(({ key, name, text }) => ({
+        name,
+        expiresAtMs: deadlines.get(key),
+        value: bytes(text),
+      }));
+    }
+    case 'zset': {
+      const score = (text: string) => Number(text.replace('inf', 'Infinity'));
+      return pairsByName(contents, bytes)
+        .sort((a, b) => score(a.text) - score(b.text) || 0)
+        .map(({ name, text }, i) => ({ name, value: utf8(text), rank: offset + i }));
+    }
+  }
+}
+
+/** JavaScript moves an object's numeric names to the front, so the order must be restored. */
+function pairsByName(contents: object, bytes: (text: string) => Uint8Array) {
+  return Object.entries(contents)
+    .map(([key, item]) => ({ key, name: bytes(key), text: String(item) }))
     .sort((a, b) => compareBytes(a.name, b.name));
-  if (type === 'hash') return byName.map(({ text, ...field }) => ({ ...field, value: bytes(text) }));
-  const score = (text: string) => Number(text.replace('inf', 'Infinity'));
-  return byName
-    .sort((a, b) => score(a.text) - score(b.text) || 0)
-    .map(({ name, text }, i) => ({ name, value: utf8(text), rank: offset + i }));
 }

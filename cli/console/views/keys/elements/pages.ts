@@ -1,6 +1,7 @@
 /** Reads a collection one page at a time. No page costs the browser more than a few megabytes, or else one element. */
 import { equalBytes } from '../../../../../src/base/bytes.ts';
 import { textOf } from '../../../../../src/base/text-bytes.ts';
+import type { CollectionType } from '../../../../../src/collections/collection.ts';
 import { type Command, pairsOf, type Redis } from '../../../api/redis.ts';
 import { toBase64 } from '../../../format.ts';
 import { PAGE_ELEMENTS, readKey } from '../key-requests.ts';
@@ -9,7 +10,7 @@ import { type Element, type ElementPage, elementsOfSlice } from './element.ts';
 export interface Source {
   readonly redis: Redis;
   readonly key: Uint8Array;
-  readonly type: string;
+  readonly type: CollectionType;
   readonly isReverse: boolean;
   readonly mayReadTtls: boolean;
 }
@@ -22,8 +23,34 @@ export type PageReader = (
 const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
 const SEARCH_STEP_ELEMENTS = 10_000;
 const SEARCH_MS_MAX = 3000;
-const SCANS: Readonly<Record<string, string>> = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' };
 const [STAR, BACKSLASH] = [0x2a, 0x5c];
+
+/** A type has the commands of the readers that `kinds.ts` gives it. */
+interface Commands {
+  readonly scan?: string;
+  /** Returns the rank of a name. */
+  readonly rank?: string;
+  readonly byRank?: { readonly size: string; readonly range: string; readonly options: readonly string[] };
+  /** Converts the items of a scan or a range. */
+  readonly elementsOf: (items: readonly Uint8Array[]) => Element[];
+}
+
+/** {@link fromId} reads a stream. */
+const COMMANDS: Readonly<Record<CollectionType, Commands | undefined>> = {
+  hash: { scan: 'HSCAN', elementsOf: namedValues },
+  set: { scan: 'SSCAN', elementsOf: (items) => items.map((name) => ({ name })) },
+  zset: {
+    scan: 'ZSCAN',
+    rank: 'ZRANK',
+    byRank: { size: 'ZCARD', range: 'ZRANGE', options: ['WITHSCORES'] },
+    elementsOf: namedValues,
+  },
+  list: {
+    byRank: { size: 'LLEN', range: 'LRANGE', options: [] },
+    elementsOf: (items) => items.map((value) => ({ value })),
+  },
+  stream: undefined,
+};
 
 /** Names are sorted, so this starts at the prefix and reads nothing else. */
 export function withPrefix(prefix: Uint8Array, cursor = cursorAt(prefix)): PageReader {
@@ -61,17 +88,16 @@ export function containing(part: Uint8Array, start = '@'): PageReader {
 /** Of a list or sorted set. A negative rank counts from the end. */
 export function fromRank(start?: number): PageReader {
   return async ({ redis, key, type, isReverse }) => {
-    const isList = type === 'list';
-    const size = await redis.run<number>(isList ? 'LLEN' : 'ZCARD', key);
+    const { byRank, elementsOf } = COMMANDS[type]!;
+    const size = await redis.run<number>(byRank!.size, key);
     const wanted = start ?? (isReverse ? -1 : 0);
     const first = wanted < 0 ? Math.max(0, size + wanted) : wanted;
     const lowest = (count: number) => (isReverse ? Math.max(0, first - count + 1) : first);
     const { reply, count } = await readRange<Uint8Array>(redis, (count) => {
       const range = [key, lowest(count), isReverse ? first : first + count - 1];
-      return isList ? ['LRANGE', ...range] : ['ZRANGE', ...range, 'WITHSCORES'];
+      return [byRank!.range, ...range, ...byRank!.options];
     });
-    const items = isList ? reply.map((value) => ({ value })) : namedValues(reply);
-    const elements = items.map((item, i) => ({ ...item, rank: lowest(count) + i }));
+    const elements = elementsOf(reply).map((item, i) => ({ ...item, rank: lowest(count) + i }));
     const next = isReverse ? first - count : first + count;
     return {
       elements: isReverse ? elements.reverse() : elements,
@@ -133,9 +159,9 @@ async function readRange<T>(redis: Redis, commandFor: (count: number) => Command
 }
 
 async function scan({ redis, key, type }: Source, cursor: string, options: Command) {
-  const [next, items] = await redis.run<[Uint8Array, Uint8Array[]]>(SCANS[type]!, key, cursor, ...options);
-  const elements: Element[] = type === 'set' ? items.map((name) => ({ name })) : namedValues(items);
-  return { elements, cursor: textOf(next) === '0' ? undefined : textOf(next) };
+  const commands = COMMANDS[type]!;
+  const [next, items] = await redis.run<[Uint8Array, Uint8Array[]]>(commands.scan!, key, cursor, ...options);
+  return { elements: commands.elementsOf(items), cursor: textOf(next) === '0' ? undefined : textOf(next) };
 }
 
 /** @param rest the cursor after `found`, unless the scan is complete. */
@@ -147,8 +173,8 @@ async function pageOfScan(
 ) {
   const shown = found.slice(0, PAGE_ELEMENTS);
   const cursor = found.length > PAGE_ELEMENTS ? cursorAt(found[PAGE_ELEMENTS]!.name!) : rest;
-  const ranks =
-    type === 'zset' ? await redis.runAll<number | null>(shown.map(({ name }) => ['ZRANK', key, name!])) : [];
+  const { rank } = COMMANDS[type]!;
+  const ranks = rank ? await redis.runAll<number | null>(shown.map(({ name }) => [rank, key, name!])) : [];
   const deadlines = type === 'hash' && mayReadTtls ? await deadlinesOf(redis, key, shown) : [];
   return {
     elements: shown.map((element, i) => ({
