@@ -2,7 +2,7 @@
 
 import { KvError } from '../base/errors.ts';
 import type { PubSub } from '../features/notify/pubsub/pubsub.ts';
-import type { ChannelKind } from '../features/notify/pubsub/topics.ts';
+import type { ChannelKind } from './channels.ts';
 import type { Availability } from '../membership/availability.ts';
 import { majority } from '../membership/config/cluster-config.ts';
 import type { WorkLimits } from '../scheduling/work-budget.ts';

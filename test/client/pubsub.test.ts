@@ -1,6 +1,6 @@
 /** The library's pub/sub, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { SUBSCRIBER_BYTES_MAX } from '../../src/features/notify/pubsub/topics.ts';
+import { SUBSCRIBER_BYTES_MAX } from '../../src/service/channels.ts';
 import { SUBSCRIBE } from '../../src/wire/message-type.ts';
 import { AccessRig, PASSWORD } from '../service/access/rig.ts';
 import { Cluster } from '../support/cluster.ts';

@@ -1,6 +1,6 @@
 /** The handler of POST, which publishes a message. */
 import { latin1 } from '../../base/bytes.ts';
-import { requireNameLength } from '../../features/notify/pubsub/topics.ts';
+import { requireNameLength } from '../../service/channels.ts';
 import { PUBLISH } from '../../service/access/permission.ts';
 import type { ServiceSession } from '../../service/session.ts';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.ts';

@@ -12,7 +12,7 @@ import {
   requireNameLength,
   SUBSCRIBER_BYTES_MAX,
   sizeOf,
-} from '../../features/notify/pubsub/topics.ts';
+} from '../../service/channels.ts';
 import type { Grants } from '../../service/access/grants.ts';
 import { PSUBSCRIBE, SUBSCRIBE } from '../../service/access/permission.ts';
 import type { ServiceSession } from '../../service/session.ts';

@@ -6,7 +6,7 @@
 import { latin1Bytes } from '../../base/bytes.ts';
 import { definite } from '../../base/errors.ts';
 import { Glob } from '../../base/glob.ts';
-import type { TopicKind } from '../../features/notify/pubsub/topics.ts';
+import type { TopicKind } from '../../service/channels.ts';
 
 const EVENT = /^([-+]|\[-\+\])(switch-master|[so]down|slave|sentinel|(slave|replica)-reconf-done)$/;
 

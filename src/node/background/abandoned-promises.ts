@@ -5,7 +5,7 @@
  * The keys that the voting gate withholds are rewritten on every tick, because each has one voting replica less.
  */
 import type { NodeParts } from '../node-parts.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 
 const INTERVAL_MS = 5000;
 

@@ -8,7 +8,7 @@ import type { ClusterState } from '../../membership/cluster-state.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { messageOrCrash } from '../../ports/fatal-assertion.ts';
 import type { Log } from '../../ports/log.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 
 export interface AutoRemovalOptions {
   /** This node's name. */

@@ -40,7 +40,7 @@ import { absenceTasks } from './absence-tasks.ts';
 import { AddressUpdate } from './address-update.ts';
 import { antiEntropyOf } from './anti-entropy.ts';
 import { AutoRemoval } from './auto-removal.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 import { ConfigEvents } from './config-events.ts';
 import { FailureDetection } from './failure-detection.ts';
 import { hintedHandoff } from './hinted-handoff.ts';

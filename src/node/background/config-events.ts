@@ -9,7 +9,7 @@ import { storedLevelOf } from '../../membership/config/feature-level.ts';
 import { THIS_NODE } from '../../monitoring/events/event-log.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 
 export interface ConfigEventsOptions {
   readonly name: string;

@@ -13,7 +13,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import { INCARNATION_KEY } from '../../storage/keyspace.ts';
 import type { NodeParts, NodePorts } from '../node-parts.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 
 /** The detector's view of one member. */
 export interface MemberView {

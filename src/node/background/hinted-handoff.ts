@@ -3,7 +3,7 @@ import { HintCredit } from '../../replication/hints/hint-credit.ts';
 import { HintDrainer } from '../../replication/hints/hint-drainer.ts';
 import { HintReceiver } from '../../replication/hints/hint-receiver.ts';
 import type { NodeParts, NodePorts } from '../node-parts.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 
 export interface HintedHandoff extends BackgroundTask {
   /** Handles HINTS_OFFER and HINT. */

@@ -15,7 +15,7 @@ import { hasAllQuorums } from '../../service/cluster/own-reach.ts';
 import { handle, peerRpc } from '../../wire/peer-rpc.ts';
 import * as s from '../../wire/schema.ts';
 import type { NodeParts } from '../node-parts.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 import type { FailureDetection } from './failure-detection.ts';
 
 const CAUSE_LENGTH_MAX = 200;

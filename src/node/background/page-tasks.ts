@@ -6,7 +6,7 @@ import { SlotVerifier } from '../../replication/recovery/slot-verifier.ts';
 import { TreeLeases } from '../../replication/transfers/tree-leases.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import type { NodeParts, NodePorts } from '../node-parts.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 
 export interface PageTasks extends BackgroundTask {
   readonly server: PageServer;

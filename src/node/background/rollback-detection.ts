@@ -21,7 +21,7 @@ import type { Body } from '../../wire/body.ts';
 import * as s from '../../wire/schema.ts';
 import type { NodeParts, NodePorts } from '../node-parts.ts';
 import { notePosition } from '../startup/last-run.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 
 const STEP_MS = 1000;
 const TIMEOUT_MS = 5000;

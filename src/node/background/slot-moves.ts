@@ -18,7 +18,7 @@ import { SlotPurge } from '../../replication/moving/slot-purge.ts';
 import type { SlotVerifier } from '../../replication/recovery/slot-verifier.ts';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
 import type { NodeParts, NodePorts } from '../node-parts.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 
 export class SlotMoves implements BackgroundTask {
   readonly handlers = [handle(MOVE_PROGRESS, (request) => this.onProgress(request))];

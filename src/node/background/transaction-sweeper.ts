@@ -16,7 +16,7 @@ import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
 import type { ProvisionalGroup } from '../../storage/trees/provisional-index.ts';
 import { isProvisional } from '../../version/record.ts';
 import type { NodeParts } from '../node-parts.ts';
-import type { BackgroundTask } from './background-task.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 
 /** An ordinary transaction replaces its records well within this time. One that is still at work is asked about this often. */
 export const OVERDUE_MS = 1000;

@@ -3,7 +3,7 @@
 import { latin1, latin1Bytes } from '../../base/bytes.ts';
 import { userKey } from '../../base/databases.ts';
 import { definite, KvError } from '../../base/errors.ts';
-import type { TopicKind } from '../../features/notify/pubsub/topics.ts';
+import type { TopicKind } from '../channels.ts';
 import type { Log, LogFields } from '../../ports/log.ts';
 import type { Authenticator } from './authenticator.ts';
 import { type KeyAccess, READ, WRITE } from './key-access.ts';

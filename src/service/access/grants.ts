@@ -2,7 +2,7 @@
 
 import { hasPrefix, latin1Bytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
-import type { TopicKind } from '../../features/notify/pubsub/topics.ts';
+import type { TopicKind } from '../channels.ts';
 import type { KeyAccess } from './key-access.ts';
 import type { Permission } from './permission.ts';
 import type { User } from './user.ts';

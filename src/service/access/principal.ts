@@ -1,6 +1,6 @@
 /** The identity on whose behalf requests run. */
 import type { Origin } from '../../base/origin.ts';
-import type { Message } from '../../features/notify/pubsub/topics.ts';
+import type { Message } from '../channels.ts';
 import { Grants } from './grants.ts';
 import { STATUS } from './permission.ts';
 import { FULL_ACCESS } from './rules.ts';

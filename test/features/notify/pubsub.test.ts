@@ -7,7 +7,7 @@ import { PubSub } from '../../../src/features/notify/pubsub/pubsub.ts';
 import { LINK_BACKLOG_BYTES_MAX } from '../../../src/features/notify/pubsub/remote-node.ts';
 import { INTEREST, MISSED, PUBLISH } from '../../../src/features/notify/pubsub/rpcs.ts';
 import { TopicLog } from '../../../src/features/notify/pubsub/topic-log.ts';
-import type { Message } from '../../../src/features/notify/pubsub/topics.ts';
+import type { Message } from '../../../src/service/channels.ts';
 import { WorkBudget } from '../../../src/scheduling/work-budget.ts';
 import type { Body } from '../../../src/wire/body.ts';
 import { Flusher } from '../../../src/wire/outbox.ts';

@@ -1,7 +1,7 @@
 /** Pub/sub across nodes: routing, order, and what happens when a peer, a link or a subscriber fails. */
 import t from 'tap';
 import { PUBLISH } from '../../../src/features/notify/pubsub/rpcs.ts';
-import { SUBSCRIBER_BYTES_MAX } from '../../../src/features/notify/pubsub/topics.ts';
+import { SUBSCRIBER_BYTES_MAX } from '../../../src/service/channels.ts';
 import { longTest } from '../../support/long-test.ts';
 import { RespClient } from '../../support/resp-client.ts';
 import { formCluster, pipeline, pubsubOf, sendAll, subscriber, takePayloads } from './pubsub-rig.ts';

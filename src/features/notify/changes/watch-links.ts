@@ -1,7 +1,7 @@
 /** Connects both sides of the watch protocol to the peer links (`src/docs/notify.md`). */
 
 import type { PeerLink } from '../../../links/peer-link.ts';
-import type { BackgroundTask } from '../../../node/background/background-task.ts';
+import type { BackgroundTask } from '../../../service/background-task.ts';
 import type { NodeParts } from '../../../node/node-parts.ts';
 import type { NodeOptions } from '../../../node/options.ts';
 import type { KeyHasher } from '../../../ring/hash.ts';

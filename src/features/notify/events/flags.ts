@@ -1,6 +1,6 @@
 /** The value of `notify-keyspace-events`, in Redis's notation. */
 import { EVENTS_BY_CLASS, type KeyEvent } from '../../../ops/key-events.ts';
-import type { EventForm } from '../pubsub/topics.ts';
+import type { EventForm } from '../../../service/channels.ts';
 
 export const NOTIFY_SETTING = 'notify-keyspace-events';
 

@@ -5,7 +5,7 @@ import type { RequestOf } from '../../../wire/peer-rpc.ts';
 import { ACKNOWLEDGE_TIMEOUT_MS, informAll, isResponding, type Link, type LinkPorts } from './link.ts';
 import type { Topic } from './local-subscribers.ts';
 import { INTEREST } from './rpcs.ts';
-import { byKind, TOPIC_KINDS, type TopicKind, type TopicTable } from './topics.ts';
+import { byKind, TOPIC_KINDS, type TopicKind, type TopicTable } from '../../../service/channels.ts';
 
 /** With the longest names, a frame has about 4 MiB. */
 const TOPICS_PER_FRAME = 4096;

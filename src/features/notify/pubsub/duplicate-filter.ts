@@ -3,7 +3,7 @@
  * report back. Both copies are in order, so a count for each publication is enough.
  */
 import { RecencyMap } from '../../../base/recency-map.ts';
-import type { MessageId } from './topics.ts';
+import type { MessageId } from '../../../service/channels.ts';
 
 const PUBLICATIONS_MAX = 32_768;
 

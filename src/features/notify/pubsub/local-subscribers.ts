@@ -14,7 +14,7 @@ import {
   TOPIC_KINDS,
   type TopicKind,
   TopicTable,
-} from './topics.ts';
+} from '../../../service/channels.ts';
 
 /** Per node. Every peer holds a copy of the names, and tries every pattern on every message. */
 export const TOPICS_MAX: Readonly<Record<TopicKind, number>> = {

@@ -1,5 +1,5 @@
 /** The channels of messages that subscribers may have missed. Too many count as all channels. */
-import { type Address, MESSAGE_OVERHEAD_BYTES } from './topics.ts';
+import { type Address, MESSAGE_OVERHEAD_BYTES } from '../../../service/channels.ts';
 
 /** They fit in one frame. */
 export const MISSED_BYTES_MAX = 4 * 1024 * 1024;

@@ -33,7 +33,7 @@ import {
   requireNameLength,
   sizeOf,
   type TopicKind,
-} from './topics.ts';
+} from '../../../service/channels.ts';
 
 const LISTED_NAME_STEPS = 50;
 /** The longest that a write waits for the confirmation of its events. A forwarded write must not time out on their account. */

@@ -9,7 +9,7 @@ import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from 
 import { type Missed, MissedTopics } from './missed-topics.ts';
 import { PUBLISH } from './rpcs.ts';
 import type { Position, TopicLog } from './topic-log.ts';
-import { type Address, type Message, sizeOf, TopicTable } from './topics.ts';
+import { type Address, type Message, sizeOf, TopicTable } from '../../../service/channels.ts';
 
 /** Beyond this backlog, messages are dropped. The link stays open, because quorums depend on it. */
 export const LINK_BACKLOG_BYTES_MAX = 32 * 1024 * 1024;

@@ -12,7 +12,7 @@ import {
   NAME_BYTES_MAX,
   TOPIC_KINDS,
   type TopicKind,
-} from './topics.ts';
+} from '../../../service/channels.ts';
 
 /** The number of a node's subscribers to a channel or pattern. */
 export interface Interest {

@@ -7,7 +7,7 @@ import {
   WATCH_COUNTERS,
   WORK_COUNTERS,
 } from '../../../base/counters.ts';
-import { TOPIC_KINDS } from '../../../features/notify/pubsub/topics.ts';
+import { TOPIC_KINDS } from '../../../service/channels.ts';
 import { counterMetrics, type Metric, samplesOf } from './metric.ts';
 
 export const SERVICE_METRICS: readonly Metric[] = [

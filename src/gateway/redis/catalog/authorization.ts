@@ -6,7 +6,7 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { storedKey } from '../../../base/databases.ts';
 import { keyLengthProblem } from '../../../base/limits.ts';
-import { NAME_BYTES_MAX } from '../../../features/notify/pubsub/topics.ts';
+import { NAME_BYTES_MAX } from '../../../service/channels.ts';
 import type { CallerAccess } from '../../../service/access/caller-access.ts';
 import type { Grants } from '../../../service/access/grants.ts';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.ts';

@@ -6,7 +6,7 @@
 import { fitsAllDatabases } from '../../../base/databases.ts';
 import type { RequestKind } from '../../../base/origin.ts';
 import { streamKeyRange } from '../../../collections/key-positions.ts';
-import type { TopicKind } from '../../../features/notify/pubsub/topics.ts';
+import type { TopicKind } from '../../../service/channels.ts';
 import type { CollectionGroup } from '../../../ops/collections/command.ts';
 import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.ts';
 import type { KeyAccess } from '../../../service/access/key-access.ts';

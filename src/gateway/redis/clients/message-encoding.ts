@@ -1,6 +1,6 @@
 /** Encodes a published message once for all its subscribers. */
 import { latin1Bytes } from '../../../base/bytes.ts';
-import type { Message } from '../../../features/notify/pubsub/topics.ts';
+import type { Message } from '../../../service/channels.ts';
 import { HeldBytes } from '../../../wire/resp/held-bytes.ts';
 import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 

@@ -15,7 +15,7 @@ import {
   sizeOf,
   TOPIC_KINDS,
   type TopicKind,
-} from '../../../features/notify/pubsub/topics.ts';
+} from '../../../service/channels.ts';
 import type { Connection } from '../../../ports/network.ts';
 import type { Grants } from '../../../service/access/grants.ts';
 import type { FaultBoundary } from '../../../service/fault-boundary.ts';

@@ -15,7 +15,7 @@ import { ARENA_BYTES_MAX } from '../../../base/byte-arena.ts';
 import { latin1Bytes } from '../../../base/bytes.ts';
 import { KvError, requireKvError } from '../../../base/errors.ts';
 import { SCANNED_BYTES_PER_STEP, spend } from '../../../base/work-meter.ts';
-import { MESSAGE_OVERHEAD_BYTES } from '../../../features/notify/pubsub/topics.ts';
+import { MESSAGE_OVERHEAD_BYTES } from '../../../service/channels.ts';
 import { pairOf } from '../../../ops/keys.ts';
 import { SEQUENCE_BYTES_MAX, type Watch } from '../../../ops/sequence.ts';
 import { ChargedWork } from '../../../scheduling/charged-work.ts';

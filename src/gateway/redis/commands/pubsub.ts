@@ -5,7 +5,7 @@ import {
   type ChannelKind,
   requireNameLength,
   type TopicKind,
-} from '../../../features/notify/pubsub/topics.ts';
+} from '../../../service/channels.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { type Confirmation, Subscriptions } from '../clients/subscriptions.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';

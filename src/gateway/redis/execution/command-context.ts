@@ -5,7 +5,7 @@
  * its result it has no other effect, because it may begin several times.
  */
 
-import type { Message } from '../../../features/notify/pubsub/topics.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { CollectionCommand } from '../../../ops/collections/command.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.ts';

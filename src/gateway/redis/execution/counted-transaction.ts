@@ -1,6 +1,6 @@
 /** Runs a transaction for a connection. Only the commands of its last run are counted, and only that run's messages are sent. */
 import { KvError } from '../../../base/errors.ts';
-import type { Message } from '../../../features/notify/pubsub/topics.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { PublicationId } from '../../../ops/key-events.ts';
 import type { CallContext } from '../../../service/call-context.ts';
 import type { Publisher, TransactionRequest } from '../../../transactions/request.ts';

@@ -1,7 +1,7 @@
 /** Implements a command's context from two parts: a runner for its keys, and an exchange for its reply. */
 
 import { KvError } from '../../../base/errors.ts';
-import type { Message } from '../../../features/notify/pubsub/topics.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { CollectionCommand } from '../../../ops/collections/command.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { LogFields } from '../../../ports/log.ts';

@@ -1,7 +1,7 @@
 /** Runs commands as operations: in a sequence (`key-sequence.ts`), or each as its own request to the service. */
 
 import { assert } from '../../../base/errors.ts';
-import type { Message } from '../../../features/notify/pubsub/topics.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { Executed } from '../../../service/execution/executor.ts';
 import type { TransactionView } from '../../../transactions/view.ts';

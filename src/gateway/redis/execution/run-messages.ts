@@ -3,7 +3,7 @@
  * those of the run that commits are sent.
  */
 import { definite } from '../../../base/errors.ts';
-import { type Message, sizeOf } from '../../../features/notify/pubsub/topics.ts';
+import { type Message, sizeOf } from '../../../service/channels.ts';
 
 /** They are sent at once, so more would disconnect a subscriber that receives them all. */
 export const RUN_BYTES_MAX = 24 * 1024 * 1024;

@@ -6,7 +6,7 @@
  * - `view-runner.ts` runs it synchronously on a transaction's view.
  */
 
-import type { Message } from '../../../features/notify/pubsub/topics.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { Body } from '../../../wire/body.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';

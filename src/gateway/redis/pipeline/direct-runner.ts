@@ -3,7 +3,7 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { storedKey } from '../../../base/databases.ts';
 import type { ErrorCode } from '../../../base/errors.ts';
-import type { Message } from '../../../features/notify/pubsub/topics.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
 import type { Executed } from '../../../service/execution/executor.ts';

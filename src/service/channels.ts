@@ -1,11 +1,11 @@
 /** What a client can subscribe to, and a table that finds the subscriptions that a message matches. */
 
-import { latin1, latin1Bytes } from '../../../base/bytes.ts';
-import { databaseOf, userKey } from '../../../base/databases.ts';
-import { definite } from '../../../base/errors.ts';
-import { Glob } from '../../../base/glob.ts';
-import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../../base/limits.ts';
-import type { PublicationId } from '../../../ops/key-events.ts';
+import { latin1, latin1Bytes } from '../base/bytes.ts';
+import { databaseOf, userKey } from '../base/databases.ts';
+import { definite } from '../base/errors.ts';
+import { Glob } from '../base/glob.ts';
+import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../base/limits.ts';
+import type { PublicationId } from '../ops/key-events.ts';
 
 /** `shard` is the separate namespace of SPUBLISH, which no pattern matches. The index of a kind is its number on the wire. */
 export const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;

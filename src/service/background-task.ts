@@ -1,5 +1,5 @@
 /** The interface of a node's background tasks. A task must leave no timer running after `stop`. */
-import type { PeerLink } from '../../links/peer-link.ts';
+import type { PeerLink } from '../links/peer-link.ts';
 
 export interface BackgroundTask {
   /** Called once the node is a cluster member. */
