@@ -45,6 +45,9 @@ t.test('imports from lower layers pass', async (t) => {
     ['src/wire/frame.ts', '../ports/clock.ts'],
     ['src/storage/engine.ts', '../ring/slot.ts'],
     ['src/node/node.ts', '../gateway/native/session.ts'],
+    ['src/node/features.ts', '../features/load/load.ts'],
+    ['src/node/status.ts', '../features/feature.ts'],
+    ['src/features/backup/backup.ts', '../listing/cluster-reads.ts'],
     ['src/server/main.ts', '../os/tcp-network.ts'],
     ['src/os/system-clock.ts', '../ports/clock.ts'],
     ['src/client/index.ts', '../os/tcp-network.ts'],
@@ -68,9 +71,15 @@ t.test('imports from higher layers, siblings or outside are reported', async (t)
   const wrong: [path: string, specifier: string, message: RegExp][] = [
     ['src/base/bytes.ts', '../ports/clock.ts', /layer 0.*layer 1/],
     ['src/wire/frame.ts', '../membership/cluster-config.ts', /layer 2.*layer 3/],
-    ['src/replication/replica.ts', '../node/node.ts', /layer 4.*layer 7/],
-    ['src/gateway/session.ts', '../node/node.ts', /layer 6.*layer 7/],
+    ['src/replication/replica.ts', '../node/node.ts', /layer 4.*layer 8/],
+    ['src/gateway/session.ts', '../node/node.ts', /layer 7.*layer 8/],
     ['src/gateway/session.ts', '../replication/coordinator.ts', /go through src\/service/],
+    ['src/replication/replica.ts', '../features/notify/notify.ts', /layer 4.*layer 6/],
+    ['src/service/session.ts', '../features/load/load.ts', /layer 5.*layer 6/],
+    ['src/features/backup/backup.ts', '../notify/notify.ts', /another feature/],
+    ['src/features/listing/listing.ts', '../backup/backup.ts', /another feature/],
+    ['src/node/status.ts', '../features/load/load.ts', /entry point/],
+    ['src/node/features.ts', '../features/load/top.ts', /entry point/],
     ['src/version/record.ts', '../wire/frame.ts', /sibling/],
     ['src/wire/frame.ts', '../ring/hash.ts', /sibling/],
     ['src/ring/hash.ts', '../version/version.ts', /sibling/],
@@ -117,7 +126,7 @@ t.test('every form of import counts', async (t) => {
     `import {\n  x,\n} from '../node/node.ts';`,
     `import{x}from'../node/node.ts';`,
   ];
-  for (const form of forms) t.matchStrict(found('src/base/x.ts', form), [/layer 0.*layer 7/], form);
+  for (const form of forms) t.matchStrict(found('src/base/x.ts', form), [/layer 0.*layer 8/], form);
   const none = [
     `// import { x } from '../node/node.ts';`,
     `/* import '../node/node.ts'; */`,

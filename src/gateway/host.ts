@@ -1,4 +1,10 @@
 /** The node services that every gateway depends on. */
+
+import type { Backup } from '../features/backup/backup.ts';
+import type { Eviction } from '../features/eviction/eviction.ts';
+import type { Listing } from '../features/listing/listing.ts';
+import type { Load } from '../features/load/load.ts';
+import type { Notify } from '../features/notify/notify.ts';
 import type { ClusterClock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import type { Usage } from '../ports/usage.ts';
@@ -6,7 +12,15 @@ import type { KeyHasher } from '../ring/hash.ts';
 import type { Service } from '../service/service.ts';
 import type { ConnectionLimit } from './connection-limit.ts';
 
-export interface GatewayHost {
+export interface Features {
+  readonly listing: Listing;
+  readonly notify: Notify;
+  readonly eviction: Eviction;
+  readonly backup: Backup;
+  readonly load: Load;
+}
+
+export interface GatewayHost extends Features {
   readonly service: Service;
   readonly clock: ClusterClock;
   readonly log: Log;

@@ -2,28 +2,16 @@
 
 import { Histogram } from '../base/histogram.ts';
 import { COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.ts';
-import { Backups } from '../features/backup/take/backups.ts';
-import { Eviction } from '../features/eviction/cache/eviction.ts';
-import { Flushes } from '../features/eviction/flush/flushes.ts';
-import { ClusterReads } from '../features/listing/cluster-reads.ts';
-import { ClusterSpace } from '../features/listing/space/cluster-space.ts';
-import { ReplicaSpace } from '../features/listing/space/replica-space.ts';
-import { ClientLoad } from '../features/load/client-load.ts';
-import { ClusterLoad } from '../features/load/cluster-load.ts';
-import { Blocking } from '../features/notify/blocking/blocking.ts';
-import { eventSinkOf } from '../features/notify/events/event-sink.ts';
-import { NOTIFY_SETTING } from '../features/notify/events/flags.ts';
-import { Tracking } from '../features/notify/tracking/tracking.ts';
-import { Watches } from '../features/notify/watch/watches.ts';
+import type { Feature } from '../features/feature.ts';
 import { NO_REACH } from '../membership/reach.ts';
 import { ConditionWatch } from '../monitoring/conditions/condition-watch.ts';
 import type { UsageReading } from '../monitoring/traffic-history.ts';
 import { NO_CREDENTIALS } from '../ports/credentials.ts';
 import { Authenticator } from '../service/access/authenticator.ts';
 import { Admin } from '../service/cluster/admin.ts';
-import { advanceClocks } from '../service/cluster/clock-advance.ts';
 import { ClusterEvents } from '../service/cluster/cluster-events.ts';
 import { KeyCounts } from '../service/cluster/key-counts.ts';
+import { MemberLookup } from '../service/cluster/member-lookup.ts';
 import { type Meters, Monitor } from '../service/cluster/monitor.ts';
 import { ownReach } from '../service/cluster/own-reach.ts';
 import { readinessOf } from '../service/cluster/readiness.ts';
@@ -46,6 +34,7 @@ import { RecordSync } from '../service/system/record-sync.ts';
 import { TransferTable } from '../service/transfers/transfer-table.ts';
 import type { BackgroundTasks } from './background/background-tasks.ts';
 import type { NodeContext } from './compose.ts';
+import { composeFeatures } from './features.ts';
 import { gaugesOf } from './gauges.ts';
 import type { NodeParts } from './node-parts.ts';
 import { type ConnectionCounts, statusOf } from './status.ts';
@@ -55,6 +44,8 @@ export interface ServiceContext extends Pick<NodeContext, 'options' | 'ports' | 
   readonly background: BackgroundTasks;
   /** The inbound connections, which are accepted only once the service exists. */
   readonly connections: () => ConnectionCounts;
+  /** The source of a script in this node's cache. */
+  readonly sourceOf: (sha: string) => Uint8Array | undefined;
   /** A client has requested a shutdown. */
   readonly onStopRequested: () => void;
 }
@@ -69,8 +60,7 @@ export function composeService(context: ServiceContext) {
   const placement = () => coordinator.placement;
   const startedMs = clock.monotonicMs();
   const counts = new KeyCounts(parts, hasher);
-  const scan = new ReplicaScan(parts);
-  const replicaSpace = new ReplicaSpace(parts, ports, options.surveyLimits);
+  const replicaScan: ReplicaScan = new ReplicaScan(parts, () => features.backup.views);
   const leasing = { ...parts, random, leases: background.pageTasks.leases };
   const streams = new ReplyStreams(leasing, options.pieceBytes);
   const longReads = new LongReads(clock, coordinator, transactions.longQueue, streams);
@@ -81,80 +71,54 @@ export function composeService(context: ServiceContext) {
     isStored: (key) => parts.store.readRemains(executor.keyRef(key).hashHi, key, 0, key.length) !== undefined,
   });
   const settings = new ClusterSettings(executor, recordSync);
-  settings.observe(NOTIFY_SETTING, (flags) => {
-    coordinator.events = eventSinkOf(flags, background.pubsub);
-    parts.replica.reportLapsesTo(
-      coordinator.events?.enabled.includes('expired') ? background.expiryReports : undefined,
-    );
-  });
   const repairs = new Repairs(parts, background, name, clock);
-  const reads = new ClusterReads(parts, ports, scan, options.httpAddress ?? '');
-  const backups = new Backups(parts, ports, reads);
-  const flushes = new Flushes(parts, ports, reads, () => tracking.onFlushed());
-  const { tombstoneGraceMs: graceMs, memoryLimitBytes = 0 } = options;
-  const eviction = new Eviction({ ...ports, ...parts, settings, graceMs, memoryLimitBytes });
+  const memberLookup = new MemberLookup(parts, hasher, options.httpAddress ?? '');
   const transfers = new TransferTable(leasing);
-  const { subscriptions } = background.watchLinks;
-  const watches = new Watches({
-    clock,
-    transactions,
-    subscriptions,
-    reads,
-    placement,
+  const links = () => parts.peers.links();
+  const clusterEvents = new ClusterEvents({
+    name,
     work: coordinator.work,
-    pages: coordinator.pages,
-    limits: options.watchLimits,
+    peers: links,
+    history: ports.eventHistory,
   });
-  const load = new ClientLoad(name, clock);
-  const gathering = { name, work: coordinator.work, peers: () => parts.peers.links() };
-  const clusterLoad = new ClusterLoad({
-    ...gathering,
-    clock,
-    history: load.history,
-    waits: transactions.waitGraph,
+  const isOptional = options.authOptional;
+  const authenticator = new Authenticator({ executor, recordSync, crypto, log, credentials, isOptional });
+  const functions = new FunctionLibraries(executor, recordSync);
+  const redisBehavior = new BehaviorSetting(parts);
+  const bytesMax = options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
+  const scanHandles = new ScanHandles({ name, random, links });
+  const collections = new Collections({ bytesMax, clock, random, placement, scanHandles });
+  const features = composeFeatures(options, ports, parts, {
+    executor,
+    collections,
+    authenticator,
+    functions,
+    settings,
+    redisBehavior,
+    scanHandles,
+    replicaScan,
+    memberLookup,
+    isAlive: (member) => background.detection.view(member)?.state === 'alive',
+    sourceOf: context.sourceOf,
   });
-  const clusterEvents = new ClusterEvents({ ...gathering, history: ports.eventHistory });
+  const featureList: readonly Feature[] = Object.values({ ...features });
   const conditions = new ConditionWatch(clock, log, () => monitor.status());
   const monitor: Monitor = new Monitor({
     name,
     clock,
     parts,
-    reads,
-    totals: load.totals,
+    memberLookup,
+    totals: features.load.clients.totals,
     usage: () => usageOf(context),
     address: context.address,
     run: parts.history.run,
     antiEntropy: background.antiEntropy,
-    status: () =>
-      statusOf({ ...context, startedMs, repairs, eviction, load, conditionAges: conditions.ages() }),
+    status: () => statusOf({ ...context, startedMs, repairs, featureList, conditionAges: conditions.ages() }),
     ownMove: () => background.moving.status(),
     gauges: () => gaugesOf(parts, context.connections().outboxBytes),
-    meters: metersOf(context, counts, watches),
+    meters: metersOf(context, counts, features.notify.watches.counts),
   });
   const storedBytes = () => ports.engine.use?.liveBytes;
-  const isOptional = options.authOptional;
-  const bytesMax = options.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
-  const scanHandles = new ScanHandles({ name, random, links: () => parts.peers.links() });
-  const collections = new Collections({ bytesMax, clock, random, placement, scanHandles });
-  const { memory } = coordinator;
-  const isFlushing = () => coordinator.flushFences.isFlushing;
-  const tracking = new Tracking({ clock, memory, transactions, subscriptions, placement, isFlushing });
-  const blocking = new Blocking({
-    clock,
-    hybridClock: parts.hybridClock,
-    flushFences: coordinator.flushFences,
-    log,
-    memory,
-    transactions,
-    subscriptions,
-    collections,
-    placement,
-    hasher,
-    roundTrips: coordinator.roundTrips,
-    peers: background.watchLinks.peers,
-    links: () => parts.peers.links(),
-  });
-  transactions.waiters = blocking.barriers;
   const routing = routingOf(context);
   const replicaReadiness = new ReplicaReadiness({
     parts,
@@ -166,72 +130,53 @@ export function composeService(context: ServiceContext) {
     forwarding,
     log,
     transactions,
-    backups,
-    flushes,
     transfers,
-    tracking,
-    watches,
     monitor,
-    authenticator: new Authenticator({ executor, recordSync, crypto, log, credentials, isOptional }),
+    authenticator,
     collections,
-    blocking,
     administration: new Admin({ name, log, hasher, storedBytes, parts, repairs, onStopRequested }),
-    clusterReads: reads,
-    space: new ClusterSpace(parts, replicaSpace),
-    functions: new FunctionLibraries(executor, recordSync),
+    memberLookup,
+    functions,
     keyCounts: counts,
-    scanHandles,
-    load,
-    clusterLoad,
     clusterEvents,
-    pubsub: background.pubsub,
-    feed: background.feed,
     settings,
-    redisBehavior: new BehaviorSetting(parts),
+    redisBehavior,
+    barriers: features.notify.blocking.barriers,
+    messageSink: features.notify.pubsub,
+    listerOf: features.listing.listerOf,
+    restoreUploadsOf: (access) => features.backup.restoresOf(access),
     routing,
     readiness: () => readinessOf(parts, credentials.passwords.length > 0),
     replicaReadiness: () => replicaReadiness.checks(),
-    advanceClocks: (time) => advanceClocks(parts, time),
     recentVersionTime: () => background.collector.horizon.recentVersionTime(),
   });
   const onTick = (nowMs: number, ownLagMs: number): void => {
     monitor.meters.lags.record(Math.max(0, ownLagMs));
-    load.onTick(nowMs);
-    backups.onTick(nowMs);
-    eviction.onTick(nowMs);
     transfers.onTick(nowMs);
     streams.onTick(nowMs);
     monitor.overviews.onTick();
-    watches.onTick();
-    tracking.onTick(nowMs);
-    blocking.onTick(nowMs);
     service.authenticator.onTick();
     recordSync.onTick(nowMs);
     replicaReadiness.onTick(nowMs);
     conditions.onTick(nowMs);
   };
-  return {
-    service,
-    clusterLoad,
+  const components = [
     clusterEvents,
-    monitor,
-    watches,
-    blocking,
     counts,
-    eviction,
-    scan,
-    reads,
-    flushes,
     forwarding,
     recordSync,
-    replicaSpace,
+    replicaScan,
     scanHandles,
+    ...featureList,
+  ];
+  return {
+    service,
+    features,
+    featureList,
+    monitor,
+    handlers: components.flatMap(({ handlers }): Feature['handlers'] => handlers),
     startedMs,
     onTick,
-    onLinkUp(): void {
-      // Otherwise the peer's writes and expiries would have no events until the next tick.
-      if (coordinator.events !== undefined) void settings.announce();
-    },
   };
 }
 
@@ -268,7 +213,11 @@ function usageOf({ parts, ports }: ServiceContext): UsageReading {
   };
 }
 
-function metersOf({ parts, background }: ServiceContext, counts: KeyCounts, watches: Watches): Meters {
+function metersOf(
+  { parts, background }: ServiceContext,
+  counts: KeyCounts,
+  watches: Meters['watches'],
+): Meters {
   const { store, committer, incoming, transactions } = parts;
   const { detection, antiEntropy, sweeper } = background;
   return {
@@ -276,7 +225,7 @@ function metersOf({ parts, background }: ServiceContext, counts: KeyCounts, watc
     committer,
     incoming,
     detection: detection.counters,
-    watches: watches.counts,
+    watches,
     lags: new Histogram(),
     slotLagsMs: () => antiEntropy.lagsMs(),
     keysEstimate: () => counts.estimate(antiEntropy.ownSlots()),

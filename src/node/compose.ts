@@ -1,7 +1,5 @@
 /** Builds the parts of a node and connects them: storage, replica, coordinator, membership and peer links. */
 
-import { LastBackup } from '../features/backup/views/last-backup.ts';
-import { BackupViews } from '../features/backup/views/views.ts';
 import { ConfigExchange } from '../links/config-exchange.ts';
 import { Handshake } from '../links/handshake.ts';
 import type { LinkContext } from '../links/link-context.ts';
@@ -39,6 +37,7 @@ import { MemoryBudget } from '../scheduling/memory/budget.ts';
 import { clientMemoryLimit } from '../scheduling/memory/ledger.ts';
 import { Scheduler } from '../scheduling/scheduler.ts';
 import { WorkBudget } from '../scheduling/work-budget.ts';
+import type { BackgroundTask } from '../service/background-task.ts';
 import { HintStore } from '../storage/hints/hint-store.ts';
 import { Descriptors } from '../storage/space/descriptors.ts';
 import { DiskWatch } from '../storage/space/disk-watch.ts';
@@ -62,6 +61,8 @@ export interface NodeContext {
   readonly address: () => string;
   /** The background tasks, which are built from the parts; undefined until then. */
   readonly background: () => BackgroundTasks | undefined;
+  /** Every task of the store and of the features; empty until they are built. */
+  readonly tasks: () => readonly BackgroundTask[];
   readonly handlerOf: LinkContext<PeerLink>['handlerOf'];
   readonly offeredReach: LinkContext<PeerLink>['offeredReach'];
   readonly onLinkUp: (link: PeerLink) => void;
@@ -266,15 +267,6 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     ...parts,
     fetcher,
     ...composePageCopies({ ...parts, fetcher, placement, peer: (member) => peers.get(member) }),
-    backupViews: new BackupViews({
-      ...parts,
-      log,
-      hasher,
-      roundTrips,
-      holdsStore: isInMemory(options),
-      lastBackup: new LastBackup(storage),
-      epoch: () => state.epoch,
-    }),
     handshake,
     links: linkContext(node, parts, handshake, auth),
     statusAt: (address, member, request) => statusAt({ ...ports, auth }, address, member, request),
@@ -316,14 +308,14 @@ function linkContext(
     welcomeProblem: (member, body) => handshake.welcomeProblem(member, body),
     onHandshake: (member, body) => node.background()?.rollbackDetection.onHandshake(member.name, body),
     onLinkUp: (link) => {
-      for (const task of node.background()?.tasks ?? []) task.onLinkUp?.(link);
+      for (const task of node.tasks()) task.onLinkUp?.(link);
       node.onLinkUp(link);
     },
     onLinkDown: (link) => {
-      for (const task of node.background()?.tasks ?? []) task.onLinkDown?.(link);
+      for (const task of node.tasks()) task.onLinkDown?.(link);
     },
     onDialFailed: (link) => {
-      for (const task of node.background()?.tasks ?? []) task.onDialFailed?.(link);
+      for (const task of node.tasks()) task.onDialFailed?.(link);
     },
     onPeerEpoch: (link, epoch) => configs.onPeerEpoch(link, epoch),
     onOwnersMismatch: (link) => configs.onOwnersMismatch(link),

@@ -205,7 +205,7 @@ export class OwnMembership {
     const node = me.number === undefined ? undefined : numberedNode(me.number);
     const areNumbered = config.members.every(({ number }) => number !== undefined);
     parts.coordinator.setPlacement(placement, node, areNumbered);
-    for (const task of this.#background.tasks) task.onClusterChange?.();
+    for (const task of this.#node.tasks()) task.onClusterChange?.();
   }
 
   /**

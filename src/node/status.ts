@@ -1,8 +1,7 @@
 /** Collects the node status from the node's parts. */
 
 import type { MemberStatus, NodeStatus } from '../base/node-status.ts';
-import type { Eviction } from '../features/eviction/cache/eviction.ts';
-import type { ClientLoad } from '../features/load/client-load.ts';
+import type { Feature } from '../features/feature.ts';
 import {
   effectiveReadQuorum,
   effectiveReplicas,
@@ -39,8 +38,7 @@ export interface StatusInput {
   readonly startedMs: number;
   readonly connections: () => ConnectionCounts;
   readonly repairs: Repairs;
-  readonly eviction: Eviction;
-  readonly load: ClientLoad;
+  readonly featureList: readonly Feature[];
   readonly conditionAges: NodeStatus['conditionAges'];
 }
 
@@ -119,12 +117,10 @@ export function statusOf(input: StatusInput): NodeStatus {
     purged: background.moving.purged,
     tombstones: background.collector.status(),
     ...(backlog && { backlog }),
-    eviction: input.eviction.status(),
-    backups: parts.backupViews.status(),
+    ...featureStatus(input.featureList),
     scheduler: parts.scheduler.view(),
     work: parts.coordinator.work.status(),
     requests: { ...parts.coordinator.counters, inFlight: parts.coordinator.inFlight },
-    clientRequests: input.load.status(),
     connections: {
       clients: connections.clients,
       peers: [...parts.peers.links()].filter(({ isUp }) => isUp).length,
@@ -134,6 +130,12 @@ export function statusOf(input: StatusInput): NodeStatus {
     memory: { rssBytes: usage.rssBytes, ...parts.memory.status() },
     clientMemory: parts.coordinator.memory.status(),
   };
+}
+
+function featureStatus(
+  features: readonly Feature[],
+): Pick<NodeStatus, 'eviction' | 'backups' | 'clientRequests'> {
+  return Object.assign({}, ...features.map((feature) => feature.status?.()));
 }
 
 /**

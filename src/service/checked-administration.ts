@@ -1,10 +1,7 @@
 /** The administrative interfaces as one caller sees them: each action is authorized, and logged if it changes anything. */
 
-import type { BackupSteps } from '../features/backup/take/backups.ts';
 import { LOG_LEVELS, type LogFields } from '../ports/log.ts';
 import type { Body } from '../wire/body.ts';
-import type { CallerAccess } from './access/caller-access.ts';
-import { READ } from './access/key-access.ts';
 import * as permissions from './access/permission.ts';
 import type { Administration } from './cluster/admin.ts';
 
@@ -40,21 +37,6 @@ export function checkedAdministration(
       begin(permissions.SHUTDOWN, {});
       administration.requestStop();
     },
-  };
-}
-
-/** @throws KvError if access is denied. */
-export function checkedBackups(backups: BackupSteps, access: CallerAccess): BackupSteps {
-  const problem = access.commandProblem(permissions.BACKUP) ?? access.allKeysProblem(READ);
-  if (problem !== undefined) throw problem;
-  return {
-    begin: (takes) => {
-      access.audit(permissions.BACKUP.name, {});
-      return backups.begin(takes);
-    },
-    page: (id, payer, cursor) => backups.page(id, payer, cursor),
-    keep: (id) => backups.keep(id),
-    end: (id, isComplete) => backups.end(id, isComplete),
   };
 }
 

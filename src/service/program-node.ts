@@ -1,13 +1,12 @@
 /** What a program on the worker needs of its node: some settings, which travel with it, and a few services, which it asks for. */
 
 import { KvError } from '../base/errors.ts';
-import type { PubSub } from '../features/notify/pubsub/pubsub.ts';
-import type { ChannelKind } from './channels.ts';
 import type { Availability } from '../membership/availability.ts';
 import { majority } from '../membership/config/cluster-config.ts';
 import type { WorkLimits } from '../scheduling/work-budget.ts';
 import { type PlainError, plainError } from '../transactions/long/messages.ts';
 import type { Authenticator } from './access/authenticator.ts';
+import type { ChannelKind, MessageSink } from './channels.ts';
 import type { Collections } from './execution/collections.ts';
 import type { Executor } from './execution/executor.ts';
 
@@ -41,18 +40,18 @@ interface NodeParts {
   readonly executor: Executor;
   readonly authenticator: Authenticator;
   readonly collections: Collections;
-  readonly pubsub: PubSub;
+  readonly messageSink: MessageSink;
 }
 
 export function programNodeOf(parts: NodeParts): ProgramNode {
-  const { executor, authenticator, collections, pubsub } = parts;
+  const { executor, authenticator, collections, messageSink } = parts;
   const { coordinator, clock } = executor;
   const services: NodeServices = {
     logDenial: (denial) => authenticator.denials.add(denial),
     receiversOf(kind, channel) {
-      pubsub.requireRoom();
+      messageSink.requireRoom();
       return coordinator.work.runNow(() =>
-        pubsub.expectedReceivers({ kind, channel, payload: new Uint8Array(0) }),
+        messageSink.expectedReceivers({ kind, channel, payload: new Uint8Array(0) }),
       );
     },
     issueHandle: (cursor) => collections.scanHandles.issue(cursor),

@@ -2,14 +2,6 @@
 
 import type { TransactionCounters } from '../base/counters.ts';
 import type { Origin } from '../base/origin.ts';
-import { PageValues } from '../features/listing/scan/page-values.ts';
-import type { ClientLoad } from '../features/load/client-load.ts';
-import type { RuntimeConfig } from '../features/load/runtime-config.ts';
-import type { SlowLog } from '../features/load/slow-log.ts';
-import type { Blocking } from '../features/notify/blocking/blocking.ts';
-import type { CommandFeed } from '../features/notify/command-feed/command-feed.ts';
-import type { PubSub } from '../features/notify/pubsub/pubsub.ts';
-import type { Tracking } from '../features/notify/tracking/tracking.ts';
 import { majority, quorumOf } from '../membership/config/cluster-config.ts';
 import type { AdmissionControl } from '../replication/coordinator/admission/admission-control.ts';
 import type { MemoryBudget } from '../scheduling/memory/budget.ts';
@@ -21,6 +13,7 @@ import type { Authenticator } from './access/authenticator.ts';
 import type { CallerAccess } from './access/caller-access.ts';
 import { KILL_CLIENT } from './access/permission.ts';
 import type { Caller } from './access/principal.ts';
+import type { MessageSink } from './channels.ts';
 import { ClientClaims } from './client-claims.ts';
 import type { ReadyCheck } from './cluster/readiness.ts';
 import type { Collections } from './execution/collections.ts';
@@ -31,17 +24,17 @@ import type { Reads } from './reads/reads.ts';
 import { Reservations } from './reservations.ts';
 import { ResponderGuards } from './responder-guards.ts';
 import type { ClientRouting } from './routing/client-routing.ts';
+import type { FunctionLibraries } from './scripts/function-libraries.ts';
 import { type Backend, ServiceSession } from './session.ts';
 import type { BehaviorSetting } from './system/behavior-setting.ts';
 import type { ClusterSettings } from './system/cluster-settings.ts';
 
-export interface ServiceOptions extends Omit<Backend, 'slowLog' | 'guards' | 'pages' | 'programNode'> {
+export interface ServiceOptions extends Omit<Backend, 'guards' | 'programNode'> {
   readonly readiness: () => readonly ReadyCheck[];
   readonly replicaReadiness: () => readonly ReadyCheck[];
-  readonly load: ClientLoad;
-  readonly tracking: Tracking;
-  readonly pubsub: PubSub;
-  readonly feed: CommandFeed;
+  readonly messageSink: MessageSink;
+  readonly functions: FunctionLibraries;
+  readonly redisBehavior: BehaviorSetting;
   readonly routing: ClientRouting;
   readonly settings: ClusterSettings;
 }
@@ -53,48 +46,33 @@ export type GatewayAdmission = Pick<
 >;
 
 export class Service {
-  readonly runtimeConfig: RuntimeConfig;
-  /** Shared by all protocols. */
-  readonly slowLog: SlowLog;
-  readonly load: ClientLoad;
   /** Whether this node takes requests, check by check. Probes need no session. */
   readonly readiness: () => readonly ReadyCheck[];
   /** Whether it also counts as a replica. */
   readonly replicaReadiness: () => readonly ReadyCheck[];
   readonly authenticator: Authenticator;
-  readonly blocking: Pick<Blocking, 'counts' | 'isStopping' | 'countKeys'>;
   readonly collections: Collections;
-  readonly feed: CommandFeed;
-  readonly functions: Backend['functions'];
+  readonly functions: FunctionLibraries;
   readonly memory: MemoryBudget;
-  readonly pubsub: PubSub;
+  readonly messageSink: MessageSink;
   readonly routing: ClientRouting;
   readonly settings: ClusterSettings;
   readonly redisBehavior: BehaviorSetting;
   readonly reservations: Reservations;
-  readonly tracking: Tracking;
   readonly work: WorkBudget;
   readonly reads: Reads;
   readonly #backend: Backend;
 
   constructor(options: ServiceOptions) {
-    this.load = options.load;
-    this.runtimeConfig = options.load.config;
-    this.slowLog = options.load.slowLog;
     this.#backend = {
       ...options,
-      slowLog: this.slowLog,
-      pages: new PageValues(options.executor.coordinator),
       guards: new ResponderGuards(),
       programNode: programNodeOf(options),
     };
     this.authenticator = options.authenticator;
-    this.blocking = options.blocking;
-    this.tracking = options.tracking;
     this.collections = options.collections;
-    this.feed = options.feed;
     this.functions = options.functions;
-    this.pubsub = options.pubsub;
+    this.messageSink = options.messageSink;
     this.routing = options.routing;
     this.settings = options.settings;
     this.redisBehavior = options.redisBehavior;

@@ -10,26 +10,6 @@ import { copyBytes, latin1, latin1Bytes } from '../base/bytes.ts';
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.ts';
 import { assert, type KvError, overloadedError } from '../base/errors.ts';
 import { FROM_FRAME, FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.ts';
-import type { Flushes, FlushRequest } from '../features/eviction/flush/flushes.ts';
-import type { ClusterReads } from '../features/listing/cluster-reads.ts';
-import type { ListPage, ListPagesRequest, ListRequest } from '../features/listing/list/request.ts';
-import { listPage, listPages } from '../features/listing/list/session-listing.ts';
-import type { ScanPage } from '../features/listing/ranges/by-slot/scan-page.ts';
-import { repeatWhileHeld } from '../features/listing/scan/held-pages.ts';
-import { KeyLister } from '../features/listing/scan/key-lister.ts';
-import type { PageValues } from '../features/listing/scan/page-values.ts';
-import { type Page, type ScanOptions, scanPages } from '../features/listing/scan/pages.ts';
-import type { ScanRequest } from '../features/listing/scan/scan-order.ts';
-import { scanVisible, withUserKeys } from '../features/listing/scan/visible-scan.ts';
-import type { ClusterSpace } from '../features/listing/space/cluster-space.ts';
-import { reportSpace } from '../features/listing/space/session-space.ts';
-import type { ClientLabel } from '../features/load/load-table.ts';
-import { labelOf } from '../features/load/sender.ts';
-import type { Blocking } from '../features/notify/blocking/blocking.ts';
-import type { BlockRequest } from '../features/notify/blocking/invocations.ts';
-import type { Blocked } from '../features/notify/blocking/waiter.ts';
-import type { Watch, WatchOptions, WatchSink, WatchTarget } from '../features/notify/watch/events.ts';
-import type { Watches } from '../features/notify/watch/watches.ts';
 import { requireMembership } from '../membership/availability.ts';
 import { majority, quorumOf } from '../membership/config/cluster-config.ts';
 import type { FoundKey } from '../ops/key-view.ts';
@@ -44,7 +24,7 @@ import type { MemoryAccount } from '../scheduling/memory/account.ts';
 import { type Payer, RequestTerms } from '../scheduling/request-terms.ts';
 import { ResultMemory } from '../scheduling/result-memory.ts';
 import type { Claims } from '../transactions/contention/claims.ts';
-import type { ListingQuery } from '../transactions/listings/listing.ts';
+import type { Lister } from '../transactions/listings/listing.ts';
 import type { TransactionOutcome, TransactionRequest } from '../transactions/request.ts';
 import type { SnapshotOptions } from '../transactions/snapshot.ts';
 import type { Transactions } from '../transactions/transactions.ts';
@@ -52,19 +32,20 @@ import type { Version } from '../version/version.ts';
 import type { Body } from '../wire/body.ts';
 import type { OWNERS_RPC } from '../wire/requests/admin.ts';
 import type { ReplyOf } from '../wire/requests/client-rpc.ts';
-import type { SpaceReport, SpaceRequest } from '../wire/requests/space.ts';
+import type { ClientLabel } from './access/client-label.ts';
+import { labelOf } from './access/client-label.ts';
 import { READ, WRITE } from './access/key-access.ts';
 import { KeyChecks } from './access/key-checks.ts';
 import * as permissions from './access/permission.ts';
 import type { Caller } from './access/principal.ts';
 import type { CallContext, CallResponder, ExecuteOptions } from './call-context.ts';
 import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-counts.ts';
+import type { MemberLookup } from './cluster/member-lookup.ts';
 import { type ClusterBackend, ClusterSession } from './cluster-session.ts';
 import { putAtomically } from './execution/atomic-put.ts';
 import { isUnreadable, mayDeleteExactly } from './execution/exact-delete.ts';
 import type { Executed, Execution } from './execution/executor.ts';
 import type { Forwarding } from './execution/forwarding.ts';
-import type { ScanHandles } from './execution/scan-handles.ts';
 import type { WriteOrder } from './execution/write-order.ts';
 import { FaultBoundary } from './fault-boundary.ts';
 import { Group, type GroupedCommand } from './groups/group.ts';
@@ -78,6 +59,7 @@ import {
 import type { ProgramNode } from './program-node.ts';
 import { type Guard, OpenWrites, type ResponderGuards } from './responder-guards.ts';
 import { TransferSteps } from './transfers/transfer-steps.ts';
+import type { WaiterBarriers } from './waiter-barriers.ts';
 import { WaiterGate } from './waiter-gate.ts';
 
 export type { Responder } from '../replication/peer.ts';
@@ -89,17 +71,11 @@ export interface Backend extends ClusterBackend {
     Transactions,
     'run' | 'readTogether' | 'claims' | 'limits' | 'longQueue' | 'newPrecedence' | 'counters'
   >;
-  readonly watches: Pick<Watches, 'open'>;
-  readonly blocking: Pick<Blocking, 'open' | 'counts' | 'isStopping' | 'countKeys' | 'barriers'>;
-  readonly clusterReads: Pick<
-    ClusterReads,
-    'scan' | 'list' | 'recordsPerSlot' | 'divisibleRecordsIn' | 'owners' | 'listRecords' | 'scanRecords'
-  >;
+  readonly memberLookup: Pick<MemberLookup, 'owners'>;
+  readonly barriers: WaiterBarriers;
+  /** Lists keys for one transaction of the session. */
+  readonly listerOf: (session: ClusterSession & { requireDatabase(database: number): void }) => Lister;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
-  readonly scanHandles: Pick<ScanHandles, 'fetch'>;
-  readonly space: Pick<ClusterSpace, 'report' | 'valueSizes'>;
-  readonly flushes: Pick<Flushes, 'run'>;
-  readonly pages: PageValues;
   readonly guards: ResponderGuards;
   readonly programNode: ProgramNode;
 }
@@ -130,12 +106,12 @@ export class ServiceSession extends ClusterSession {
   writeOrder: WriteOrder | undefined;
   /** For a caller that caches keys. Its reads and writes then use at least a majority. */
   observer: KeyObserver | undefined;
+  readonly gate: WaiterGate;
+  readonly checks: KeyChecks;
   readonly #backend: Backend;
   readonly #coordinator: Coordinator;
   readonly #claims: Claims;
-  readonly #gate: WaiterGate;
   readonly #openWrites = new OpenWrites();
-  readonly #checks: KeyChecks;
   /** The reply to a plain write has its version and whether the key existed, except in the Redis protocol. */
   readonly #wantsVersions: boolean;
 
@@ -151,8 +127,8 @@ export class ServiceSession extends ClusterSession {
     const stage = this.origin === FROM_FRAME ? 'new' : 'admitted';
     this.terms = new RequestTerms(this.origin, this.#coordinator.memory.nodeAccount, 'chosen', stage);
     this.#claims = backend.transactions.claims;
-    this.#gate = new WaiterGate(backend.blocking.barriers, backend.executor.clock);
-    this.#checks = new KeyChecks(this.access, this.checksCommands);
+    this.gate = new WaiterGate(backend.barriers, backend.executor.clock);
+    this.checks = new KeyChecks(this.access, this.checksCommands);
     this.#wantsVersions = caller.origin !== FROM_REDIS;
   }
 
@@ -199,16 +175,16 @@ export class ServiceSession extends ClusterSession {
   get(given: KeyRef, r: number, timeoutMs: number, unguarded: CallResponder, token: number): void {
     const responder = this.#backend.guards.guard(unguarded, this.faults);
     const key = this.#storedRef(given, unguarded.database ?? this.database);
-    const problem = this.#checks.problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
+    const problem = this.checks.problemWith(permissions.GET, READ, key.bytes, key.start, key.length);
     if (problem !== undefined) return responder.onError(token, problem.code, problem.message, true);
     const quorum = this.observer === undefined ? r : this.#observe(responder, key, r, 'readQuorum');
-    if (this.#gate.holdsRead(key)) this.#getLater(key.copy(), quorum, timeoutMs, responder, token);
+    if (this.gate.holdsRead(key)) this.#getLater(key.copy(), quorum, timeoutMs, responder, token);
     else this.#coordinator.get(key, quorum, timeoutMs, responder, token);
   }
 
   #getLater(key: KeyRef, r: number, timeoutMs: number, responder: Responder, token: number): void {
     const start = () => this.#coordinator.get(key, r, timeoutMs, responder, token);
-    void this.#gate.beforeRead(key, timeoutMs).then(start);
+    void this.gate.beforeRead(key, timeoutMs).then(start);
   }
 
   /** Lets the observer see the result of a plain read or write. @returns the quorum to use. */
@@ -238,9 +214,9 @@ export class ServiceSession extends ClusterSession {
     const w = this.observer === undefined ? givenW : this.#observe(responder, key, givenW, 'writeQuorum');
     const permission = value === undefined ? permissions.DEL : permissions.SET;
     this.#openWrites.add(responder, key);
-    const problem = this.#checks.problemWith(permission, WRITE, key.bytes, key.start, key.length);
+    const problem = this.checks.problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
-    else if (!this.#claims.holdsWrite(key, length) && !this.#gate.holdsWrite(key))
+    else if (!this.#claims.holdsWrite(key, length) && !this.gate.holdsWrite(key))
       this.#put(key, value, start, length, expiryMs, w, timeoutMs, responder, token, timeMax);
     else
       this.#putLater(
@@ -274,7 +250,7 @@ export class ServiceSession extends ClusterSession {
       this.#put(key, copy, 0, length, expiryMs, w, timeoutMs, responder, token, timeMax);
     };
     const fail = (error: KvError) => responder.onError(token, error.code, error.message, true);
-    void this.#gate.put(key, timeoutMs, async () => {
+    void this.gate.put(key, timeoutMs, async () => {
       if (!this.#claims.holdsWrite(key, length)) return put();
       await this.#claims.released(key, length, timeoutMs, responder.terms).then(put, fail);
     });
@@ -351,7 +327,7 @@ export class ServiceSession extends ClusterSession {
     assert(this.observer === undefined, 'a caller that caches keys executes its deletes as operations');
     const responder = this.#backend.guards.guard(unguarded, this.faults);
     const key = this.#storedRef(given, unguarded.database ?? this.database).copy();
-    const problem = this.#checks.problemWith(permissions.DEL, WRITE, key.bytes, key.start, key.length);
+    const problem = this.checks.problemWith(permissions.DEL, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) return responder.onError(token, problem.code, problem.message, true);
     const { clock } = this.#backend.executor;
     const startMs = clock.monotonicMs();
@@ -375,7 +351,7 @@ export class ServiceSession extends ClusterSession {
     const start = () => this.#dispatch(key.key(), { op: 'delete' }, 0, execution).then(onDone, onFailed);
     // A plain write may take its version a round later, as while a replica is down.
     const written = this.#openWrites.endOf(key);
-    this.#gate.delete(key, timeoutMs, () => written?.then(start) ?? start());
+    this.gate.delete(key, timeoutMs, () => written?.then(start) ?? start());
   }
 
   /** {@link delete} as a promise. @returns whether the key existed. */
@@ -422,22 +398,22 @@ export class ServiceSession extends ClusterSession {
     const isRead = command === 'get';
     const permission = isRead ? permissions.GET : command === 'set' ? permissions.SET : permissions.DEL;
     if (
-      this.#checks.problemWith(permission, isRead ? READ : WRITE, key.bytes, key.start, key.length) !==
+      this.checks.problemWith(permission, isRead ? READ : WRITE, key.bytes, key.start, key.length) !==
       undefined
     )
       return undefined;
     const mustWait = isRead
-      ? this.#gate.holdsRead(key)
-      : this.#gate.holdsWrite(key) ||
+      ? this.gate.holdsRead(key)
+      : this.gate.holdsWrite(key) ||
         this.#claims.holdsWrite(key, valueBytes) ||
         this.#coordinator.prefersAtomicWrite(key, false);
     return mustWait ? undefined : key;
   }
 
   #admitsOperation(key: KeyRef, operation: Operation, bytes: number): boolean {
-    if (this.#checks.operationProblem(key.key(), operation) !== undefined) return false;
-    if (accessOf(operation) === 'read') return !this.#gate.holdsRead(key);
-    return !this.#gate.holdsWrite(key) && !this.#claims.holdsWrite(key, bytes, operation.op === 'renew');
+    if (this.checks.operationProblem(key.key(), operation) !== undefined) return false;
+    if (accessOf(operation) === 'read') return !this.gate.holdsRead(key);
+    return !this.gate.holdsWrite(key) && !this.#claims.holdsWrite(key, bytes, operation.op === 'renew');
   }
 
   /** Executes an operation of the table. The key is copied; the operation must not change afterwards. */
@@ -447,7 +423,7 @@ export class ServiceSession extends ClusterSession {
     options: ExecuteOptions = {},
   ): Promise<Executed<ResultOf<O>>> {
     const key = storedKey(options.context?.database ?? this.database, given);
-    const problem = this.#checks.operationProblem(key, operation);
+    const problem = this.checks.operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
     if (this.observer !== undefined) return this.#executeObserved(key, operation, options);
     return this.#execute(key, operation, options);
@@ -476,10 +452,8 @@ export class ServiceSession extends ClusterSession {
       order: this.writeOrder,
       onApplied: options.onApplied,
     };
-    if (this.#gate.isOpen) return this.#dispatch(key, operation, r, execution);
-    return this.#gate.execute(key, operation, timeoutMs, (at, part) =>
-      this.#dispatch(at, part, r, execution),
-    );
+    if (this.gate.isOpen) return this.#dispatch(key, operation, r, execution);
+    return this.gate.execute(key, operation, timeoutMs, (at, part) => this.#dispatch(at, part, r, execution));
   }
 
   #dispatch<O extends Operation>(key: Uint8Array, operation: O, r: number, execution: Execution) {
@@ -514,7 +488,7 @@ export class ServiceSession extends ClusterSession {
     const watched = Array.from(request.watched?.keys() ?? [], latin1Bytes);
     const check = (key: Uint8Array): void => {
       const mayWrite = this.access.mayAccess(WRITE, key);
-      this.#checks.requireKey(mayWrite && request.isReadOnly !== true ? WRITE : READ, key);
+      this.checks.requireKey(mayWrite && request.isReadOnly !== true ? WRITE : READ, key);
     };
     const { work } = this.#coordinator;
     const checking = work.forEachOfMany(keys.concat(watched), check);
@@ -527,46 +501,14 @@ export class ServiceSession extends ClusterSession {
       const stored = { ...request, keys, run, timeoutMs: memory.timeoutMs };
       const caller = {
         terms,
-        access: this.#checks,
+        access: this.checks,
         memory,
-        lister: () => this.#lister(),
+        lister: () => this.#backend.listerOf(this),
         client: this,
       };
       if (this.observer === undefined) return transactions.run(stored, caller);
       return observedTransaction(this.observer, stored, (observed) => transactions.run(observed, caller));
     });
-  }
-
-  #lister(): KeyLister {
-    const authorize = ({ kind, database }: ListingQuery): void => {
-      this.require(kind === 'size' ? permissions.COUNT_KEYS : permissions.SCAN);
-      this.requireDatabase(database);
-    };
-    return new KeyLister({ ...this.#backend, access: this.access, authorize });
-  }
-
-  /**
-   * Runs a blocking command as soon as its keys have something for it, or until the timeout among its arguments.
-   * @param request its arguments are copied.
-   * @returns undefined if the command never waits with these arguments. It has not run then.
-   * @throws KvError if the arguments are invalid, access is denied, or the node takes no more waiters.
-   */
-  block(request: BlockRequest, context = this.context()): Blocked | undefined {
-    const { database, terms } = context;
-    // The command's own timeout limits its whole wait, so an attempt may wait for a held key.
-    const attempts =
-      terms.timeout === 'chosen' ? { database, terms: terms.with({ timeout: 'patient' }) } : context;
-    return this.#backend.blocking.open(
-      {
-        access: this.access,
-        account: terms.account,
-        database,
-        gate: this.#gate,
-        keyProblem: (needed, key) => this.#checks.keyProblem(needed, key, 0, key.length),
-        transact: (attempt) => this.transact(attempt, attempts),
-      },
-      request,
-    );
   }
 
   /** Reads distinct keys at one instant. @returns undefined if they keep changing, and only a transaction can read them. */
@@ -577,23 +519,11 @@ export class ServiceSession extends ClusterSession {
   ): Promise<FoundKey[] | undefined> {
     this.require(permissions.GET);
     const keys = given.map((key) => storedKey(database, key));
-    for (const key of keys) this.#checks.requireKey(READ, key);
+    for (const key of keys) this.checks.requireKey(READ, key);
     const found = await this.#backend.transactions.readTogether(keys, this.timeoutMs, options);
     if (this.observer !== undefined)
       for (const [i, { version }] of found?.entries() ?? []) this.observer?.onRead(latin1(keys[i]!), version);
     return found;
-  }
-
-  /** One page of the keys that the caller may read. With `inAnyDatabase` it has the stored keys of all databases. */
-  async scan(request: ScanRequest, context = this.context()): Promise<ScanPage> {
-    this.require(permissions.SCAN);
-    const database = request.inAnyDatabase === true ? 0 : context.database;
-    const prefix = storedKey(database, request.prefix);
-    this.requireDatabase(databaseOf(prefix));
-    const scanPage = () => scanVisible({ ...request, prefix }, this.#backend, this.access);
-    const read = request.values ? () => this.#backend.pages.scan(context.terms, scanPage) : scanPage;
-    const page = await repeatWhileHeld(context.terms, read);
-    return database === 0 ? page : withUserKeys(page);
   }
 
   /** Whether this node knows that the key's record is too large for a group. It reads no file. */
@@ -601,49 +531,15 @@ export class ServiceSession extends ClusterSession {
     return this.#coordinator.diskBytesOf(this.#storedRef(given, this.database)) > READ_BYTES_MAX;
   }
 
-  /** See {@link ClusterReads.divisibleRecordsIn}. */
-  divisibleRecordsIn(slot: number): number {
-    return this.#backend.clusterReads.divisibleRecordsIn(slot);
-  }
-
-  /** The pages of {@link scan}, one after another. */
-  scanPages(options: ScanOptions, context = this.context()): AsyncGenerator<Page, undefined> {
-    return scanPages({ scan: (request) => this.scan(request, context) }, options);
-  }
-
-  /** One page of a range, in key order. The caller must be allowed to read all of the range. */
-  async list(request: ListRequest, context = this.context()): Promise<ListPage> {
-    this.require(permissions.SCAN);
-    return await repeatWhileHeld(context.terms, () => listPage(this, this.#backend, { request, context }));
-  }
-
-  /** The pages of {@link list}, one after another. */
-  listPages(request: ListPagesRequest): AsyncGenerator<ListPage, undefined> {
-    return listPages(this, request);
-  }
-
   /** The error if the caller may not use the database. */
   databaseProblem(database: number): KvError | undefined {
-    return this.#checks.databaseProblem(database);
+    return this.checks.databaseProblem(database);
   }
 
   /** @throws the {@link databaseProblem}, if any. */
   requireDatabase(database: number): void {
     const problem = this.databaseProblem(database);
     if (problem !== undefined) throw problem;
-  }
-
-  /**
-   * Delivers the target's current state, and then its changes. A prefix shows only the keys that the caller may read.
-   * The target is copied.
-   * @throws KvError if access is denied, or the node has too many watches.
-   */
-  watch(target: WatchTarget, sink: WatchSink, options: WatchOptions = {}): Watch {
-    const guarded: WatchSink = {
-      onEvent: (event) => this.faults.run(() => sink.onEvent(event)) ?? false,
-      onEnd: (error) => this.faults.run(() => sink.onEnd(error)),
-    };
-    return this.#backend.watches.open(this.access, target, guarded, options);
   }
 
   /** @throws KvError `NOT_A_MEMBER`. */
@@ -664,39 +560,18 @@ export class ServiceSession extends ClusterSession {
     return this.#backend.keyCounts.countDatabases();
   }
 
-  /** Covers all databases, unless the request names one. */
-  async space(request: SpaceRequest): Promise<SpaceReport> {
-    this.require(permissions.SCAN);
-    return reportSpace(this, this.#backend.space, request);
-  }
-
-  /** The sizes of values on one replica each, for the keys that a listing or scan has returned to this caller. */
-  async valueSizes(keys: readonly Uint8Array[]): Promise<(number | undefined)[]> {
-    this.require(permissions.SCAN);
-    const stored = keys.map((key) => storedKey(this.database, key));
-    const sizes = await this.#backend.space.valueSizes(stored);
-    return sizes.map((size, i) => (this.access.maySee(stored[i]!) ? size : undefined));
-  }
-
   /** Clients route by this, so it needs only a login. */
   async owners(key: Uint8Array, { database } = this.context()): Promise<ReplyOf<typeof OWNERS_RPC>> {
     this.require();
     const stored = storedKey(database, key);
     const problem = storedLengthProblem(databaseOf(stored), stored.length);
     if (problem !== undefined) throw problem;
-    return this.#backend.clusterReads.owners(stored);
+    return this.#backend.memberLookup.owners(stored);
   }
 
   /** One step of a download or upload in parts, on a stored key. Resolves with the reply to PARTS. */
   transfer(key: Uint8Array, body: Body, context = this.context()): Promise<Body> {
     return new TransferSteps(this.#backend, this, context).run(key, body);
-  }
-
-  /** For FLUSHALL and FLUSHDB, which the Redis gateway has authorized. */
-  flush(request: Omit<FlushRequest, 'r' | 'w'>): Promise<void> {
-    assert(!this.checksCommands, 'only the Redis gateway flushes');
-    const run = () => this.#backend.flushes.run({ ...request, r: this.r, w: this.w });
-    return this.#gate.isOpen ? run() : this.#backend.blocking.barriers.serveAllKeys().then(run);
   }
 
   #storedRef(key: KeyRef, database: number): KeyRef {

@@ -2,14 +2,15 @@
  * Puts one session's single-key requests behind the waiters of their keys, and keeps its writes to such a key in order.
  * It also keeps its requests behind a delete, which takes a round more than they may.
  */
+
 import { copyBytes } from '../base/bytes.ts';
-import type { Barriers } from '../features/notify/blocking/barriers.ts';
-import { NO_INTEREST, TAKING, tagOf } from '../features/notify/blocking/rpcs.ts';
 import { isSparing } from '../ops/sparing-writes.ts';
 import { accessOf, type Operation } from '../ops/table.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { KeyRef } from '../ring/key-ref.ts';
 import type { Body } from '../wire/body.ts';
+import type { WaiterBarriers } from './waiter-barriers.ts';
+import { NO_INTEREST, TAKING, tagOf } from './waiter-barriers.ts';
 
 /** The session's writes to one key that have not ended. */
 interface Writes {
@@ -25,13 +26,13 @@ interface Writes {
 }
 
 export class WaiterGate {
-  readonly #barriers: Barriers;
+  readonly #barriers: WaiterBarriers;
   readonly #clock: Clock;
   /** By tag. Never empty. */
   #writes: Map<number, Writes> | undefined;
   #lastAddedTag = -1;
 
-  constructor(barriers: Barriers, clock: Clock) {
+  constructor(barriers: WaiterBarriers, clock: Clock) {
     this.#barriers = barriers;
     this.#clock = clock;
   }
@@ -96,6 +97,11 @@ export class WaiterGate {
     return this.#write(tag, { follows: follows && this.#followsWaiters(tag), adds, timeoutMs }, () =>
       start(key, operation as O),
     );
+  }
+
+  /** For a request that changes all keys. Undefined if it may start at once. */
+  beforeAllKeys(): Promise<unknown> | undefined {
+    return this.isOpen ? undefined : this.#barriers.serveAllKeys();
   }
 
   /** A client that adds to a key and then blocks on it must not get its own element ahead of the waiters of other nodes. */

@@ -1,8 +1,9 @@
 /** `list` and `count`, on real nodes with a virtual clock. */
+
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../src/base/bytes.ts';
 import type { KvClient, ListOptions } from '../../src/client/index.ts';
-import { ServiceSession } from '../../src/service/session.ts';
+import { ListingSession } from '../../src/features/listing/listing-session.ts';
 import { LIST } from '../../src/wire/message-type.ts';
 import { Cluster } from '../support/cluster.ts';
 import { brief } from '../support/frame-client.ts';
@@ -49,7 +50,7 @@ t.test('bounds intersect, in both directions, across pages and in any database',
 });
 
 t.test('a small listing takes one request, and each iteration starts anew', async (t) => {
-  const requests = t.capture(ServiceSession.prototype, 'list', ServiceSession.prototype.list);
+  const requests = t.capture(ListingSession.prototype, 'list', ListingSession.prototype.list);
   const listing = kv.list({ limit: 2 });
   for (const each of [listing, listing, kv.list({ prefix: 'a/' })])
     t.strictSame([(await cluster.until(each.toArray())).length, requests().length], [2, 1]);

@@ -10,7 +10,7 @@ import { listen } from './subscription-rig.ts';
 const cluster = await Cluster.formed();
 const kv = await connected(cluster);
 const publisher = await connected(cluster, 'publisher', { db: 3, connectionsPerNode: 2 });
-const pubsubOf = (name: string) => cluster.machine(name).node!.host!.service.pubsub;
+const pubsubOf = (name: string) => cluster.machine(name).node!.host!.notify.pubsub;
 const servingNodes = () => cluster.names.filter((name) => pubsubOf(name).localCounts('channel').topics > 0);
 
 async function publish(channel: string, ...values: (string | Uint8Array)[]): Promise<number[]> {

@@ -11,7 +11,7 @@ const kv = await connected(cluster, 'library', { db: 3, inFlightMax: 2 });
 const see = (promise: Promise<unknown>) => outcome(cluster, promise);
 const FOREVER = { waitMs: Infinity };
 
-const waitersAt = (name: string) => cluster.machine(name).node?.host?.service.blocking.counts.waiters ?? 0;
+const waitersAt = (name: string) => cluster.machine(name).node?.host?.notify.blocking.counts.waiters ?? 0;
 const waitingNode = () => cluster.names.find((name) => waitersAt(name) > 0);
 
 /** The outcome of a call that is still waiting when `act` begins. */

@@ -16,7 +16,7 @@ const { cluster, http } = rig;
 const RULES = 'reset on >p +monitor +select %R~* &*';
 const connect = (node: string) => RespClient.connect(cluster, node);
 const untilActive = (isActive: boolean) =>
-  cluster.eventually(() => cluster.names.every((name) => rig.service(name).feed.isActive === isActive));
+  cluster.eventually(() => cluster.names.every((name) => rig.host(name).notify.feed.isActive === isActive));
 const bytes = (text: string) => Buffer.from(text);
 const writer = await connect('b');
 
@@ -155,8 +155,8 @@ t.test('a node refuses too many monitors', async (t) => {
 t.test('a monitor that does not read is disconnected', async (t) => {
   (await monitor(t)).stopReading();
   const burst = Array(10).fill(['PUBSUB', 'NUMSUB', ...Array(30).fill('\0'.repeat(256))]);
-  for (let i = 0; i < 25 && rig.service('b').feed.isActive; i++) await pipeline(cluster, writer, burst);
-  t.notOk(rig.service('b').feed.isActive);
+  for (let i = 0; i < 25 && rig.host('b').notify.feed.isActive; i++) await pipeline(cluster, writer, burst);
+  t.notOk(rig.host('b').notify.feed.isActive);
   t.ok(cluster.log.some((line) => /disconnected a monitor.*fast enough/.test(line)));
 });
 

@@ -5,10 +5,10 @@ import { toBytes } from '../../src/base/bytes.ts';
 import { definite } from '../../src/base/errors.ts';
 import type { WatchEvent, WatchSink } from '../../src/features/notify/watch/events.ts';
 import { ConnectionMemory } from '../../src/gateway/connection-memory.ts';
+import type { OpenWatch } from '../../src/gateway/native/watches.ts';
 import { NativeWatches } from '../../src/gateway/native/watches.ts';
 import type { Connection } from '../../src/ports/network.ts';
 import { MemoryBudget } from '../../src/scheduling/memory/budget.ts';
-import type { ServiceSession } from '../../src/service/session.ts';
 import { type Body, decodeBody, encodeBody } from '../../src/wire/body.ts';
 import { FrameConnection } from '../../src/wire/frame-connection.ts';
 import { FrameDecoder } from '../../src/wire/frame-decoder.ts';
@@ -42,7 +42,7 @@ function rig() {
     },
   };
   const opened: { sink: WatchSink; resumes: number; isClosed: boolean }[] = [];
-  const watch: ServiceSession['watch'] = (_target, sink) => {
+  const watch: OpenWatch = (_target, sink) => {
     const each = { sink, resumes: 0, isClosed: false };
     opened.push(each);
     return { resume: () => each.resumes++, close: () => Object.assign(each, { isClosed: true }) };
@@ -57,7 +57,7 @@ function rig() {
     outbox,
     disconnect() {},
   });
-  const watches: NativeWatches = new NativeWatches(channel, { watch } as ServiceSession, clock, memory, true);
+  const watches: NativeWatches = new NativeWatches(channel, watch, clock, memory, true);
   const send = (id: number, body: Body) =>
     channel.onData(rawFrame({ type: WATCH, flags: 0, id, key: new Uint8Array(0), body: encodeBody(body) }));
   /** The frames since the last call, each as its id and its kind or error code. */

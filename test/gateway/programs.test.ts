@@ -99,7 +99,7 @@ t.test("the sender publishes a script's messages, once", async (t) => {
   );
   await cluster.run(100);
   t.strictSame(subscriber.replies.slice(1), ['["message", "c", "m"]']);
-  t.strictSame([programs.length, redisOf('b').service.pubsub.counters.published], [1, 0]);
+  t.strictSame([programs.length, redisOf('b').notify.pubsub.counters.published], [1, 0]);
 });
 
 t.test('the host fetches a script, and refuses if it is gone', async (t) => {

@@ -1,16 +1,18 @@
 /** Whatever skips a key because of a delete that reached one replica must first commit that delete. */
+
 import t from 'tap';
 import { Fence } from '../../src/features/eviction/flush/fence.ts';
 import { listerOn, numberedKeys } from '../features/listing/ranges/rig.ts';
 import { Cluster } from '../support/cluster.ts';
 import { RespClient } from '../support/resp-client.ts';
+import { restoreStep } from '../support/sessions.ts';
 import { writeOnly } from '../support/unfinished-writes.ts';
 import { bytes, get, sessionOn } from '../transactions/rig.ts';
 
 const redis = (line: string) => async (cluster: Cluster) =>
   (await RespClient.connect(cluster, 'a')).run(...line.split(' '));
 const probe = (prefix: string) => async (cluster: Cluster) =>
-  (await cluster.until(sessionOn(cluster, 'a').restore({ step: 'probe', prefix: bytes(prefix) }))).found;
+  (await cluster.until(restoreStep(sessionOn(cluster, 'a'), { step: 'probe', prefix: bytes(prefix) }))).found;
 
 /** Each with the result that says that the key is gone. */
 const SKIPPERS: Record<string, readonly [(cluster: Cluster) => Promise<unknown>, unknown]> = {

@@ -1,7 +1,7 @@
 /** Evicts chosen keys from a virtual cluster, without a declaration or any pressure. */
 
 import type { Deletes, Outcome } from '../../src/features/eviction/cache/deletes.ts';
-import { Eviction } from '../../src/features/eviction/cache/eviction.ts';
+import { Evictor } from '../../src/features/eviction/cache/eviction.ts';
 import type { Victim } from '../../src/features/eviction/cache/victims.ts';
 import { loadKeyHasher } from '../../src/ring/hash.ts';
 import { hashedKey } from '../../src/ring/key-ref.ts';
@@ -31,13 +31,13 @@ export function chooseVictims(
 
 /** A node exposes its eviction only through its status. */
 function deletesOf(cluster: Cluster, node: string): Deletes {
-  const { status } = Eviction.prototype;
+  const { status } = Evictor.prototype;
   let deletes: Deletes | undefined;
-  Eviction.prototype.status = function () {
+  Evictor.prototype.status = function () {
     deletes = this.deletes;
     return status.call(this);
   };
   cluster.machine(node).node!.status();
-  Eviction.prototype.status = status;
+  Evictor.prototype.status = status;
   return deletes!;
 }

@@ -30,9 +30,10 @@ const LAYERS: Readonly<Record<string, number>> = {
   links: 5,
   transactions: 5,
   service: 5,
-  gateway: 6,
-  node: 7,
-  server: 8,
+  features: 6,
+  gateway: 7,
+  node: 8,
+  server: 9,
 };
 
 /** The folders on one layer that may meet: messages carry versions and records, and the service runs transactions and calls peers. */

@@ -13,6 +13,7 @@ import type {
 } from '../../src/features/notify/watch/events.ts';
 import type { ServiceSession } from '../../src/service/session.ts';
 import type { Cluster } from './cluster.ts';
+import { hostOf, openSession } from './sessions.ts';
 import { spelledIn } from './spelled-values.ts';
 
 /** A key, or a prefix followed by `*`. */
@@ -24,8 +25,7 @@ export function covers(pattern: Pattern, key: string): boolean {
 
 /** The node must be running. */
 export function sessionAt(cluster: Cluster, node: string): ServiceSession {
-  const { service } = cluster.machine(node).node!.host!;
-  return service.open(service.newCaller(FROM_FRAME, 'watcher:1'));
+  return openSession(cluster.machine(node).node!.host!, FROM_FRAME, 'watcher:1');
 }
 
 /** Empty if the key is absent. A collection gives the value that it spells. */
@@ -49,7 +49,7 @@ export class WatchRecorder implements WatchSink {
     const target = pattern.endsWith('*')
       ? { prefix: latin1Bytes(pattern.slice(0, -1)) }
       : { key: latin1Bytes(pattern) };
-    this.watch = session.watch(target, this, options);
+    this.watch = hostOf(session).notify.watch(session, target, this, options);
   }
 
   onEvent(event: WatchEvent): boolean {

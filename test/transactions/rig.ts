@@ -4,13 +4,13 @@ import { FROM_HTTP } from '../../src/base/origin.ts';
 import { encodeValue, type Value } from '../../src/collections/collection.ts';
 import type { TransactionView } from '../../src/transactions/view.ts';
 import type { Cluster } from '../support/cluster.ts';
+import { openSession } from '../support/sessions.ts';
 
 export const bytes = (text: string) => Buffer.from(text);
 export const text = (value: Value | undefined) => value && Buffer.from(encodeValue(value)).toString();
 
 export function sessionOn(cluster: Cluster, name: string) {
-  const { service } = cluster.machine(name).node!.host!;
-  return service.open(service.newCaller(FROM_HTTP, 'test'));
+  return openSession(cluster.machine(name).node!.host!, FROM_HTTP, 'test');
 }
 
 export function countersOn(cluster: Cluster, name: string) {

@@ -1,26 +1,23 @@
-/** Cluster-wide queries for all client protocols: pages of a scan or listing, and the replicas of a key. */
+/** Cluster-wide queries for all client protocols: pages of a scan or listing. */
 
 import { latin1 } from '../../base/bytes.ts';
-import { definite, type KvError } from '../../base/errors.ts';
-import { type JoinWait, waitingLine } from '../../base/join-waits.ts';
 import type { KeyRange } from '../../base/key-range.ts';
 import { copyValue, withoutContents } from '../../collections/collection.ts';
 import { type FoundKey, foundByRead } from '../../ops/key-view.ts';
 import { pause } from '../../ports/pause.ts';
 import { PagesGone } from '../../replication/pages/page-scope.ts';
-import { hasSelf, type RemotePeer, type ReplicaPeer } from '../../replication/peer.ts';
+import { hasSelf, type RemotePeer } from '../../replication/peer.ts';
 import { fetchRange } from '../../replication/remote-range.ts';
 import type { ScanRangeRequest, ScanRangeResult } from '../../replication/replica/scan-range.ts';
-import { SLOT_COUNT, type Slot, slotOf } from '../../ring/slot.ts';
-import type { ClusterParts, ClusterPorts } from '../../service/cluster/parts.ts';
+import { SLOT_COUNT, type Slot } from '../../ring/slot.ts';
+import { notAMember } from '../../service/cluster/member-lookup.ts';
+import type { StoreParts } from '../../service/cluster/parts.ts';
 import type { ReplicaScan } from '../../service/cluster/replica-scan.ts';
 import { slotOfEngineKey, slotRange } from '../../storage/keyspace.ts';
 import { withoutDueFields } from '../../transactions/expiry.ts';
+import type { RecordPage } from '../../transactions/listings/record-page.ts';
 import { epochMismatch } from '../../wire/epoch.ts';
-import { httpField } from '../../wire/http-field.ts';
 import { handle } from '../../wire/peer-rpc.ts';
-import type { OWNERS_RPC } from '../../wire/requests/admin.ts';
-import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
 import {
   type ListedRecords,
   type ListedVersions,
@@ -29,6 +26,7 @@ import {
 } from './ranges/by-key/listings.ts';
 import type { RangePage } from './ranges/by-key/page.ts';
 import { type PackedRun, REPLICA_LIST, type RunRequest } from './ranges/by-key/rpc.ts';
+import type { RunParts } from './ranges/by-key/run-reader.ts';
 import { RunReader } from './ranges/by-key/run-reader.ts';
 import {
   type RecordsRequest,
@@ -43,7 +41,6 @@ import {
   type VersionsRequest,
 } from './ranges/by-slot/scan-page.ts';
 import { obstacleOf } from './ranges/errors.ts';
-import type { RecordPage } from './ranges/record-page.ts';
 import type { RangeMember } from './ranges/run-quorum.ts';
 
 /** The retry interval and total timeout of a scan page while slots are moving. */
@@ -58,38 +55,39 @@ const WARNING_PAUSE_MS = 60_000;
 const SAMPLE_RECORDS = 256;
 const SAMPLE_SLOTS_MAX = 256;
 
+export interface ClusterReadsParts
+  extends Omit<RunParts, 'coordinator'>,
+    StoreParts<
+      | 'clock'
+      | 'coordinator'
+      | 'hasher'
+      | 'holds'
+      | 'log'
+      | 'memory'
+      | 'peers'
+      | 'state'
+      | 'storage'
+      | 'transactions'
+      | 'trees'
+    > {
+  readonly replicaScan: Pick<ReplicaScan, 'range'>;
+}
+
 export class ClusterReads {
   readonly handlers = [handle(REPLICA_LIST, (request) => this.#ownRun(request))];
   readonly #listings: Listings;
-  readonly #parts: ClusterParts;
-  readonly #ports: ClusterPorts;
-  readonly #own: ReplicaScan;
-  readonly #httpAddress: string;
+  readonly #parts: ClusterReadsParts;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** @param httpAddress this node's HTTP address; empty if it has none. */
-  constructor(parts: ClusterParts, ports: ClusterPorts, own: ReplicaScan, httpAddress: string) {
-    this.#own = own;
-    this.#httpAddress = httpAddress;
+  constructor(parts: ClusterReadsParts) {
     this.#parts = parts;
-    this.#ports = ports;
     this.#listings = new Listings({
-      clock: ports.clock,
+      clock: parts.clock,
       coordinator: parts.coordinator,
       generationOf: ({ name }) => parts.peers.generation(name),
       ownRun: (request) => this.#ownRun(request),
       read: (key, hasValues) => this.#readKey(key, hasValues),
     });
-  }
-
-  /** Looks up a member by name, including this node. */
-  peer(name: string): ReplicaPeer {
-    return this.#parts.peers.get(name) ?? this.#parts.self;
-  }
-
-  /** A member's HTTP address; empty if it has none or has not connected yet. */
-  httpAddress(name: string): string {
-    return this.#parts.peers.get(name)?.httpAddress ?? this.#httpAddress;
   }
 
   /** @throws KvError `NOT_A_MEMBER` or `QUORUM_UNAVAILABLE`. */
@@ -133,13 +131,13 @@ export class ClusterReads {
 
   #ownRun(request: RunRequest): Promise<PackedRun> {
     const read = () =>
-      this.#parts.memory.pace(new RunReader(this.#parts, this.#ports.hasher, request).read());
+      this.#parts.memory.pace(new RunReader(this.#parts, this.#parts.hasher, request).read());
     return this.#parts.holds.whenSettled()?.then(read) ?? read();
   }
 
   /** @param indexingMs how long to retry while key indexes are incomplete. */
   async #retryWhileMoving<T>(scan: () => Promise<T>, indexingMs = 0): Promise<T> {
-    const { clock } = this.#ports;
+    const { clock } = this.#parts;
     const { roundTrips } = this.#parts.coordinator;
     const startMs = clock.monotonicMs();
     const movingMs = roundTrips.waitMs(MOVING_MS_MAX, MOVING_ROUND_TRIPS);
@@ -159,11 +157,11 @@ export class ClusterReads {
   }
 
   #warn(keys: number): void {
-    const nowMs = this.#ports.clock.monotonicMs();
+    const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs < this.#warnedAtMs + WARNING_PAUSE_MS) return;
     this.#warnedAtMs = nowMs;
     const message = 'a scan skipped keys that are corrupt on a majority of their replicas';
-    this.#ports.log.warn(message, { keys });
+    this.#parts.log.warn(message, { keys });
   }
 
   #scanContext(request: Pick<ScanPageRequest, 'cursor' | 'values'>): ScanContext {
@@ -172,7 +170,7 @@ export class ClusterReads {
     // A non-member's placement has no replicas, so the scan would wrongly succeed with no keys.
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
     return {
-      clock: this.#ports.clock,
+      clock: this.#parts.clock,
       placement,
       recordsPerSlot: this.recordsPerSlot(request.cursor),
       // A spare replica is asked later. Under a newer epoch, it could reply for slots that it has purged.
@@ -220,39 +218,10 @@ export class ClusterReads {
     return this.recordsPerSlot(slotRange(slot as Slot).from);
   }
 
-  /** The slot of a key, its hash, and its replicas. @throws KvError `NOT_A_MEMBER`. */
-  async owners(key: Uint8Array): Promise<ReplyOf<typeof OWNERS_RPC>> {
-    const { state, slots } = this.#parts;
-    const { hasher } = this.#ports;
-    hasher.hash(key);
-    const { hi, lo } = hasher;
-    const { config } = state;
-    if (config === undefined || slots === undefined) throw notAMember();
-    const slot = slotOf(hi);
-    const present = slots.owners(slot);
-    // With fewer than N current owners, also list the target owners, although they may not have copied the key yet.
-    const missing = Math.max(0, config.replicas - present.length);
-    const others = missing === 0 ? [] : slots.target(slot).filter((index) => !present.includes(index));
-    const owners = [...present, ...others.slice(0, missing)].map((index) => {
-      const { name, address } = config.members[index]!;
-      return { name, address, ...httpField(this.httpAddress(name)), live: this.peer(name).isLive };
-    });
-    return { slot, hash: hex32(hi) + hex32(lo), owners };
-  }
-
   async fetchRange(member: RangeMember, range: ScanRangeRequest): Promise<ScanRangeResult> {
     const run = member.isSelf
-      ? this.#own.range(range)
-      : fetchRange(this.#parts, this.#ports.hasher, member as RemotePeer, range);
+      ? this.#parts.replicaScan.range(range)
+      : fetchRange(this.#parts, this.#parts.hasher, member as RemotePeer, range);
     return this.#parts.memory.pace(run);
   }
-}
-
-function hex32(value: number): string {
-  return value.toString(16).padStart(8, '0');
-}
-
-export function notAMember(waits?: readonly JoinWait[]): KvError {
-  const waiting = waitingLine(waits);
-  return definite('NOT_A_MEMBER', `this node is still joining its cluster${waiting ? `: ${waiting}` : ''}`);
 }

@@ -2,13 +2,15 @@
  * Every gateway reports each request here when it replies. The totals, the load tables and the slow log therefore count what clients
  * have sent, however the node has batched, forwarded or repeated it.
  */
+
 import { latin1Bytes } from '../../base/bytes.ts';
 import { Histogram } from '../../base/histogram.ts';
 import type { NodeStatus } from '../../base/node-status.ts';
-import { ORIGINS, type Origin, type RequestKind } from '../../base/origin.ts';
+import type { Origin, RequestKind } from '../../base/origin.ts';
+import { ORIGINS } from '../../base/origin.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { ClientLabel } from '../../service/access/client-label.ts';
 import { LoadHistory } from './load-history.ts';
-import type { ClientLabel } from './load-table.ts';
 import type { RequestTrace } from './request-trace.ts';
 import { RuntimeConfig } from './runtime-config.ts';
 import { Sampler } from './sampler.ts';

@@ -18,6 +18,8 @@ const SOURCE_CHARACTERS_MAX = 100;
 const decoder = new TextDecoder();
 
 export interface ClusterLoadOptions extends Members {
+  /** The source of a script in this node's cache. */
+  readonly sourceOf: (sha: string) => Uint8Array | undefined;
   readonly clock: Clock;
   readonly work: WorkBudget;
   readonly history: LoadHistory;
@@ -40,8 +42,6 @@ export class ClusterLoad {
     handle(LOAD_TABLE, ({ by, windowMs }) => this.ownLoad(by, windowMs)),
     handle(LOAD_WAITS, ({ keys }) => this.#ownWaits(keys)),
   ];
-  /** Looks up a cached script. Set when the node is composed. */
-  sourceOf: (sha: string) => Uint8Array | undefined = () => undefined;
   readonly #options: ClusterLoadOptions;
   readonly #loads = new Map<string, Promise<GatheredLoad>>();
   #holders: Promise<GatheredHolders> | undefined;
@@ -120,7 +120,7 @@ export class ClusterLoad {
   }
 
   #previewOf(script = ''): string | undefined {
-    const source = this.sourceOf(script);
+    const source = this.#options.sourceOf(script);
     if (source === undefined) return undefined;
     const characters = [...decoder.decode(source.subarray(0, SOURCE_BYTES_READ)).replace(/\s+/g, ' ').trim()];
     const isWhole = source.length <= SOURCE_BYTES_READ && characters.length <= SOURCE_CHARACTERS_MAX;

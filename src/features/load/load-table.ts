@@ -2,7 +2,6 @@
 import * as s from '../../wire/schema.ts';
 
 export const CLIENT = s.map({ address: s.string, name: s.string, user: s.string });
-export type ClientLabel = s.Infer<typeof CLIENT>;
 
 const EXAMPLE = s.map({
   node: s.string,

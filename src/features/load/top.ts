@@ -1,4 +1,5 @@
 /** Turns gathered load into the report for one caller, who sees only the keys and clients that its permissions allow. */
+
 import { latin1Bytes } from '../../base/bytes.ts';
 import { databaseField, userKey } from '../../base/databases.ts';
 import {
@@ -14,11 +15,12 @@ import {
 } from '../../base/load-report.ts';
 import { jsonBytes } from '../../base/text-bytes.ts';
 import type { CallerAccess } from '../../service/access/caller-access.ts';
+import type { ClientLabel } from '../../service/access/client-label.ts';
 import { READ } from '../../service/access/key-access.ts';
 import { type Permission, SLOW_LOG, STATUS } from '../../service/access/permission.ts';
 import type { ClusterLoad, GatheredHolders } from './cluster-load.ts';
 import type { NodeLoad } from './load-history.ts';
-import type { ClientLabel, Example, Tally } from './load-table.ts';
+import type { Example, Tally } from './load-table.ts';
 import { addressOfGroup } from './sender.ts';
 
 export interface TopRequest {

@@ -5,11 +5,12 @@ import { parseDatabase, storedKey } from '../../base/databases.ts';
 import { definite, type KvError, stoppingError } from '../../base/errors.ts';
 import { requireKey } from '../../base/limits.ts';
 import { FROM_HTTP, type RequestKind } from '../../base/origin.ts';
-import type { ClientLabel } from '../../features/load/load-table.ts';
+import type { ListingSession } from '../../features/listing/listing-session.ts';
 import type { RequestTrace } from '../../features/load/request-trace.ts';
-import { labelOf } from '../../features/load/sender.ts';
 import type { HttpRequest } from '../../ports/http.ts';
 import type { WorkBudget } from '../../scheduling/work-budget.ts';
+import type { ClientLabel } from '../../service/access/client-label.ts';
+import { labelOf } from '../../service/access/client-label.ts';
 import type { Caller } from '../../service/access/principal.ts';
 import type { Administration } from '../../service/cluster/admin.ts';
 import type { Monitor } from '../../service/cluster/monitor.ts';
@@ -232,6 +233,10 @@ export class HttpContext {
     store.timeoutMs = timeoutMs === 0 ? 0 : timeoutMs - this.#waitedMs;
     if (store.timeoutMs !== 0) store.terms = store.terms.with({ timeout: 'chosen' });
     return store;
+  }
+
+  listing(store = this.store()): ListingSession {
+    return this.host.listing.of(store);
   }
 
   /** Access to the store for a route that takes no quorum or timeout. */

@@ -97,7 +97,7 @@ export class HttpGateway implements HttpHandler, HttpNode {
       const trace = new RequestTrace(`${route.method} ${route.path}`, route.kind ?? 'other');
       const context = new HttpContext(request, args, this, caller, faults, trace);
       let status = 500;
-      if (host?.service.feed.isActive) feedRequest(context, match.route);
+      if (host?.notify.feed.isActive) feedRequest(context, match.route);
       try {
         const turn = context.admit(route.kind ?? 'other');
         if (turn !== undefined) await turn;
@@ -109,7 +109,7 @@ export class HttpGateway implements HttpHandler, HttpNode {
         if (isExpected(error)) status = problemOf(error).status;
         throw error;
       } finally {
-        host?.service.load.record(trace, context, host.clock.monotonicMs() - startMs, isFailure(status));
+        host?.load.clients.record(trace, context, host.clock.monotonicMs() - startMs, isFailure(status));
       }
     } catch (error) {
       if (!isExpected(error)) faults.onFault(error);

@@ -101,7 +101,7 @@ async function addSizes(
   json: Record<string, unknown>[],
 ): Promise<void> {
   const indexes = rows.flatMap(({ value }, i) => (value === undefined ? [] : i));
-  const sizes = await context.store().valueSizes(indexes.map((i) => rows[i]!.key));
+  const sizes = await context.listing().valueSizes(indexes.map((i) => rows[i]!.key));
   for (const [at, size] of sizes.entries()) if (size !== undefined) json[indexes[at]!]!.valueBytes = size;
 }
 

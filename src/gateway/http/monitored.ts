@@ -11,7 +11,7 @@ import { parseTarget } from './target.ts';
  */
 export function feedRequest({ node, request }: HttpContext, { parameters }: Route): void {
   if (!parameters.includes(DB) || parameters.includes(TOKEN)) return;
-  node.host?.service.feed.add(request.remote, () => {
+  node.host?.notify.feed.add(request.remote, () => {
     const { path, query } = parseTarget(request.target);
     const words = ['HTTP', request.method, path, ...Array.from(query, (pair) => pair.join('='))];
     return { database: parseDatabase(query.get(DB.name) ?? '') ?? 0, words };
@@ -20,7 +20,7 @@ export function feedRequest({ node, request }: HttpContext, { parameters }: Rout
 
 /** Shows the key of one operation in the body of a batch or a transaction. */
 export function feedStep(context: HttpContext, operation: string, key: Uint8Array): void {
-  context.node.host?.service.feed.add(context.request.remote, () => ({
+  context.node.host?.notify.feed.add(context.request.remote, () => ({
     database: context.param(DB),
     words: [operation.toUpperCase(), key],
   }));

@@ -85,9 +85,9 @@ async function firstPiece(
 }
 
 /** @returns undefined if the command does not wait with these arguments. @throws KvError */
-export function block({ store, context }: NativeCall, call: Call): Blocked | undefined {
+export function block({ host, store, context }: NativeCall, call: Call): Blocked | undefined {
   const request = { protocol: RESP3, ...REPLY_LIMIT, command: definitionOf(call), args: call.args } as const;
-  return store.block(request, context);
+  return host.notify.block(store, request, context);
 }
 
 /** For a CHANGE or a step of TRANSACT, whose key is not among the arguments. @throws KvError */

@@ -29,7 +29,7 @@ export class CountedResponder implements Responder {
   constructor(call: NativeCall, operation: Operation, responder: Results) {
     const { host, store, context } = call;
     this.#call = call;
-    const { load } = host.service;
+    const load = host.load.clients;
     this.terms = context.terms;
     this.#load = load;
     this.#totals = load.totals[operation];

@@ -9,16 +9,15 @@ import type { NativeCall } from './call.ts';
 import { valueFor } from './field-order.ts';
 
 export async function list(
-  { store, context }: NativeCall,
+  { host, store, context }: NativeCall,
   request: RequestOf<typeof LIST_RPC>,
   knowsOrder: boolean,
 ): Promise<ReplyOf<typeof LIST_RPC>> {
   const { prefix, from, to, cursor, reverse: isReverse, limit, returns } = request;
   const takesUnreadable = returns !== 'count';
-  const page = await store.list(
-    { prefix, from, to, cursor, isReverse, limit, returns, takesUnreadable },
-    context,
-  );
+  const page = await host.listing
+    .of(store)
+    .list({ prefix, from, to, cursor, isReverse, limit, returns, takesUnreadable }, context);
   return {
     entries: page.entries.map(({ key, expiryMs, value, type, version }) => [
       key,

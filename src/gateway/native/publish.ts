@@ -1,14 +1,14 @@
 /** The handler of POST, which publishes a message. */
 import { latin1 } from '../../base/bytes.ts';
-import { requireNameLength } from '../../service/channels.ts';
 import { PUBLISH } from '../../service/access/permission.ts';
+import { requireNameLength } from '../../service/channels.ts';
 import type { ServiceSession } from '../../service/session.ts';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.ts';
 import type { POST_RPC } from '../../wire/requests/messaging.ts';
 import type { GatewayHost } from '../host.ts';
 
 export async function publish(
-  { service: { pubsub } }: GatewayHost,
+  { notify: { pubsub } }: GatewayHost,
   { access }: ServiceSession,
   { channel: name, payload }: RequestOf<typeof POST_RPC>,
 ): Promise<ReplyOf<typeof POST_RPC>> {

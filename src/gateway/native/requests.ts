@@ -80,19 +80,19 @@ export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
   serve(COMMAND_RPC, (request, call) => command(call, request, true)),
   serve(SCAN_RPC, (request, call) => scan(call, request, call.knowsOrder)),
   serve(LIST_RPC, (request, call) => list(call, request, call.knowsOrder)),
-  serve(SPACE_RPC, (request, { store }) => store.space(request)),
+  serve(SPACE_RPC, (request, { host, store }) => host.listing.of(store).space(request)),
   serve(OWNERS_RPC, (_request, { store, frame }) => store.owners(copyBytes(frame.key()))),
   serve(RING_RPC, ring),
   serve(STATUS_RPC, status),
   serve(EVENTS_RPC, (request, { store }) => store.events(request)),
-  serve(TOP_RPC, (request, { store }) => store.top(request)),
+  serve(TOP_RPC, (request, { host, store }) => host.load.top(store, request)),
   serve(REPAIR_RPC, ({ slot, acceptLoss }, { store }) => store.admin().repair(slot, acceptLoss)),
   serve(LOG_LEVEL_RPC, ({ level }, { store }) => store.admin().logLevel(level)),
   // These read their own requests, because the body selects the declaration, or the access check comes first.
   [CHANGE, change],
   [TRANSACT, async (call) => transact(call, call.claims, tracedBody(call))],
   [BACKUP, backup],
-  [RESTORE, async ({ store, frame }) => store.restore(bodyOf(frame))],
+  [RESTORE, async ({ host, store, frame }) => host.backup.restoresOf(store.access).run(bodyOf(frame))],
   [PARTS, async (call) => call.store.transfer(copyBytes(call.frame.key()), tracedBody(call), call.context)],
   [CHANGE_CLUSTER, async ({ store, frame }) => store.admin().changeCluster(bodyOf(frame))],
 ]);
@@ -190,8 +190,8 @@ async function change(call: NativeRequest): Promise<Body> {
   }
 }
 
-async function backup({ store, context, frame }: NativeRequest): Promise<Body> {
-  const [backups, request] = [store.backups(), requestIn(frame, BACKUP_RPC)];
+async function backup({ host, store, context, frame }: NativeRequest): Promise<Body> {
+  const [backups, request] = [host.backup.backupsOf(store.access), requestIn(frame, BACKUP_RPC)];
   switch (request.op) {
     case 'begin':
       return backups.begin(request.fieldOrder === true);

@@ -13,7 +13,7 @@ import { valueFor } from './field-order.ts';
 type ScanBody = RequestOf<typeof SCAN_RPC>;
 
 export async function scan(
-  { store, context }: NativeCall,
+  { host, store, context }: NativeCall,
   request: ScanBody,
   knowsOrder: boolean,
 ): Promise<ReplyOf<typeof SCAN_RPC>> {
@@ -29,10 +29,9 @@ export async function scan(
   if (prefix.length > KEY_BYTES_MAX)
     throw definite('TOO_LARGE', `the prefix is over the limit of ${KEY_BYTES_MAX} bytes`);
   const inAnyDatabase = request.allDatabases === true;
-  const page = await store.scan(
-    { cursor, prefix, limit, values, r, takesUnreadable, inAnyDatabase },
-    context,
-  );
+  const page = await host.listing
+    .of(store)
+    .scan({ cursor, prefix, limit, values, r, takesUnreadable, inAnyDatabase }, context);
   return {
     cursor: page.cursor ?? null,
     entries: page.entries.map((entry) => scanItem(entry, request, knowsOrder)),

@@ -126,7 +126,7 @@ export class NativeSession implements FrameConsumer, Results {
     this.#claims = host.service.openClaims(this.#store);
     const { connection, outbox } = channel;
     const disconnect = (): void => {
-      if (this.#streams instanceof NativeSubscriptions) host.service.pubsub.counters.slowSubscribers++;
+      if (this.#streams instanceof NativeSubscriptions) host.notify.pubsub.counters.slowSubscribers++;
       outbox.close();
       connection.destroy();
     };
@@ -209,7 +209,7 @@ export class NativeSession implements FrameConsumer, Results {
   }
 
   #dispatch(frame: Frame, call: PlainCall, budgetMs?: number): void {
-    if (this.#host.service.feed.isActive) feedFrame(this.#host.service.feed, this.access, frame);
+    if (this.#host.notify.feed.isActive) feedFrame(this.#host.notify.feed, this.access, frame);
     switch (frame.type) {
       case GET:
         return this.#onGet(frame, call);
@@ -243,7 +243,13 @@ export class NativeSession implements FrameConsumer, Results {
     if (this.#refuseWithoutLogin(frame)) return;
     const isWatch = frame.type === WATCH;
     this.#streams ??= isWatch
-      ? new NativeWatches(this.channel, this.#store, this.#clock, this.memory, this.#knowsOrder)
+      ? new NativeWatches(
+          this.channel,
+          (...watch) => this.#host.notify.watch(this.#store, ...watch),
+          this.#clock,
+          this.memory,
+          this.#knowsOrder,
+        )
       : new NativeSubscriptions(this.#host, this.channel.outbox, this.#store, this.memory);
     if (isWatch && this.#streams instanceof NativeWatches) this.#streams.onWatch(frame);
     else if (!isWatch && this.#streams instanceof NativeSubscriptions) this.#streams.onSubscribe(frame);
@@ -262,7 +268,7 @@ export class NativeSession implements FrameConsumer, Results {
       this.#writeOutcome(id, reply)
         .then((hasFailed) => {
           // The wait does not count as latency.
-          this.#host.service.load.record(trace, this.#store, 0, hasFailed);
+          this.#host.load.clients.record(trace, this.#store, 0, hasFailed);
           this.waits.remove(id);
           this.#endIfDone();
         })
@@ -350,7 +356,7 @@ export class NativeSession implements FrameConsumer, Results {
     this.#writeOutcome(id, run(trace))
       .then((hasFailed) => {
         if (requestBytes > 0) this.memory.account.addRunning(-requestBytes);
-        service.load.record(trace, this.#store, clock.monotonicMs() - startMs, hasFailed);
+        this.#host.load.clients.record(trace, this.#store, clock.monotonicMs() - startMs, hasFailed);
         this.#onResponded();
       })
       .catch(this.#store.faults.onFault);
@@ -433,7 +439,7 @@ export class NativeSession implements FrameConsumer, Results {
 
   /** Responds with a definite error. */
   refuse(frame: Frame, code: ErrorCode, message: string): void {
-    this.#host.service.load.totals[newTrace(frame).kind].count(FROM_FRAME, true);
+    this.#host.load.clients.totals[newTrace(frame).kind].count(FROM_FRAME, true);
     writeError(this.channel.outbox, frame.id, code, message, true);
   }
 

@@ -7,14 +7,9 @@
 import { latin1, latin1Bytes } from '../../base/bytes.ts';
 import { definite, type KvError, requireKvError } from '../../base/errors.ts';
 import type { Subscriber } from '../../features/notify/pubsub/local-subscribers.ts';
-import {
-  type Message,
-  requireNameLength,
-  SUBSCRIBER_BYTES_MAX,
-  sizeOf,
-} from '../../service/channels.ts';
 import type { Grants } from '../../service/access/grants.ts';
 import { PSUBSCRIBE, SUBSCRIBE } from '../../service/access/permission.ts';
+import { type Message, requireNameLength, SUBSCRIBER_BYTES_MAX, sizeOf } from '../../service/channels.ts';
 import type { ServiceSession } from '../../service/session.ts';
 import { writeBody } from '../../wire/body.ts';
 import { writeError } from '../../wire/error-message.ts';
@@ -76,7 +71,7 @@ export class NativeSubscriptions {
     if (subscription === undefined) return;
     this.#open.delete(id);
     for (const kind of KINDS)
-      void this.#host.service.pubsub.unsubscribe(subscription, kind, subscription.topics[kind].keys());
+      void this.#host.notify.pubsub.unsubscribe(subscription, kind, subscription.topics[kind].keys());
   }
 
   closeAll(): void {
@@ -85,7 +80,8 @@ export class NativeSubscriptions {
 
   /** Tells the subscriptions what has changed in the user's rules and in this node's links. The client's pings drive it. */
   review(): void {
-    const { pubsub, routing } = this.#host.service;
+    const { pubsub } = this.#host.notify;
+    const { routing } = this.#host.service;
     this.#checkAccess();
     // A client that finds no better node may come back, because pub/sub needs no quorum.
     if (routing.isCutOff && !this.#wasCutOff) {
@@ -116,7 +112,7 @@ export class NativeSubscriptions {
       onLoss: () => subscription.isActive && this.#confirm(subscription, Promise.resolve()),
     };
     this.#open.set(id, subscription);
-    const { pubsub } = this.#host.service;
+    const { pubsub } = this.#host.notify;
     const announced = KINDS.map((kind) => pubsub.subscribe(subscription, kind, [...topics[kind].keys()]));
     this.#confirm(subscription, Promise.all(announced));
   }

@@ -12,10 +12,15 @@
 import { definite, type KvError, requireKvError } from '../../base/errors.ts';
 import { KEY_BYTES_MAX, requireKey } from '../../base/limits.ts';
 import { isCollection, type Value } from '../../collections/collection.ts';
-import type { Watch, WatchEvent, WatchTarget } from '../../features/notify/watch/events.ts';
+import type {
+  Watch,
+  WatchEvent,
+  WatchOptions,
+  WatchSink,
+  WatchTarget,
+} from '../../features/notify/watch/events.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { MemoryAccount } from '../../scheduling/memory/account.ts';
-import type { ServiceSession } from '../../service/session.ts';
 import { type Body, encodeBody, writeBody } from '../../wire/body.ts';
 import { writeError } from '../../wire/error-message.ts';
 import { type Frame, HEADER_BYTES } from '../../wire/frame.ts';
@@ -50,9 +55,12 @@ interface Stream {
   credit: number;
 }
 
+/** Opens a watch for the connection's caller. @throws KvError */
+export type OpenWatch = (target: WatchTarget, sink: WatchSink, options: WatchOptions) => Watch;
+
 export class NativeWatches {
   readonly #channel: FrameConnection;
-  readonly #store: ServiceSession;
+  readonly #openWatch: OpenWatch;
   readonly #clock: Clock;
   readonly #streams = new Map<number, Stream>();
   readonly #memory: ConnectionMemory;
@@ -67,7 +75,7 @@ export class NativeWatches {
 
   constructor(
     channel: FrameConnection,
-    store: ServiceSession,
+    openWatch: OpenWatch,
     clock: Clock,
     memory: ConnectionMemory,
     knowsOrder: boolean,
@@ -76,7 +84,7 @@ export class NativeWatches {
     this.#memory = memory;
     this.#held = new HeldEvents(memory.account);
     this.#channel = channel;
-    this.#store = store;
+    this.#openWatch = openWatch;
     this.#clock = clock;
   }
 
@@ -138,7 +146,7 @@ export class NativeWatches {
       onEvent: (event: WatchEvent) => this.#onEvent(stream, event),
       onEnd: (error: KvError) => this.#end(stream.id, error),
     };
-    stream.watch = this.#store.watch(stream.target, sink, { values: stream.hasValues });
+    stream.watch = this.#openWatch(stream.target, sink, { values: stream.hasValues });
   }
 
   #suspend(stream: Stream): void {

@@ -4,8 +4,9 @@
  *
  * The keys that the voting gate withholds are rewritten on every tick, because each has one voting replica less.
  */
-import type { NodeParts } from '../node-parts.ts';
+
 import type { BackgroundTask } from '../../service/background-task.ts';
+import type { NodeParts } from '../node-parts.ts';
 
 const INTERVAL_MS = 5000;
 

@@ -7,8 +7,8 @@ import { memberNamed } from '../../membership/config/cluster-config.ts';
 import { relocate } from '../../membership/config/config-changes.ts';
 import { messageOrCrash } from '../../ports/fatal-assertion.ts';
 import type { Log } from '../../ports/log.ts';
-import type { NodeParts } from '../node-parts.ts';
 import type { BackgroundTask } from '../../service/background-task.ts';
+import type { NodeParts } from '../node-parts.ts';
 
 export interface AddressUpdateOptions
   extends Pick<NodeParts, 'clock' | 'state' | 'agreement' | 'peers' | 'links' | 'history'> {

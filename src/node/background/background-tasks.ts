@@ -3,10 +3,6 @@
  * configurations.
  */
 
-import { WatchLinks } from '../../features/notify/changes/watch-links.ts';
-import { CommandFeed } from '../../features/notify/command-feed/command-feed.ts';
-import { ExpiryReports } from '../../features/notify/events/expiry-reports.ts';
-import { PubSub } from '../../features/notify/pubsub/pubsub.ts';
 import { LevelUpgrade } from '../../membership/changes/level-upgrade.ts';
 import { VoteRecovery } from '../../membership/vote-recovery.ts';
 import type { MemberReturn } from '../../replication/absence/member-return.ts';
@@ -26,6 +22,7 @@ import { VersionAudit } from '../../replication/recovery/version-audit.ts';
 import { fetchRange } from '../../replication/remote-range.ts';
 import { TombstoneCollector } from '../../replication/tombstones/tombstone-collector.ts';
 import { hashedKey } from '../../ring/key-ref.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 import { keyOfEngineKey } from '../../storage/keyspace.ts';
 import { IndexTask } from '../../storage/ordered/index-task.ts';
 import { PageListing } from '../../storage/pages/page-listing.ts';
@@ -40,7 +37,6 @@ import { absenceTasks } from './absence-tasks.ts';
 import { AddressUpdate } from './address-update.ts';
 import { antiEntropyOf } from './anti-entropy.ts';
 import { AutoRemoval } from './auto-removal.ts';
-import type { BackgroundTask } from '../../service/background-task.ts';
 import { ConfigEvents } from './config-events.ts';
 import { FailureDetection } from './failure-detection.ts';
 import { hintedHandoff } from './hinted-handoff.ts';
@@ -68,11 +64,7 @@ export interface BackgroundTasks {
   readonly hintReceiver: HintReceiver;
   readonly moving: SlotMoves;
   readonly levelUpgrade: LevelUpgrade;
-  readonly pubsub: PubSub;
-  readonly feed: CommandFeed;
-  readonly expiryReports: ExpiryReports;
   readonly sweeper: TransactionSweeper;
-  readonly watchLinks: WatchLinks;
   /** These two must receive each new placement before it takes effect. */
   readonly intake: SlotIntake;
   readonly memberReturn: MemberReturn;
@@ -155,26 +147,6 @@ export function createBackgroundTasks(
     detection,
   });
   const handoff = hintedHandoff(parts, ports);
-  const pubsub = new PubSub({
-    run: parts.history.run,
-    ownWallMs: () => clock.ownWallMs(),
-    roundTrips: parts.coordinator.roundTrips,
-    isAlive: (member) => detection.view(member)?.state === 'alive',
-    work: parts.coordinator.work,
-    clock,
-    log,
-    flusher: parts.links.flusher,
-    links: () => peers.links(),
-    placement: () => parts.coordinator.placement,
-  });
-  const feed = new CommandFeed({
-    name,
-    clock,
-    log,
-    flusher: parts.links.flusher,
-    links: () => peers.links(),
-  });
-  const expiryReports = new ExpiryReports({ ...parts, name, hasher, pubsub });
   const moving = new SlotMoves(parts, ports, name, verifier);
   const levelUpgrade = new LevelUpgrade({
     ...parts,
@@ -184,7 +156,6 @@ export function createBackgroundTasks(
     supportOf: (member) => peers.levelSupport(member),
   });
   const sweeper = new TransactionSweeper({ ...parts, hasher, log });
-  const watchLinks = new WatchLinks(parts, hasher, options);
   return {
     detection,
     lagDetection,
@@ -199,13 +170,9 @@ export function createBackgroundTasks(
     doubtfulSlots,
     collector,
     hintReceiver: handoff.receiver,
-    pubsub,
-    feed,
-    expiryReports,
     moving,
     levelUpgrade,
     sweeper,
-    watchLinks,
     intake: moving.intake,
     memberReturn,
     minorityWrites,
@@ -235,15 +202,10 @@ export function createBackgroundTasks(
       handoff,
       moving,
       levelUpgrade,
-      pubsub,
-      feed,
-      expiryReports,
       parts.diskWatch,
-      parts.backupViews,
       abandonedPromises(parts),
       { onTick: () => parts.votes.markFullVote(parts.coordinator.placement.featureLevel) },
       sweeper,
-      watchLinks,
       new MemberSearch({ ...parts, log, address, seeds: options.join }),
       new AddressUpdate({ ...parts, log, address, isIndirect: isIndirect(options), onDuplicate }),
       new AutoRemoval({ ...parts, name, log, afterMs, view: (member) => detection.view(member) }),

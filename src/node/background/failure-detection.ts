@@ -11,9 +11,9 @@ import { StoredIncarnation } from '../../membership/swim/incarnation.ts';
 import { type Claim, INCARNATION_MAX, type MemberState } from '../../membership/swim/member-claim.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 import { INCARNATION_KEY } from '../../storage/keyspace.ts';
 import type { NodeParts, NodePorts } from '../node-parts.ts';
-import type { BackgroundTask } from '../../service/background-task.ts';
 
 /** The detector's view of one member. */
 export interface MemberView {

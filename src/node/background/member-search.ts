@@ -10,8 +10,8 @@ import { memberNamed } from '../../membership/config/cluster-config.ts';
 import { messageOrCrash } from '../../ports/fatal-assertion.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Address } from '../../ports/network.ts';
-import type { NodeParts } from '../node-parts.ts';
 import type { BackgroundTask } from '../../service/background-task.ts';
+import type { NodeParts } from '../node-parts.ts';
 
 export interface MemberSearchOptions extends Pick<NodeParts, 'clock' | 'state' | 'peers' | 'links'> {
   readonly log: Log;

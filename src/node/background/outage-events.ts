@@ -11,11 +11,11 @@ import { majority } from '../../membership/config/cluster-config.ts';
 import { HEARTBEAT_INTERVAL_MS } from '../../membership/heartbeat.ts';
 import { RECURRENCE_MS, recurrenceOf } from '../../monitoring/recurrence.ts';
 import type { Log } from '../../ports/log.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 import { hasAllQuorums } from '../../service/cluster/own-reach.ts';
 import { handle, peerRpc } from '../../wire/peer-rpc.ts';
 import * as s from '../../wire/schema.ts';
 import type { NodeParts } from '../node-parts.ts';
-import type { BackgroundTask } from '../../service/background-task.ts';
 import type { FailureDetection } from './failure-detection.ts';
 
 const CAUSE_LENGTH_MAX = 200;

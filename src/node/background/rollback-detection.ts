@@ -15,13 +15,13 @@ import {
   UNSYNCED_STEPS,
 } from '../../replication/recovery/log-history.ts';
 import type { ReplicaRecovery } from '../../replication/recovery/replica-recovery.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 import type { CommitListener, CommitWriter } from '../../storage/commit/group-committer.ts';
 import { HISTORY_KEY } from '../../storage/keyspace.ts';
 import type { Body } from '../../wire/body.ts';
 import * as s from '../../wire/schema.ts';
 import type { NodeParts, NodePorts } from '../node-parts.ts';
 import { notePosition } from '../startup/last-run.ts';
-import type { BackgroundTask } from '../../service/background-task.ts';
 
 const STEP_MS = 1000;
 const TIMEOUT_MS = 5000;

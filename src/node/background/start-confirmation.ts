@@ -7,8 +7,8 @@
  */
 import type { PeerLink } from '../../links/peer-link.ts';
 import { HEARTBEAT_INTERVAL_MS, SILENCE_SUSPECT_MS } from '../../membership/heartbeat.ts';
-import type { NodeParts } from '../node-parts.ts';
 import type { BackgroundTask } from '../../service/background-task.ts';
+import type { NodeParts } from '../node-parts.ts';
 
 /** A connection with TLS and a login takes about half of these. */
 const HANDSHAKE_ROUND_TRIPS = 10;

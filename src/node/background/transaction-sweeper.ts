@@ -12,11 +12,11 @@ import type { Log } from '../../ports/log.ts';
 import type { KeyHasher } from '../../ring/hash.ts';
 import { hashedKey } from '../../ring/key-ref.ts';
 import type { Slot } from '../../ring/slot.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
 import type { ProvisionalGroup } from '../../storage/trees/provisional-index.ts';
 import { isProvisional } from '../../version/record.ts';
 import type { NodeParts } from '../node-parts.ts';
-import type { BackgroundTask } from '../../service/background-task.ts';
 
 /** An ordinary transaction replaces its records well within this time. One that is still at work is asked about this often. */
 export const OVERDUE_MS = 1000;

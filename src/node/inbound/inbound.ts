@@ -2,6 +2,7 @@
 
 import { ClientScheduler } from '../../gateway/client-scheduler.ts';
 import { ConnectionLimit } from '../../gateway/connection-limit.ts';
+import type { Features } from '../../gateway/host.ts';
 import type { HttpHost } from '../../gateway/http/context.ts';
 import { InboundConnection } from '../../gateway/inbound-connection.ts';
 import { Clients } from '../../gateway/redis/clients/clients.ts';
@@ -32,6 +33,7 @@ const MOVE_MS = 500;
 
 export interface InboundOptions extends MembershipFramesOptions {
   readonly ports: RunningPorts;
+  readonly features: Features;
   readonly startedMs: number;
   readonly scripts: Scripts;
   readonly flusher: Flusher;
@@ -148,7 +150,7 @@ export class Inbound {
   }
 
   #gatewayHost(service: Service): RedisHost & HttpHost {
-    const { options, ports, parts, address } = this.#options;
+    const { options, ports, parts, features, address } = this.#options;
     const { clock, random, log, hasher, usage } = ports;
     const { name, software, fsync, storage, cacheBytes } = options;
     let runId: string | undefined;
@@ -156,6 +158,7 @@ export class Inbound {
     service.authenticator.onRevoked = (principal) => clients.closeAllOf(principal);
     service.authenticator.onRulesChanged = () => clients.checkSubscriptions();
     return {
+      ...features,
       service,
       clock,
       random,
@@ -189,7 +192,7 @@ export class Inbound {
       clients,
       clusterClients: new ClusterClients({ clock, clients, address, peers: () => parts.peers.links() }),
       statistics: new Statistics(),
-      latency: new LatencyMonitor(service.runtimeConfig),
+      latency: new LatencyMonitor(features.load.clients.config),
       get runId() {
         runId ??= (randomId(random) + randomId(random)).slice(0, RUN_ID_DIGITS);
         return runId;

@@ -1,6 +1,6 @@
 /** Administrative requests of all protocols: cluster changes, manual repair, the log level and shutdown. */
+
 import { definite } from '../../base/errors.ts';
-import { notAMember } from '../../features/listing/cluster-reads.ts';
 import { planOf } from '../../membership/changes/change-plan.ts';
 import { type ClusterConfig, memberNamed } from '../../membership/config/cluster-config.ts';
 import { LOG_LEVELS, type Log } from '../../ports/log.ts';
@@ -11,6 +11,7 @@ import type { Body } from '../../wire/body.ts';
 import type { LOG_LEVEL_RPC, REPAIR_RPC } from '../../wire/requests/admin.ts';
 import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
 import * as s from '../../wire/schema.ts';
+import { notAMember } from './member-lookup.ts';
 import type { ClusterParts } from './parts.ts';
 import type { Repairs } from './repairs.ts';
 

@@ -5,7 +5,6 @@ import { definite, messageOf } from '../../base/errors.ts';
 import type { Histogram } from '../../base/histogram.ts';
 import { type MoveStatus, readStatus } from '../../base/node-status.ts';
 import type { SlotMap } from '../../base/slot-map.ts';
-import { notAMember } from '../../features/listing/cluster-reads.ts';
 import { describePendingChanges, moveProgress } from '../../membership/changes/move-progress.ts';
 import { FLOOR_LEVEL } from '../../membership/config/feature-level.ts';
 import { MOVE_PROGRESS } from '../../membership/rpcs.ts';
@@ -14,6 +13,7 @@ import type { RequestMeter } from '../../replication/coordinator/request-meter.t
 import type { RemotePeer } from '../../replication/peer.ts';
 import type { Body } from '../../wire/body.ts';
 import { httpField } from '../../wire/http-field.ts';
+import { notAMember } from './member-lookup.ts';
 import { Overviews, type OverviewsOptions } from './overviews.ts';
 import { hasAllQuorums } from './own-reach.ts';
 import type { ClusterParts } from './parts.ts';
@@ -97,15 +97,17 @@ export class Monitor {
 
   /** The configuration, and the names of the members that are live. @throws KvError `NOT_A_MEMBER`. */
   async ring() {
-    const { parts, reads, name, address } = this.#options;
+    const { parts, memberLookup, name, address } = this.#options;
     const { config } = parts.state;
     if (config === undefined) throw notAMember(parts.joinWaits);
     // A process that has given up its identity must not look like a rival to the one that has kept it.
     if (parts.peers.isClosed) throw definite('NOT_A_MEMBER', 'this node is shutting down');
-    const live = config.members.map((member) => member.name).filter((member) => reads.peer(member).isLive);
+    const live = config.members
+      .map((member) => member.name)
+      .filter((member) => memberLookup.peer(member).isLive);
     const members = config.members.map((member) => ({
       ...member,
-      ...httpField(reads.httpAddress(member.name)),
+      ...httpField(memberLookup.httpAddress(member.name)),
     }));
     const peers = [...parts.peers.links()].filter((link) => link.isHeard);
     const running = [{ name, address: address() }, ...peers.map(({ name, address }) => ({ name, address }))];

@@ -4,17 +4,18 @@
  */
 
 import { type NodeStatus, type ReportedStatus, readStatus } from '../../base/node-status.ts';
+import type { RequestKind } from '../../base/origin.ts';
 import type { OverviewLinks } from '../../base/overview.ts';
-import { type ClusterReads, notAMember } from '../../features/listing/cluster-reads.ts';
-import type { ClientLoad } from '../../features/load/client-load.ts';
 import { ClusterTraffic } from '../../monitoring/cluster-traffic.ts';
 import { linksOf, type MemberReport, type OverviewCore, overviewOf } from '../../monitoring/overview.ts';
 import { isNumber, numberOf } from '../../monitoring/status-fields.ts';
 import { StatusPoller } from '../../monitoring/status-poller.ts';
+import type { RequestTotals } from '../../monitoring/traffic-history.ts';
 import { TrafficHistory, type UsageReading } from '../../monitoring/traffic-history.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { NonVotingSlots } from '../../replication/replica/non-voting-slots.ts';
 import type { Body } from '../../wire/body.ts';
+import { type MemberLookup, notAMember } from './member-lookup.ts';
 import type { ClusterParts } from './parts.ts';
 
 /** A little less than the interval of the event stream, so that a single viewer never gets the same overview twice. */
@@ -24,8 +25,8 @@ export interface OverviewsOptions {
   readonly name: string;
   readonly clock: Clock;
   readonly parts: ClusterParts;
-  readonly reads: ClusterReads;
-  readonly totals: ClientLoad['totals'];
+  readonly memberLookup: MemberLookup;
+  readonly totals: RequestTotals & Readonly<Record<RequestKind, RequestTotals[keyof RequestTotals]>>;
   readonly usage: () => UsageReading;
   /** This node's status. */
   readonly status: () => NodeStatus;
@@ -46,12 +47,12 @@ export class Overviews {
   #sharedUntilMs = 0;
 
   constructor(options: OverviewsOptions) {
-    const { clock, parts, reads } = options;
+    const { clock, parts, memberLookup } = options;
     this.#options = options;
     this.#history = new TrafficHistory(options.totals, options.usage, clock.wallMs());
     this.#poller = new StatusPoller(clock, async (name) => {
       const request = { overview: this.#requestFor(name) };
-      return this.#takeTraffic(name, await parts.statusAt(reads.peer(name).address, name, request));
+      return this.#takeTraffic(name, await parts.statusAt(memberLookup.peer(name).address, name, request));
     });
   }
 
@@ -93,22 +94,30 @@ export class Overviews {
   }
 
   async #gather(): Promise<Gathered> {
-    const { name: node, clock, parts, reads } = this.#options;
+    const { name: node, clock, parts, memberLookup } = this.#options;
     const asked = parts.state.config;
     if (asked === undefined) throw notAMember(parts.joinWaits);
     const names = asked.members.map(({ name }) => name);
     this.#traffic.advance(clock.wallMs(), names);
-    const peers = names.filter((name) => name !== node).map((name) => reads.peer(name));
+    const peers = names.filter((name) => name !== node).map((name) => memberLookup.peer(name));
     await this.#poller.refresh(peers, asked.epoch);
 
     const [{ config }, { slots }] = [parts.state, parts];
     if (config === undefined || slots === undefined) throw notAMember(parts.joinWaits);
     const status = this.#takeTraffic(node, this.extendedStatus(this.#requestFor(node)));
     const reports = config.members.map(({ name, address }): MemberReport => {
-      const { isLive, isSuspect } = reads.peer(name);
+      const { isLive, isSuspect } = memberLookup.peer(name);
       const polled = name === node ? { status, epoch: config.epoch } : this.#poller.get(name);
       const { epoch: askedEpoch, ...outcome } = polled ?? { problem: 'no reply yet', epoch: config.epoch };
-      return { name, address, http: reads.httpAddress(name), isLive, isSuspect, askedEpoch, ...outcome };
+      return {
+        name,
+        address,
+        http: memberLookup.httpAddress(name),
+        isLive,
+        isSuspect,
+        askedEpoch,
+        ...outcome,
+      };
     });
     const own = { name: node, address: String(status.address), status };
     const input = {

@@ -1,7 +1,6 @@
 /** The components of a node that the cluster-wide services use. */
 
 import type { JoinWait } from '../../base/join-waits.ts';
-import type { BackupViews } from '../../features/backup/views/views.ts';
 import type { Peers } from '../../links/peers.ts';
 import type { SelfPeer } from '../../links/self-peer.ts';
 import type { Admission } from '../../membership/changes/admission.ts';
@@ -30,7 +29,6 @@ export interface ClusterParts extends LocalParts {
   readonly peers: Peers;
   /** Requests a member's status on a connection of its own. */
   readonly statusAt: (address: string, name: string, request?: Body) => Promise<Body>;
-  readonly backupViews: BackupViews;
   readonly fetcher: PageFetcher;
   readonly memory: MemoryMonitor;
   readonly coordinator: Coordinator;
@@ -42,3 +40,7 @@ export interface ClusterParts extends LocalParts {
   /** Empty unless this node is forming or joining a cluster. */
   joinWaits: JoinWait[];
 }
+
+/** The parts and ports of the store that one feature needs. */
+export type StoreParts<Name extends Exclude<keyof (ClusterParts & ClusterPorts), 'slots' | 'joinWaits'>> =
+  Pick<ClusterParts & ClusterPorts, Name>;

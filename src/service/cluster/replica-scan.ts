@@ -22,12 +22,19 @@ const RUNS_MAX = 8;
 const RUN_MS = 1000;
 const RUN_MS_MIN = 100;
 
+/** Frozen views of the replica, which a scan may name instead of the present records. */
+export interface PinnedViews {
+  read(id: string, request: ScanRangeRequest, deadline: Deadline): Promise<ScanRangeResult>;
+}
+
 export class ReplicaScan {
   readonly handlers = [handle(REPLICA_SCAN, (request) => this.onScan(request))];
   readonly #parts: ClusterParts;
+  readonly #views: () => PinnedViews;
   readonly #runs = new Semaphore(RUNS_MAX);
 
-  constructor(parts: ClusterParts) {
+  constructor(parts: ClusterParts, views: () => PinnedViews) {
+    this.#views = views;
     this.#parts = parts;
   }
 
@@ -48,8 +55,8 @@ export class ReplicaScan {
 
   /** @param placement as of the request, before the run has waited for its turn. */
   async #read(request: ScanRangeRequest, placement: Placement, deadline: Deadline): Promise<ScanRangeResult> {
-    const { backupViews, coordinator, store, isSound } = this.#parts;
-    if (request.backup !== undefined) return backupViews.read(request.backup, request, deadline);
+    const { coordinator, store, isSound } = this.#parts;
+    if (request.backup !== undefined) return this.#views().read(request.backup, request, deadline);
     const settled = this.#parts.holds.whenSettled();
     if (settled !== undefined) await settled;
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.

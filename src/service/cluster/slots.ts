@@ -1,10 +1,11 @@
 /** The per-slot status: the owners and their changes, and the state and key counts of the local replica. */
+
 import type { MoveStep, SlotMap, SlotMove, SlotState } from '../../base/slot-map.ts';
-import { notAMember } from '../../features/listing/cluster-reads.ts';
 import type { SlotOwners } from '../../membership/config/slot-owners.ts';
 import type { AntiEntropy } from '../../replication/anti-entropy/schedule.ts';
 import { ALL_SLOTS, type Slot, slotOf } from '../../ring/slot.ts';
 import type { Body } from '../../wire/body.ts';
+import { notAMember } from './member-lookup.ts';
 import type { ClusterParts } from './parts.ts';
 
 export function slotViews(parts: ClusterParts, antiEntropy: AntiEntropy): readonly Body[] {

@@ -2,7 +2,6 @@
 
 import { equalBytes, latin1 } from '../../base/bytes.ts';
 import { KvError } from '../../base/errors.ts';
-import type { OwnWrite } from '../../features/notify/tracking/parts.ts';
 import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
 import { accessOf, type Operation } from '../../ops/table.ts';
 import type { Placement, Responder } from '../../replication/peer.ts';
@@ -17,6 +16,15 @@ import { recordKeptVersion, recordVersion } from '../../version/record.ts';
 import { NO_VERSION, type Version } from '../../version/version.ts';
 import type { Executed, Execution } from '../execution/executor.ts';
 import { contentsOf, type Seen } from './seen.ts';
+
+/** A write by the observed session, which has ended. */
+export interface OwnWrite {
+  readonly key: string;
+  /** `replaced`: the new state does not depend on the old one. `unknown` includes a write that may still happen. */
+  readonly effect: 'none' | 'changed' | 'replaced' | 'unknown';
+  /** A committed version that includes the write, if one is known. */
+  readonly version?: Version;
+}
 
 /** Keys are stored keys in Latin-1. */
 export interface KeyObserver {

@@ -72,7 +72,7 @@ export function programHost(service: Service, loaders: readonly Loader<Caller>[]
         publicationOf() {
           const { messages, precedesWrites = false } = forwarded;
           if (messages.length === 0) return undefined;
-          const send: Publication = (id) => service.pubsub.publishAll(messages, id);
+          const send: Publication = (id) => service.messageSink.publishAll(messages, id);
           return Object.assign(send, { precedesWrites });
         },
       };

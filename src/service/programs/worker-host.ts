@@ -1,15 +1,17 @@
 /** Loads programs on the worker, with stand-ins for the parts of the service that they use. */
+
 import { assert, definite } from '../../base/errors.ts';
 import { FROM_REDIS, type Origin } from '../../base/origin.ts';
 import { SeededRandom } from '../../base/seeded-random.ts';
 import { spend } from '../../base/work-meter.ts';
-import { type PubSub, requirePublishable } from '../../features/notify/pubsub/pubsub.ts';
 import type { Random } from '../../ports/random.ts';
 import type { Ask } from '../../ports/worker.ts';
 import type { ProgramLoader } from '../../transactions/long/worker-run.ts';
 import { CallerAccess } from '../access/caller-access.ts';
 import { Grants } from '../access/grants.ts';
 import { KeyChecks } from '../access/key-checks.ts';
+import type { ChannelKind, MessageSink } from '../channels.ts';
+import { requirePublishable } from '../channels.ts';
 import { Collections } from '../execution/collections.ts';
 import type { NodeServices, NodeSettings, ServiceReply } from '../program-node.ts';
 import type { WorkerInput } from './encoding.ts';
@@ -24,7 +26,9 @@ export interface WorkerService {
   readonly access: CallerAccess;
   readonly checks: KeyChecks;
   readonly collections: Collections;
-  readonly pubsub: Pick<PubSub, 'requirePublishable' | 'requireRoom' | 'expectedReceivers'>;
+  readonly pubsub: Pick<MessageSink, 'requireRoom' | 'expectedReceivers'> & {
+    requirePublishable(kind: ChannelKind, channelBytes: number, payloadBytes: number): void;
+  };
 }
 
 /** A question takes a turn of the event loop. */

@@ -1,16 +1,16 @@
 /** The steps of a PARTS request (`wire/CLIENTS.md`). Each checks the caller's access again, because it may have been revoked. */
 
 import { databaseOf, storedLengthProblem } from '../../base/databases.ts';
-import { definite } from '../../base/errors.ts';
+import { definite, type KvError } from '../../base/errors.ts';
 import { COLLECTION_BYTES_MAX, REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
 import { isSystemKey } from '../../base/system-keys.ts';
 import { copyValue, isCollection, isTypedCollection } from '../../collections/collection.ts';
 import { PART_HEADER_BYTES } from '../../collections/parts.ts';
 import type { PageSource } from '../../collections/tree/page-source.ts';
 import { TreeBuilder } from '../../collections/tree-builder.ts';
-import { type RestoreBackend, RestoreSteps } from '../../features/backup/restore/restore-steps.ts';
 import { requireMembership } from '../../membership/availability.ts';
 import { type FoundKey, foundByRead } from '../../ops/key-view.ts';
+import type { SetArgs } from '../../ops/keys.ts';
 import { pairOf, SET } from '../../ops/keys.ts';
 import type { Operation } from '../../ops/table.ts';
 import { ttlStartMs } from '../../ports/clock.ts';
@@ -26,13 +26,24 @@ import type { CallerAccess } from '../access/caller-access.ts';
 import { READ, WRITE } from '../access/key-access.ts';
 import * as permissions from '../access/permission.ts';
 import type { CallContext } from '../call-context.ts';
-import type { Executed } from '../execution/executor.ts';
+import type { Collections } from '../execution/collections.ts';
+import type { Executed, Executor } from '../execution/executor.ts';
 import { PinnedCollection } from '../reads/pinned-collection.ts';
 import type { Transfer, TransferTable } from './transfer-table.ts';
 import { Upload } from './upload.ts';
 
-export interface TransferBackend extends RestoreBackend {
+/** The rules for an upload that is part of a restore. */
+export interface RestoreUploads {
+  accessProblem(): KvError | undefined;
+  /** Stores the root of an uploaded collection. Resolves with null if it has expired. */
+  install(key: Uint8Array, args: SetArgs, position: RestorePosition): Promise<Version | null>;
+}
+
+export interface TransferBackend {
+  readonly executor: Executor;
+  readonly collections: Collections;
   readonly transfers: TransferTable;
+  readonly restoreUploadsOf: (access: CallerAccess) => RestoreUploads;
 }
 
 /** The caller's session, in database 0. */
@@ -59,14 +70,14 @@ export class TransferSteps {
   readonly #table: TransferTable;
   readonly #session: TransferSession;
   readonly #context: CallContext;
-  readonly #restores: RestoreSteps;
+  readonly #restores: RestoreUploads;
 
   constructor(backend: TransferBackend, session: TransferSession, context: CallContext) {
     this.#backend = backend;
     this.#table = backend.transfers;
     this.#session = session;
     this.#context = context;
-    this.#restores = new RestoreSteps(backend, session.access);
+    this.#restores = backend.restoreUploadsOf(session.access);
   }
 
   /** @param key the stored key, for the steps that begin a transfer. @throws KvError */

@@ -2,13 +2,14 @@
  * The records of one listing, from its first pass, and their comparison with a second pass. If the two agree, the range had the same keys
  * at every instant between them. `src/docs/transactions.md` explains each rule, and `test/model/listed-ranges.ts` checks them.
  */
+
 import { definite } from '../../base/errors.ts';
 import { spend } from '../../base/work-meter.ts';
-import type { RecordPage, SettledRecord } from '../../features/listing/ranges/record-page.ts';
 import { slotAt } from '../../ring/scan-position.ts';
 import type { WorkBudget } from '../../scheduling/work-budget.ts';
 import { EXPIRED_BIT, NO_VERSION, type Version } from '../../version/version.ts';
 import type { Listing, ListingQuery, Span } from './listing.ts';
+import type { RecordPage, SettledRecord } from './record-page.ts';
 
 /** For a key's string, its entries here, and a run's copy of them. */
 const RECORD_BYTES = 128;

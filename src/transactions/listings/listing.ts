@@ -1,5 +1,5 @@
 /** What a run may ask about the keys of a database, and the answers. Both are plain data (`ports/worker.ts`). */
-import type { PageRecord, RecordPage } from '../../features/listing/ranges/record-page.ts';
+import type { PageRecord, RecordPage } from './record-page.ts';
 
 /** Texts are Latin-1. */
 export interface KeyFilter {

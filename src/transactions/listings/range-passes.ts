@@ -1,9 +1,9 @@
 /** The two passes of a transaction over a range. Each takes the pages of a {@link Lister}, and reads the keys that they leave unsettled. */
+
 import { latin1Bytes } from '../../base/bytes.ts';
 import { definite, requireKvError } from '../../base/errors.ts';
 import { allOf } from '../../base/key-window.ts';
 import { isTimedHash, typeOf } from '../../collections/collection.ts';
-import type { SettledRecord } from '../../features/listing/ranges/record-page.ts';
 import type { FoundKey } from '../../ops/key-view.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { RequestTerms } from '../../scheduling/request-terms.ts';
@@ -16,6 +16,7 @@ import { type Holder, holderOf } from '../protocol/steps.ts';
 import type { Resolver } from '../resolver.ts';
 import { type KnownRecord, ListedRange, type OwnKeys } from './listed-range.ts';
 import type { Lister, ListingQuery, MatchPage, Pass, Source } from './listing.ts';
+import type { SettledRecord } from './record-page.ts';
 
 export interface PassParts {
   readonly clock: Clock;

@@ -2,6 +2,7 @@
  * A page of records for a transaction, which reads a range twice and compares (`src/docs/transactions.md`). Unlike the page of a listing
  * or scan, it has the tombstones too, and reads no key.
  */
+import type { ValueType } from '../../collections/types.ts';
 import type { Version } from '../../version/version.ts';
 
 /** A committed record that is no intent, and has no expiry to commit. */

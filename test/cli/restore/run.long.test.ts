@@ -1,4 +1,5 @@
 /** The decisions of a restore, against real nodes on a virtual network. */
+
 import t from 'tap';
 import type { RunOptions } from '../../../cli/restore/restore-run.ts';
 import { pause } from '../../../cli/session.ts';
@@ -18,6 +19,7 @@ import { packRecords } from '../../../src/wire/backup-records.ts';
 import type { Body } from '../../../src/wire/body.ts';
 import { AccessRig, PASSWORD } from '../../service/access/rig.ts';
 import { Cluster } from '../../support/cluster.ts';
+import { openSession, restoreStep } from '../../support/sessions.ts';
 import { clientOf, contentOf, numbered, record, restore, textsOf } from './rig.ts';
 
 const BLOCKS = numbered(4, 10);
@@ -133,14 +135,18 @@ t.test('late copies of the requests change nothing after the restore', async (t)
 t.test('a node that stalls during a request starts no write when it continues', async (t) => {
   const cluster = await Cluster.formed();
   const client = await clientOf(cluster);
-  const direct = cluster.machine('c').node!.host!.service;
-  const session = direct.open({ principal: DEFAULT_PRINCIPAL, origin: FROM_NODE, address: 'test:1' });
+  const session = openSession(cluster.machine('c').node!.host!, FROM_NODE, 'test:1', {
+    principal: DEFAULT_PRINCIPAL,
+  });
   const blocks = numbered(1, 600);
   let late: Promise<unknown> | undefined;
   async function* source() {
-    late = session
-      .restore({ step: 'write', run: 'r', block: 0, records: packRecords(blocks[0]!) })
-      .catch(() => {});
+    late = restoreStep(session, {
+      step: 'write',
+      run: 'r',
+      block: 0,
+      records: packRecords(blocks[0]!),
+    }).catch(() => {});
     // Node c has checked the marker and started its first writes.
     while (cluster.machine('c').node!.gauges()!.requestsInFlight! < 100) await pause(cluster.clock, 0.05);
     cluster.pause('c');

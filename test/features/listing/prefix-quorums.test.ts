@@ -1,9 +1,11 @@
 /** Scans and watches of a prefix need no more replicas from the ordered keys than they do by slot. */
+
 import t from 'tap';
 import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
 import { ClusterReads } from '../../../src/features/listing/cluster-reads.ts';
 import { FAILING_MS_MAX } from '../../../src/features/notify/watch/limits.ts';
 import { Cluster } from '../../support/cluster.ts';
+import { listingOf } from '../../support/sessions.ts';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
 import { listerOn } from './ranges/rig.ts';
 
@@ -11,7 +13,9 @@ const KEYS = ['p:0', 'p:1', 'p:2'];
 
 async function scan(cluster: Cluster, r: number) {
   const request = { cursor: undefined, prefix: latin1Bytes('p:'), limit: 10, values: true, r };
-  const page = await cluster.until(sessionAt(cluster, 'a').scan({ ...request, takesUnreadable: true }));
+  const page = await cluster.until(
+    listingOf(sessionAt(cluster, 'a')).scan({ ...request, takesUnreadable: true }),
+  );
   return {
     keys: page.entries.map(({ key }) => latin1(key)).sort(),
     unreadable: page.unreadable.map((key) => latin1(key)),

@@ -1,4 +1,5 @@
 /** Operations on a prefix or a database read the ordered keys, and fall back to the slot scan. */
+
 import t, { type Test } from 'tap';
 import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
 import { storedKey } from '../../../src/base/databases.ts';
@@ -14,6 +15,7 @@ import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
 import { IS_LONG, inLong } from '../../support/long.ts';
 import { longTest } from '../../support/long-test.ts';
 import { RespClient } from '../../support/resp-client.ts';
+import { listingOf, restoreStep } from '../../support/sessions.ts';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
 
 const { read } = OrderedKeys.prototype;
@@ -90,7 +92,7 @@ async function operationsOn(cluster: Cluster): Promise<Record<string, () => Prom
     SCAN: async () => JSON.parse(await redis.run('SCAN', '0', 'MATCH', 'p:*'))[1].length,
     'the probe of a restore': async () => {
       const probe = (key: string) =>
-        sessionAt(cluster, 'a').restore({ step: 'probe', prefix: latin1Bytes(key) });
+        restoreStep(sessionAt(cluster, 'a'), { step: 'probe', prefix: latin1Bytes(key) });
       return (await cluster.until(Promise.all([...KEYS, 'none'].map(probe)))).filter(({ found }) => found)
         .length;
     },
@@ -112,7 +114,7 @@ async function scanned(cluster: Cluster, request: Partial<ScanRequest>, beforePa
   for (let i = 0, { cursor } = request; i === 0 || cursor !== undefined; i++) {
     beforePage?.(i);
     const page = await cluster.until(
-      sessionAt(cluster, nodes[i % nodes.length]!).scan({ ...REQUEST, ...request, cursor }),
+      listingOf(sessionAt(cluster, nodes[i % nodes.length]!)).scan({ ...REQUEST, ...request, cursor }),
     );
     keys.push(...page.entries.map(({ key }) => latin1(key)));
     cursor = page.cursor;

@@ -18,7 +18,7 @@ const [READ, WRITE, NEITHER] = [
 ];
 
 function totals(): number[] {
-  const all = cluster.names.map((name) => cluster.machine(name).node!.host!.service.load.status());
+  const all = cluster.names.map((name) => cluster.machine(name).node!.host!.load.clients.status());
   return (['reads', 'writes'] as const).map((kind) => all.reduce((sum, each) => sum + each[kind], 0));
 }
 

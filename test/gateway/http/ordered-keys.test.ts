@@ -1,6 +1,7 @@
 /** `GET /v1/keys` and its count, on a cluster of three on the virtual network. */
+
 import t from 'tap';
-import { ServiceSession } from '../../../src/service/session.ts';
+import { ListingSession } from '../../../src/features/listing/listing-session.ts';
 import { TestHttpClient } from '../../support/http-client.ts';
 import { HttpRig } from './rig.ts';
 
@@ -61,7 +62,7 @@ t.test('a stream has all keys, with the versions of their ETags', async (t) => {
 });
 
 t.test('a folder costs a few keys, and a JSON page a bounded number of steps', async (t) => {
-  const steps = t.capture(ServiceSession.prototype, 'list', ServiceSession.prototype.list);
+  const steps = t.capture(ListingSession.prototype, 'list', ListingSession.prototype.list);
   for (const order of ['', '&reverse']) {
     t.equal((await rows(`delimiter=/${order}`)).length, 30);
     const keysRead = steps().reduce((sum, { args }) => sum + args[0].limit, 0);
@@ -77,8 +78,8 @@ t.test('a count covers a range, and stops when its client has left', async (t) =
   for (const [query, count] of Object.entries({ '': 1200, 'db=2&prefix=a&from=a0': 3, 'db=1': 0 }))
     t.strictSame((await rig.ask(`GET /v1/keys/count?${query}`)).json(), { count });
   const client = new TestHttpClient();
-  const { list } = ServiceSession.prototype;
-  const steps = t.capture(ServiceSession.prototype, 'list', function (this: ServiceSession, request) {
+  const { list } = ListingSession.prototype;
+  const steps = t.capture(ListingSession.prototype, 'list', function (this: ListingSession, request) {
     client.disconnect();
     return list.call(this, { ...request, limit: 100 });
   });

@@ -1,10 +1,14 @@
 /** Databases 1 to 15 over the Redis protocol and HTTP, on real nodes with a virtual clock. */
+
 import t from 'tap';
 import { latin1 } from '../../../src/base/bytes.ts';
 import { storedKey } from '../../../src/base/databases.ts';
 import { FROM_FRAME } from '../../../src/base/origin.ts';
+import { Eviction } from '../../../src/features/eviction/eviction.ts';
+import { ListingSession } from '../../../src/features/listing/listing-session.ts';
 import { ServiceSession } from '../../../src/service/session.ts';
 import { RespClient } from '../../support/resp-client.ts';
+import { listingOf, openSession } from '../../support/sessions.ts';
 import { type Answered, HttpRig } from '../http/rig.ts';
 import { PASSWORD, SecuredRig } from './secured-rig.ts';
 
@@ -32,13 +36,23 @@ t.test('a connection keeps its database while its command uses another', async (
   const client = await RespClient.connect(cluster, 'a');
   await client.lines(`AUTH ${PASSWORD}`, 'SELECT 2', 'SET only2 v', 'SELECT 1');
   const selected = new Set<number>();
-  for (const method of ['execute', 'transact', 'flush', 'scan', 'countKeys'] as const) {
+  for (const method of ['execute', 'transact', 'countKeys'] as const) {
     const original = ServiceSession.prototype[method];
     t.capture(ServiceSession.prototype, method, function (this: ServiceSession, ...args: unknown[]) {
       selected.add(this.database);
       return Reflect.apply(original, this, args);
     });
   }
+  const { flush } = Eviction.prototype;
+  t.capture(Eviction.prototype, 'flush', function (this: Eviction, session, request) {
+    selected.add(session.database);
+    return flush.call(this, session, request);
+  });
+  const { scan } = ListingSession.prototype;
+  t.capture(ListingSession.prototype, 'scan', function (this: ListingSession, request, context) {
+    selected.add(this.database);
+    return scan.call(this, request, context);
+  });
   for (const [commands, last] of [
     ['FLUSHDB', /OK/],
     ['MULTI; INCR n; EXEC', /:1/],
@@ -156,14 +170,13 @@ t.test('patterns match the user key, and a user without SELECT is confined to da
     t.matchStrict((await confined.lines(line))[0], /^-NOPERM/, line);
   t.matchStrict(await confined.run('GET', storedKey(1, Buffer.from('secret'))), /^-NOPERM/);
 
-  const { service } = cluster.machine('a').node!.host!;
-  const store = service.open(service.newCaller(FROM_FRAME, 'test:1'));
+  const store = openSession(cluster.machine('a').node!.host!, FROM_FRAME, 'test:1');
   await cluster.until(store.access.logIn('confined', Buffer.from('secret-of-confined')));
   const seen: string[] = [];
   let cursor: Uint8Array | undefined;
   do {
     const request = { cursor, prefix: new Uint8Array(0), limit: 1, values: false, r: 0, inAnyDatabase: true };
-    const page = await cluster.until(store.scan(request));
+    const page = await cluster.until(listingOf(store).scan(request));
     cursor = page.cursor;
     seen.push(...page.entries.map(({ key }) => latin1(key)), latin1(cursor ?? new Uint8Array(0)));
   } while (cursor !== undefined);

@@ -19,7 +19,7 @@ async function untilAvailable(cluster: Cluster): Promise<void> {
 }
 
 export function pubsubOf(cluster: Cluster, node: string): PubSub {
-  return cluster.machine(node).node!.host!.service.pubsub;
+  return cluster.machine(node).node!.host!.notify.pubsub;
 }
 
 /** A connection that has run the line, and has no replies yet. */

@@ -9,10 +9,12 @@ import { COLLECTION_BYTES_MAX_DEFAULT } from '../../../src/base/limits.ts';
 import { FROM_REDIS } from '../../../src/base/origin.ts';
 import { SeededRandom } from '../../../src/base/seeded-random.ts';
 import type { ClusterReads } from '../../../src/features/listing/cluster-reads.ts';
-import { ClientLoad } from '../../../src/features/load/client-load.ts';
+import { Listing } from '../../../src/features/listing/listing.ts';
+import { Load } from '../../../src/features/load/load.ts';
 import { CommandFeed } from '../../../src/features/notify/command-feed/command-feed.ts';
 import { PubSub } from '../../../src/features/notify/pubsub/pubsub.ts';
 import { ConnectionLimit } from '../../../src/gateway/connection-limit.ts';
+import type { Features } from '../../../src/gateway/host.ts';
 import { Clients } from '../../../src/gateway/redis/clients/clients.ts';
 import { RedisSession } from '../../../src/gateway/redis/connection/session.ts';
 import type { RedisHost } from '../../../src/gateway/redis/host.ts';
@@ -147,11 +149,13 @@ export class Rig {
     audit: nothing,
     error: nothing,
   };
+  readonly #executor = new Executor(this.clock, hasher, this.#coordinator());
+  readonly features = this.#features();
   readonly service = this.#service();
-  readonly runtimeConfig = this.service.runtimeConfig;
+  readonly runtimeConfig = this.features.load.clients.config;
   readonly statistics = new Statistics();
   readonly clients = new Clients();
-  readonly slowLog = this.service.slowLog;
+  readonly slowLog = this.features.load.clients.slowLog;
   readonly latency = new LatencyMonitor(this.runtimeConfig);
   readonly records = new Map<string, Uint8Array>();
   readonly host: RedisHost;
@@ -195,6 +199,7 @@ export class Rig {
       random: { u32: () => 0 } as unknown as RedisHost['random'],
       log: this.log,
       hasher,
+      ...this.features,
       service: this.service,
       clients: this.clients,
       connectionLimit: new ConnectionLimit(this.log, () => 100),
@@ -217,12 +222,78 @@ export class Rig {
     };
   }
 
+  #features(): Features {
+    const executor = this.#executor;
+    const parts = {
+      name: 'n1',
+      clock: this.clock,
+      log: this.log,
+      executor,
+      coordinator: executor.coordinator,
+      transactions: {},
+    } as never;
+    const reads: Partial<ClusterReads> = {
+      handlers: [],
+      scan: (request) => this.scan(request),
+      list: () => Promise.reject(definite('SYNCING', 'not in this test')),
+      listRecords: () => Promise.reject(definite('SYNCING', 'not in this test')),
+      scanRecords: async (request) => {
+        const { entries, unreadable, cursor } = await this.scan({ ...request, values: false, r: 0 });
+        const version = { time: 1, node: 0 };
+        const records = [
+          ...entries.map(({ key, type }) => ({
+            key,
+            record: { version, type, expiryMs: 0, hasFieldTtls: false },
+          })),
+          ...unreadable.map((key) => ({ key, record: 'unreadable' as const })),
+        ];
+        return { records, cursor, epoch: 1, stamps: new Map() };
+      },
+      recordsPerSlot: () => 0,
+      divisibleRecordsIn: () => 0,
+    };
+    const notify = {
+      tracking: { clients: 0, keys: { size: 0, items: 0 }, broadcasts: { size: 0 } },
+      pubsub: new PubSub({
+        run: '',
+        ownWallMs: () => 0,
+        roundTrips: { waitMs: (floorMs) => floorMs },
+        isAlive: () => true,
+        work: executor.coordinator.work,
+        clock: this.clock,
+        log: this.log,
+        flusher: new Flusher(this.clock),
+        links: () => [],
+        placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
+      }),
+      feed: new CommandFeed({
+        name: 'a',
+        clock: this.clock,
+        log: this.log,
+        flusher: new Flusher(this.clock),
+        links: () => [],
+      }),
+      blocking: {
+        counts: newCounters(BLOCKING_COUNTERS),
+        countKeys: () => ({ all: 0, needed: 0 }),
+        isStopping: false,
+      },
+      block: () => undefined,
+    };
+    return {
+      listing: new Listing(parts, reads as ClusterReads),
+      notify: notify as never,
+      eviction: { flush: async () => {} } as never,
+      backup: {} as never,
+      load: new Load(parts),
+    };
+  }
+
   /** It has no atomic writes. */
   #service(): Service {
-    const executor = new Executor(this.clock, hasher, this.#coordinator());
+    const executor = this.#executor;
     return new Service({
       settings: { isLoaded: true, get: () => '' } as never,
-      scanHandles: {} as never,
       redisBehavior: {} as never,
       executor,
       collections: new Collections({
@@ -256,42 +327,14 @@ export class Rig {
         limits: transactionLimits(),
         recentVersionTime: () => 0,
       }),
-      tracking: { clients: 0, keys: { size: 0, items: 0 }, broadcasts: { size: 0 } } as never,
-      backups: {} as never,
-      flushes: { run: async () => {} },
       transfers: {} as never,
-      pubsub: new PubSub({
-        run: '',
-        ownWallMs: () => 0,
-        roundTrips: { waitMs: (floorMs) => floorMs },
-        isAlive: () => true,
-        work: executor.coordinator.work,
-        clock: this.clock,
-        log: this.log,
-        flusher: new Flusher(this.clock),
-        links: () => [],
-        placement: () => ({ epoch: 1, featureLevel: FEATURE_LEVEL_MAX }),
-      }),
-      feed: new CommandFeed({
-        name: 'a',
-        clock: this.clock,
-        log: this.log,
-        flusher: new Flusher(this.clock),
-        links: () => [],
-      }),
       routing: {} as never,
-      space: {} as never,
-      watches: {} as never,
-      blocking: {
-        counts: newCounters(BLOCKING_COUNTERS),
-        countKeys: () => ({ all: 0, needed: 0 }),
-        open: () => undefined,
-        isStopping: false,
-        barriers: { isEmpty: true } as never,
-      },
+      barriers: { isEmpty: true } as never,
+      messageSink: this.features.notify.pubsub,
+      listerOf: this.features.listing.listerOf,
+      restoreUploadsOf: () => ({}) as never,
+      memberLookup: { owners: async () => ({ slot: 0, hash: '', owners: [] }) },
       log: this.log,
-      load: new ClientLoad('n1', this.clock),
-      clusterLoad: {} as never,
       clusterEvents: {} as never,
       authenticator: new Authenticator({
         executor,
@@ -303,27 +346,6 @@ export class Rig {
       }),
       readiness: () => [],
       replicaReadiness: () => [],
-      advanceClocks: async () => [],
-      clusterReads: {
-        scan: (request) => this.scan(request),
-        list: () => Promise.reject(definite('SYNCING', 'not in this test')),
-        listRecords: () => Promise.reject(definite('SYNCING', 'not in this test')),
-        scanRecords: async (request) => {
-          const { entries, unreadable, cursor } = await this.scan({ ...request, values: false, r: 0 });
-          const version = { time: 1, node: 0 };
-          const records = [
-            ...entries.map(({ key, type }) => ({
-              key,
-              record: { version, type, expiryMs: 0, hasFieldTtls: false },
-            })),
-            ...unreadable.map((key) => ({ key, record: 'unreadable' as const })),
-          ];
-          return { records, cursor, epoch: 1, stamps: new Map() };
-        },
-        recordsPerSlot: () => 0,
-        divisibleRecordsIn: () => 0,
-        owners: async () => ({ slot: 0, hash: '', owners: [] }),
-      },
       keyCounts: {
         count: () => this.countKeys(),
         countDatabases: async () => new Map([[0, await this.countKeys()]]),

@@ -1,10 +1,12 @@
 /** Requests commit the expiry of the fields that they meet. Each test ends before the sweep could. */
+
 import t from 'tap';
 import { latin1, toBytes } from '../../../src/base/bytes.ts';
 import { isCollection } from '../../../src/collections/collection.ts';
 import { ABSENT } from '../../../src/ops/key-view.ts';
 import { isAbove } from '../../../src/version/version.ts';
 import { exchange, invalidation, tracking } from '../../features/notify/tracking/rig.ts';
+import { listingOf } from '../../support/sessions.ts';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
 import { expiryRig, names, timed } from './rig.ts';
 
@@ -19,7 +21,7 @@ async function lapse(...lines: string[]): Promise<void> {
 /** Each key, with its number of fields if the scan has values. */
 async function scanned(r: number, values: boolean): Promise<Map<string, number>> {
   const request = { cursor: undefined, prefix: toBytes(''), limit: 100, r, values };
-  const { entries } = await cluster.until(sessionAt(cluster, 'a').scan(request));
+  const { entries } = await cluster.until(listingOf(sessionAt(cluster, 'a')).scan(request));
   return new Map(entries.map(({ key, value }) => [latin1(key), isCollection(value) ? value.size : 0]));
 }
 

@@ -1,4 +1,5 @@
 /** A virtual cluster that requires logins, and direct access to the service of each node. */
+
 import { latin1Bytes, toBytes } from '../../../src/base/bytes.ts';
 import { KvError } from '../../../src/base/errors.ts';
 import { FROM_HTTP, FROM_REDIS } from '../../../src/base/origin.ts';
@@ -6,6 +7,7 @@ import { DEFAULT_PRINCIPAL } from '../../../src/service/access/principal.ts';
 import type { ServiceSession } from '../../../src/service/session.ts';
 import { HttpRig } from '../../gateway/http/rig.ts';
 import type { Cluster, ClusterOptions } from '../../support/cluster.ts';
+import { openSession } from '../../support/sessions.ts';
 
 export const PASSWORD = 'default-password';
 export const READ_ONLY = '%R~* +@read +@connection +@transaction +info -@admin';
@@ -30,13 +32,17 @@ export class AccessRig {
     return new AccessRig(http, passwords);
   }
 
+  host(node = 'a') {
+    return this.cluster.machine(node).node!.host!;
+  }
+
   service(node = 'a') {
-    return this.cluster.machine(node).node!.host!.service;
+    return this.host(node).service;
   }
 
   /** A session of the default user, as the Redis gateway has it. */
   root(node = 'a'): ServiceSession {
-    return this.service(node).open({ principal: DEFAULT_PRINCIPAL, origin: FROM_REDIS, address: 'root:1' });
+    return openSession(this.host(node), FROM_REDIS, 'root:1', { principal: DEFAULT_PRINCIPAL });
   }
 
   setUser(name: string, rules: string, node = 'a'): Promise<void> {
@@ -49,8 +55,7 @@ export class AccessRig {
 
   /** A session that has not logged in. It checks commands too, as it does for HTTP and the native protocol. */
   session(node = 'a', address = 'client:1'): ServiceSession {
-    const service = this.service(node);
-    return service.open(service.newCaller(FROM_HTTP, address));
+    return openSession(this.host(node), FROM_HTTP, address);
   }
 
   async logIn(name: string, password: string, node = 'a'): Promise<ServiceSession> {

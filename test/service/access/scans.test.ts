@@ -5,6 +5,7 @@ import { latin1, latin1Bytes, toBytes } from '../../../src/base/bytes.ts';
 import { storedKey } from '../../../src/base/databases.ts';
 import type { ScanPageRequest } from '../../../src/features/listing/ranges/by-slot/scan-page.ts';
 import type { ServiceSession } from '../../../src/service/session.ts';
+import { listingOf } from '../../support/sessions.ts';
 import { AccessRig } from './rig.ts';
 
 async function rigWith(keys: readonly string[], rules: string, nodes = ['a']) {
@@ -20,7 +21,7 @@ async function pagesOf(rig: AccessRig, session: ServiceSession, request: Partial
   let { cursor } = request;
   do {
     const page = await rig.cluster.until(
-      session.scan({ prefix: toBytes(''), limit: 1, values: false, r: 0, ...request, cursor }),
+      listingOf(session).scan({ prefix: toBytes(''), limit: 1, values: false, r: 0, ...request, cursor }),
     );
     cursor = page.cursor;
     pages.push({ keys: page.entries.map(({ key }) => latin1(key)), cursor: cursor && latin1(cursor) });

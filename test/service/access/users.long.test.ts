@@ -1,4 +1,5 @@
 /** Users on a virtual cluster: logins, how changes spread, the rate limits, and the system keyspace. */
+
 import t from 'tap';
 import { latin1, toBytes } from '../../../src/base/bytes.ts';
 import { USERS_KEY } from '../../../src/base/system-keys.ts';
@@ -6,6 +7,7 @@ import { GUESSES_BURST, GUESSES_PER_SECOND, GuessLimit } from '../../../src/serv
 import type { ServiceSession } from '../../../src/service/session.ts';
 import { RecordSync } from '../../../src/service/system/record-sync.ts';
 import { inLong } from '../../support/long.ts';
+import { hostOf, listingOf } from '../../support/sessions.ts';
 import { VIRTUAL_SCRYPT_MS } from '../../support/virtual-crypto.ts';
 import { AccessRig, outcomeOf, PASSWORD } from './rig.ts';
 
@@ -192,7 +194,7 @@ t.test('no request, scan or count reaches the system keyspace', async (t) => {
   t.equal((await cluster.until(session.countKeys())).keys, 1);
   const headers = { authorization: 'Bearer app:one' };
   await rig.http.ask(`GET /v1/kv/?keyBase64=${Buffer.from(USERS_KEY).toString('base64url')}`, { headers });
-  t.strictSame((await cluster.until(session.top({ by: 'key' }))).rows, []);
+  t.strictSame((await cluster.until(hostOf(session).load.top(session, { by: 'key' }))).rows, []);
   t.equal(await rig.tryLogIn('app', 'one', 'b'), 'ok');
 });
 
@@ -201,7 +203,7 @@ async function scanAll(rig: AccessRig, session: ServiceSession, limit: number) {
   let cursor: Uint8Array | undefined;
   do {
     const page = await rig.cluster.until(
-      session.scan({ cursor, prefix: new Uint8Array(0), limit, values: true, r: 0 }),
+      listingOf(session).scan({ cursor, prefix: new Uint8Array(0), limit, values: true, r: 0 }),
     );
     keys.push(...page.entries.map(({ key }) => latin1(key)));
     cursor = page.cursor;
@@ -231,7 +233,7 @@ t.test('scans, their cursors, hot keys and the slow log show only readable keys'
   await cluster.run(120_000);
   for (const key of ['m:1', 'a-secret:0']) {
     await rig.http.ask(`GET /v1/kv/${key}`, { headers: { authorization: `Bearer ${PASSWORD}` } });
-    rig.service().slowLog.add({
+    rig.host().load.clients.slowLog.add({
       command: 'get',
       key: toBytes(key),
       elapsedMs: 1,
@@ -242,9 +244,9 @@ t.test('scans, their cursors, hot keys and the slow log show only readable keys'
     });
   }
   const shown = async (each: ServiceSession) => [
-    (await cluster.until(each.top({ by: 'key' }))).rows.map(({ key }) => key).sort(),
-    each
-      .slowCommands()
+    (await cluster.until(hostOf(each).load.top(each, { by: 'key' }))).rows.map(({ key }) => key).sort(),
+    hostOf(each)
+      .load.slowCommands(each)
       .map(({ key }) => latin1(key!))
       .sort(),
   ];
@@ -286,5 +288,7 @@ t.test('polling the users does not count towards the hot keys', async (t) => {
   const session = await rig.logIn('app', '');
   await rig.cluster.run(20_000);
   await rig.http.ask('GET /v1/kv/k', { headers: { authorization: `Bearer ${PASSWORD}` } });
-  t.matchStrict((await rig.cluster.until(session.top({ by: 'key' }))).rows, [{ key: 'k', share: 1 }]);
+  t.matchStrict((await rig.cluster.until(hostOf(session).load.top(session, { by: 'key' }))).rows, [
+    { key: 'k', share: 1 },
+  ]);
 });

@@ -1,9 +1,11 @@
 /** A client that lists ranges through the services of the nodes. It records its pages, and adds each entry to the history as a read. */
+
 import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
 import { definite, KvError } from '../../../src/base/errors.ts';
 import type { KeyRange } from '../../../src/base/key-range.ts';
 import type { ListEntry, ListPage, ListRequest } from '../../../src/features/listing/list/request.ts';
 import { pause, within } from '../../../src/ports/pause.ts';
+import { listingOf } from '../../support/sessions.ts';
 import { sessionAt, valueText } from '../../support/watch-recorder.ts';
 import type { ListedPage } from '../checkers/listings.ts';
 import { nameOf } from '../values.ts';
@@ -83,7 +85,7 @@ export class Lister {
     if (node?.host === undefined || machine.clock.isPaused)
       return definite('CONNECT_FAILED', 'the node is down');
     try {
-      const page = await within(cluster.clock, PAGE_MS_MAX, sessionAt(cluster, at).list(request));
+      const page = await within(cluster.clock, PAGE_MS_MAX, listingOf(sessionAt(cluster, at)).list(request));
       return page !== undefined && machine.node === node ? page : definite('TIMEOUT', 'no reply');
     } catch (error) {
       if (error instanceof KvError) return error;

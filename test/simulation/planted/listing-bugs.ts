@@ -9,6 +9,7 @@ import { Journal } from '../../../src/storage/ordered/journal.ts';
 import { OrderedKeys } from '../../../src/storage/ordered/ordered-keys.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { brief } from '../../support/frame-client.ts';
+import { listingOf } from '../../support/sessions.ts';
 import { sessionAt, WatchRecorder } from '../../support/watch-recorder.ts';
 import { IndexWatch } from '../listings/index-watch.ts';
 import { finder, simulated } from './finders.ts';
@@ -89,7 +90,7 @@ const lossIgnored: PlantedBug = {
 
 /** The listing may fail, but must not miss `k`. */
 async function listK(cluster: Cluster, at: string): Promise<string[]> {
-  const listed = sessionAt(cluster, at).list({ limit: 10, returns: 'keys' });
+  const listed = listingOf(sessionAt(cluster, at)).list({ limit: 10, returns: 'keys' });
   const page = await cluster.until(listed.catch(() => undefined));
   return page?.count === 0 ? ['the listing misses k'] : [];
 }
@@ -166,7 +167,7 @@ const afterMissedDeletes = finder('script', async (seed) => {
   // It holds the hints.
   cluster.crash('a');
   await cluster.restart('b');
-  const page = await cluster.until(sessionAt(cluster, 'b').list({ limit: 100, returns: 'keys' }));
+  const page = await cluster.until(listingOf(sessionAt(cluster, 'b')).list({ limit: 100, returns: 'keys' }));
   return page.count > 0 ? [`the listing shows ${page.count} deleted keys`] : [];
 });
 

@@ -22,7 +22,7 @@ export class DoubtWatch {
   sample(): void {
     const cluster = this.#cluster;
     for (const node of cluster.names) {
-      const counts = cluster.machine(node).node?.host?.service.blocking.counts;
+      const counts = cluster.machine(node).node?.host?.notify.blocking.counts;
       if (counts !== undefined && !this.#known.has(counts)) this.#known.set(counts, { node, inDoubt: 0 });
     }
     for (const [counts, known] of this.#known)

@@ -17,6 +17,7 @@ import { BackupClient } from '../../support/backup-client.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { IS_LONG, sampleOf } from '../../support/long.ts';
 import { RespClient } from '../../support/resp-client.ts';
+import { listingOf } from '../../support/sessions.ts';
 import { sessionOn } from '../rig.ts';
 import { leaveCommitted, leavePending, numbered, provisionalOn, transact } from './rig.ts';
 
@@ -28,7 +29,7 @@ async function scanPages(cluster: Cluster, request: Partial<ScanPageRequest> = {
   const all = { prefix: new Uint8Array(0), limit: 1000, values: true, r: 0, ...request };
   let cursor: Uint8Array | undefined;
   do {
-    const page = await cluster.until(sessionOn(cluster, 'b').scan({ ...all, cursor }));
+    const page = await cluster.until(listingOf(sessionOn(cluster, 'b')).scan({ ...all, cursor }));
     pages.push(page.entries.map(textOf));
     cursor = page.cursor;
   } while (cursor !== undefined);

@@ -1,4 +1,5 @@
 /** Requests for keys that a transaction holds for longer than any timeout. */
+
 import t, { type Test } from 'tap';
 import { ContendedKeys } from '../../../src/replication/coordinator/contended-keys.ts';
 import { Coordinator } from '../../../src/replication/coordinator.ts';
@@ -18,6 +19,7 @@ import type { Cluster } from '../../support/cluster.ts';
 import { IS_LONG } from '../../support/long.ts';
 import { longTest } from '../../support/long-test.ts';
 import { encodeCommand, RespClient } from '../../support/resp-client.ts';
+import { hostOf } from '../../support/sessions.ts';
 import { leavePending, numbered, provisionalOn } from '../readers/rig.ts';
 import { sessionOn, text } from '../rig.ts';
 import { blockedBytesOn, formed, HOLD_MS, SMALL_KEYS_MAX } from './rig.ts';
@@ -307,7 +309,9 @@ longTest('slots move and a backup completes while a request waits', async (t) =>
 longTest('a watch outlasts the holder, and a stopping node sends its waiters elsewhere', async (t) => {
   const cluster = await formed();
   const events: string[] = [];
-  sessionOn(cluster, 'c').watch(
+  const watcher = sessionOn(cluster, 'c');
+  hostOf(watcher).notify.watch(
+    watcher,
     { key: Buffer.from('k0') },
     {
       onEvent: (event) => events.push(event.kind === 'state' ? String(text(event.value)) : event.kind) > 0,

@@ -19,6 +19,7 @@ import type { Collections } from '../../../service/execution/collections.ts';
 import type { FunctionLibraries } from '../../../service/scripts/function-libraries.ts';
 import type { BehaviorSetting } from '../../../service/system/behavior-setting.ts';
 import type { ClusterSettings } from '../../../service/system/cluster-settings.ts';
+import type { RestoreUploads } from '../../../service/transfers/transfer-steps.ts';
 import { COUNTER_LIMIT, type Version } from '../../../version/version.ts';
 import { unpackRecords } from '../../../wire/backup-records.ts';
 import type { Body } from '../../../wire/body.ts';
@@ -45,7 +46,7 @@ type Reply<Name extends keyof typeof RESTORE_RPC.replies> = StepReply<typeof RES
 
 const PROBE_KEYS = 500;
 
-export class RestoreSteps {
+export class RestoreSteps implements RestoreUploads {
   readonly #backend: RestoreBackend;
   readonly #access: CallerAccess;
 

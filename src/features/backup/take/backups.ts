@@ -11,7 +11,8 @@ import { randomId } from '../../../ports/random-id.ts';
 import type { Placement } from '../../../replication/peer.ts';
 import { SLOT_COUNT } from '../../../ring/slot.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
-import type { ClusterParts, ClusterPorts } from '../../../service/cluster/parts.ts';
+import { type MemberLookup, notAMember } from '../../../service/cluster/member-lookup.ts';
+import type { StoreParts } from '../../../service/cluster/parts.ts';
 import { SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.ts';
 import { TreeReader } from '../../../transactions/protocol/tree-reader.ts';
 import { type BackupRecord, packRecords } from '../../../wire/backup-records.ts';
@@ -20,13 +21,14 @@ import { callLocally, type PeerRpc } from '../../../wire/peer-rpc.ts';
 import { BACKUP_FLAGS } from '../../../wire/previous-release.ts';
 import type { BACKUP_RPC } from '../../../wire/requests/backup.ts';
 import type { StepReply } from '../../../wire/requests/client-rpc.ts';
-import { type ClusterReads, notAMember } from '../../listing/cluster-reads.ts';
+import type { ClusterReads } from '../../listing/cluster-reads.ts';
 import { scanPage } from '../../listing/ranges/by-slot/scan-page.ts';
 import type { ScanPlacement } from '../../listing/ranges/by-slot/scan-quorum.ts';
 import type { RangeMember } from '../../listing/ranges/run-quorum.ts';
 import { type BackupMembers, type Cut, CutAttempt } from '../views/cut.ts';
 import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../views/limits.ts';
 import { BACKUP_KEEP, BACKUP_RELEASE } from '../views/rpcs.ts';
+import type { BackupViews } from '../views/views.ts';
 import { BackupIntents, type CutViews } from './backup-intents.ts';
 import { BackupTrees, isPartCursor, pinnedInCut, type RecordsPage, scanPositionOf } from './backup-trees.ts';
 
@@ -62,16 +64,33 @@ interface Backup {
 /** The steps of BACKUP. Each resolves with its reply, and may throw KvError. */
 export type BackupSteps = Pick<Backups, 'begin' | 'page' | 'keep' | 'end'>;
 
+export interface BackupsParts
+  extends StoreParts<
+    | 'clock'
+    | 'coordinator'
+    | 'fetcher'
+    | 'hasher'
+    | 'log'
+    | 'pages'
+    | 'peers'
+    | 'random'
+    | 'scheduler'
+    | 'self'
+    | 'state'
+  > {
+  readonly memberLookup: Pick<MemberLookup, 'peer'>;
+  readonly reads: Pick<ClusterReads, 'fetchRange' | 'recordsPerSlot'>;
+}
+
 export class Backups implements BackupMembers {
-  readonly #parts: ClusterParts;
-  readonly #ports: ClusterPorts;
-  readonly #reads: ClusterReads;
+  readonly #parts: BackupsParts;
+  readonly #views: BackupViews;
   readonly #running = new Map<string, Backup>();
 
-  constructor(parts: ClusterParts, ports: ClusterPorts, reads: ClusterReads) {
+  /** @param views those of this node's replica. */
+  constructor(parts: BackupsParts, views: BackupViews) {
     this.#parts = parts;
-    this.#ports = ports;
-    this.#reads = reads;
+    this.#views = views;
   }
 
   /** @param takesOrder whether the client can store the order of fields. */
@@ -80,7 +99,7 @@ export class Backups implements BackupMembers {
     const { placement } = coordinator;
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
     const { clusterId, redisBehavior } = state.config;
-    const id = randomId(this.#ports.random);
+    const id = randomId(this.#parts.random);
     const cut = await new CutAttempt(id, placement, this, clock, coordinator).run();
     const fieldOrder = takesOrder && coordinator.placement.featureLevel >= FIELD_ORDER_LEVEL;
     const members: Map<string, RangeMember> = new Map(
@@ -92,13 +111,13 @@ export class Backups implements BackupMembers {
     const views: CutViews = {
       placement: placementOfViews(placement, members),
       ask: async ({ name }, range) => {
-        const peer = this.#reads.peer(name);
+        const peer = this.#parts.memberLookup.peer(name);
         // A member that has left the cluster since is looked up as this node.
         if (peer.name !== name) throw definite('CONNECT_FAILED', 'it is no longer a member');
-        return this.#watch(members, name, this.#reads.fetchRange(peer, { ...range, backup: id }));
+        return this.#watch(members, name, this.#parts.reads.fetchRange(peer, { ...range, backup: id }));
       },
     };
-    const intents = new BackupIntents(views, this.#ports.hasher, coordinator.stragglers, (key, root) => {
+    const intents = new BackupIntents(views, this.#parts.hasher, coordinator.stragglers, (key, root) => {
       const tree = pinnedInCut(this.#parts, views.placement, key, Collection.decode(root));
       return new TreeReader((read) => tree.evaluate(read), coordinator.pages.pageBytes);
     });
@@ -120,7 +139,7 @@ export class Backups implements BackupMembers {
       ...times,
     });
     const { takenAtMs, versionTime, pauseMs } = cut;
-    this.#ports.log.info('backup started', {
+    this.#parts.log.info('backup started', {
       backup: id,
       views: cut.names.join(','),
       pauseMs: Math.ceil(pauseMs),
@@ -178,7 +197,7 @@ export class Backups implements BackupMembers {
       ...backup.views,
       // A view never changes, so its run stays true whatever happens to the member.
       generationOf: () => 0,
-      recordsPerSlot: this.#reads.recordsPerSlot(cursor),
+      recordsPerSlot: this.#parts.reads.recordsPerSlot(cursor),
       isPinned: true,
       resolveIntent: (key, intent) => backup.intents.resolve(key, intent),
     });
@@ -199,12 +218,12 @@ export class Backups implements BackupMembers {
     if (isComplete && !backup.hasServedAll)
       throw definite('BAD_REQUEST', 'the backup is not complete: request its remaining pages');
     this.#running.delete(id);
-    this.#ports.log.info(isComplete ? 'backup completed' : 'backup abandoned', { backup: id });
+    this.#parts.log.info(isComplete ? 'backup completed' : 'backup abandoned', { backup: id });
     const body = { backup: id, ...(isComplete ? { takenAtMs: backup.cut.takenAtMs } : {}) };
     // Members without a view are told too, because each reports the time of the last backup.
     const told = (this.#parts.state.config?.members ?? [])
       .filter(({ name }) => backup.members.has(name) || this.problemOf(name) === undefined)
-      .map(({ name }) => this.#reads.peer(name));
+      .map(({ name }) => this.#parts.memberLookup.peer(name));
     await this.#parts.coordinator.stragglers.askAll(told, ({ name }) =>
       this.call(name, BACKUP_RELEASE, body, CALL_TIMEOUT_MS).catch(() => {}),
     );
@@ -235,9 +254,9 @@ export class Backups implements BackupMembers {
   }
 
   call<Q, R>(name: string, rpc: PeerRpc<Q, R>, request: NoInfer<Q>, timeoutMs: number): Promise<R> {
-    const { self, peers, backupViews } = this.#parts;
+    const { self, peers } = this.#parts;
     return name === self.name
-      ? callLocally(backupViews.handlers, name, rpc, request)
+      ? callLocally(this.#views.handlers, name, rpc, request)
       : peers.call(name, rpc, request, timeoutMs);
   }
 
@@ -263,7 +282,7 @@ export class Backups implements BackupMembers {
   /** Looks the member up on each use, because its link is replaced when its address changes. */
   #scanMember(name: string, hasView: () => boolean): RangeMember {
     const isLive = () => hasView() && this.problemOf(name) === undefined;
-    const peer = () => this.#reads.peer(name);
+    const peer = () => this.#parts.memberLookup.peer(name);
     return {
       name,
       isSelf: name === this.#parts.self.name,

@@ -10,10 +10,11 @@ import { definite, stoppingError } from '../../../base/errors.ts';
 import type { NodeStatus } from '../../../base/node-status.ts';
 import type { Timer } from '../../../ports/clock.ts';
 import { messageOrCrash } from '../../../ports/fatal-assertion.ts';
-import type { LocalParts, Parts } from '../../../replication/replica/local-parts.ts';
+import type { Parts } from '../../../replication/replica/local-parts.ts';
 import type { ScanRangeRequest, ScanRangeResult } from '../../../replication/replica/scan-range.ts';
 import type { RoundTrips } from '../../../replication/round-trips.ts';
 import type { Deadline } from '../../../scheduling/deadline.ts';
+import type { PinnedViews } from '../../../service/cluster/replica-scan.ts';
 import type { Generation } from '../../../storage/generation.ts';
 import { SLOT_BYTES } from '../../../storage/keyspace.ts';
 import type { PageStore } from '../../../storage/pages/page-store.ts';
@@ -21,17 +22,30 @@ import { SystemSnapshot } from '../../../storage/records/system-snapshot.ts';
 import type { Resource, SpaceLevel } from '../../../storage/space/space.ts';
 import { epochMismatch, requireEpoch } from '../../../wire/epoch.ts';
 import { handle, type ReplyOf, type RequestOf } from '../../../wire/peer-rpc.ts';
-import type { LastBackup } from './last-backup.ts';
+import { LastBackup } from './last-backup.ts';
 import { BACKUPS_MAX, HOLD_MS_MAX, HOLD_ROUND_TRIPS, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.ts';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.ts';
 import { noView, View } from './view.ts';
 
 export interface BackupViewsOptions
-  extends Omit<LocalParts, 'replica' | 'gcWatermarks' | 'trees' | 'dueIndex'>,
-    Parts<'hasher' | 'log'> {
+  extends Parts<
+    | 'accepted'
+    | 'clock'
+    | 'committer'
+    | 'hasher'
+    | 'holds'
+    | 'hybridClock'
+    | 'isSound'
+    | 'log'
+    | 'pages'
+    | 'scheduler'
+    | 'space'
+    | 'storage'
+    | 'store'
+    | 'votes'
+  > {
   /** The engine's files are in memory. */
   readonly holdsStore: boolean;
-  readonly lastBackup: LastBackup;
   readonly roundTrips: RoundTrips;
   readonly epoch: () => number;
 }
@@ -56,7 +70,7 @@ interface Lease {
   endsAtMs: number;
 }
 
-export class BackupViews {
+export class BackupViews implements PinnedViews {
   readonly handlers = [
     handle(BACKUP_HOLD, (request) => this.onHold(request)),
     handle(BACKUP_RESUME, (request) => this.onResume(request)),
@@ -65,14 +79,16 @@ export class BackupViews {
   ];
   readonly #options: BackupViewsOptions;
   readonly #leases = new Map<string, Lease>();
+  readonly #lastBackup: LastBackup;
   #hold: Hold | undefined;
 
   constructor(options: BackupViewsOptions) {
     this.#options = options;
+    this.#lastBackup = new LastBackup(options.storage);
   }
 
   status(): NodeStatus['backups'] {
-    return { running: this.#leases.size, lastTakenAtMs: this.#options.lastBackup.takenAtMs ?? null };
+    return { running: this.#leases.size, lastTakenAtMs: this.#lastBackup.takenAtMs ?? null };
   }
 
   /** BACKUP_HOLD. Replies once the view is pinned, with the slots in which it does not count. */
@@ -139,7 +155,7 @@ export class BackupViews {
   /** BACKUP_RELEASE. It names a time if the backup is complete. */
   async onRelease(request: RequestOf<typeof BACKUP_RELEASE>): Promise<ReplyOf<typeof BACKUP_RELEASE>> {
     this.#release(request.backup);
-    if (request.takenAtMs !== undefined) await this.#options.lastBackup.store(request.takenAtMs);
+    if (request.takenAtMs !== undefined) await this.#lastBackup.store(request.takenAtMs);
     return {};
   }
 

@@ -11,7 +11,7 @@ import { HEARTBEAT_INTERVAL_MS } from '../../../membership/heartbeat.ts';
 import { messageOrCrash } from '../../../ports/fatal-assertion.ts';
 import { collectorsOf, hasSelf } from '../../../replication/peer.ts';
 import { ALL_SLOTS, slotOf } from '../../../ring/slot.ts';
-import type { ClusterParts, ClusterPorts } from '../../../service/cluster/parts.ts';
+import type { StoreParts } from '../../../service/cluster/parts.ts';
 import type { ClusterSettings } from '../../../service/system/cluster-settings.ts';
 import type { Resource } from '../../../storage/space/space.ts';
 import { CACHE_KEYS_SETTING, CacheKeys } from './cache-keys.ts';
@@ -39,7 +39,24 @@ const SEARCHED_PER_VICTIM = 6;
 /** After this many searches without an eviction, the node waits for the next tick. */
 const SEARCHES_MAX = 128;
 
-export interface EvictionOptions extends Omit<ClusterParts, 'slots' | 'joinWaits'>, GaugeParts, ClusterPorts {
+export interface EvictorOptions
+  extends GaugeParts,
+    StoreParts<
+      | 'clock'
+      | 'committer'
+      | 'coordinator'
+      | 'dueIndex'
+      | 'hasher'
+      | 'log'
+      | 'peers'
+      | 'random'
+      | 'replica'
+      | 'scheduler'
+      | 'storage'
+      | 'store'
+      | 'transactions'
+      | 'votes'
+    > {
   readonly settings: ClusterSettings;
   readonly graceMs: number;
   /** 0: none. */
@@ -70,10 +87,10 @@ function isExhausted({ limit, cycles, searches }: Effort): boolean {
   return limit.queue.length === 0 && (cycles >= 2 || searches >= SEARCHES_MAX);
 }
 
-export class Eviction {
+export class Evictor {
   readonly recency: Recency;
   readonly deletes: Deletes;
-  readonly #options: EvictionOptions;
+  readonly #options: EvictorOptions;
   readonly #counters = newCounters(EVICTION_COUNTERS);
   readonly #gauges: Gauges;
   readonly #pacer: Pacer;
@@ -89,7 +106,7 @@ export class Eviction {
   #mayWake = false;
   #roundKeys = ROUND.keysMin;
 
-  constructor(options: EvictionOptions) {
+  constructor(options: EvictorOptions) {
     this.#options = options;
     this.#gauges = new Gauges(options);
     this.#pacer = new Pacer(options);

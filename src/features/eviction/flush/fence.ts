@@ -1,4 +1,5 @@
 /** The fence of one flush, on the node that runs it (`src/docs/eviction.md`): sets it, deletes keys up to it, and ends it. */
+
 import { definite, indefinite, KvError } from '../../../base/errors.ts';
 import { majority } from '../../../membership/config/cluster-config.ts';
 import type { Timer } from '../../../ports/clock.ts';
@@ -6,8 +7,8 @@ import type { FlushScope } from '../../../replication/coordinator/flush-fences.t
 import type { Placement, ReplicaPeer } from '../../../replication/peer.ts';
 import { SLOT_COUNT, slotOf } from '../../../ring/slot.ts';
 import { isObservable } from '../../../service/cluster/clock-advance.ts';
-import type { ClusterParts, ClusterPorts } from '../../../service/cluster/parts.ts';
 import { Hold } from './hold.ts';
+import type { FlushParts } from './quorum-rounds.ts';
 import { Coverage, lackOfQuorum, neededOf, type QuorumRounds, Retry } from './quorum-rounds.ts';
 import { FLUSH_FENCE, FLUSH_KEYS, isBehindFence } from './rpcs.ts';
 
@@ -19,8 +20,7 @@ const RENEWAL_MS = 1000;
 const ATTEMPTS_MIN = 4;
 
 export interface FenceOptions {
-  readonly parts: ClusterParts;
-  readonly ports: ClusterPorts;
+  readonly parts: FlushParts;
   readonly rounds: QuorumRounds;
   /** Undefined for all databases. */
   readonly database: number | undefined;
@@ -38,10 +38,10 @@ export class Fence {
   #renewal: Timer | undefined;
 
   private constructor(options: FenceOptions, hold: Hold) {
-    const { database, ports } = options;
+    const { database, parts } = options;
     this.#options = options;
     this.#hold = hold;
-    this.#scope = { id: [ports.random.u32(), ports.random.u32()].join('-'), database };
+    this.#scope = { id: [parts.random.u32(), parts.random.u32()].join('-'), database };
   }
 
   /**
@@ -100,13 +100,13 @@ export class Fence {
    * @throws KvError
    */
   async delete(keys: readonly Uint8Array[], mayFail: (key: Uint8Array) => boolean): Promise<Uint8Array[]> {
-    const { ports, rounds, w } = this.#options;
+    const { parts, rounds, w } = this.#options;
     const failed: Uint8Array[] = [];
     let left = keys;
     await rounds.repeat(async (placement) => {
       const targets = left.map((key) => {
-        ports.hasher.hash(key);
-        const slot = slotOf(ports.hasher.hi);
+        parts.hasher.hash(key);
+        const slot = slotOf(parts.hasher.hi);
         const owners = placement.owners(slot);
         return { key, slot, owners, needed: neededOf(w, placement.writeQuorum, owners), copies: 0 };
       });
@@ -180,14 +180,14 @@ export class Fence {
 
   /** A member that misses this ends the hold or the fence by itself. */
   end(): Promise<unknown> {
-    if (this.#renewal !== undefined) this.#options.ports.clock.clearTimer(this.#renewal);
+    if (this.#renewal !== undefined) this.#options.parts.clock.clearTimer(this.#renewal);
     return this.#options.rounds.announce({ step: 'end', id: this.#scope.id, relays: true });
   }
 
   /** A renewal also informs members that have connected or restarted since. */
   #renewLater(): void {
-    const { ports, rounds } = this.#options;
-    this.#renewal = ports.clock.setTimer(RENEWAL_MS, () => {
+    const { parts, rounds } = this.#options;
+    this.#renewal = parts.clock.setTimer(RENEWAL_MS, () => {
       this.#renewLater();
       void rounds.announce({ step: 'set', ...this.#scope, time: this.time, relays: true });
     });

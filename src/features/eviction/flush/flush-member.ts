@@ -1,4 +1,5 @@
 /** A member's side of a flush (`src/docs/eviction.md`): it reports its highest version, takes the fence, and stores the tombstones. */
+
 import { requireKvError } from '../../../base/errors.ts';
 import { spend } from '../../../base/work-meter.ts';
 import type { PeerLink } from '../../../links/peer-link.ts';
@@ -9,11 +10,11 @@ import type { KeyHasher } from '../../../ring/hash.ts';
 import { KeyRef } from '../../../ring/key-ref.ts';
 import { ALL_SLOTS } from '../../../ring/slot.ts';
 import { requireDurablyPast, requireObserved } from '../../../service/cluster/clock-advance.ts';
-import type { ClusterParts } from '../../../service/cluster/parts.ts';
 import { encodeRecord, sealRecord } from '../../../version/record.ts';
 import { RecordRef } from '../../../version/record-ref.ts';
 import { requireEpoch } from '../../../wire/epoch.ts';
 import { handle, type ReplyOf, type RequestOf } from '../../../wire/peer-rpc.ts';
+import type { FlushParts } from './quorum-rounds.ts';
 import { type FenceStep, FLUSH_FENCE, FLUSH_HOLD, FLUSH_KEYS } from './rpcs.ts';
 
 /** A peer that takes longer to confirm a fence is disconnected. */
@@ -30,13 +31,13 @@ export class FlushMember {
     handle(FLUSH_FENCE, (request) => this.#onFence(request)),
     handle(FLUSH_KEYS, (request) => this.#parts.memory.pace(this.#onKeys(request))),
   ];
-  readonly #parts: ClusterParts;
+  readonly #parts: FlushParts;
   readonly #hasher: KeyHasher;
   readonly #onEnded: () => void;
   /** The flush that ended last. Every peer relays the end of a flush, so the same step arrives several times. */
   #lastEnded: FenceStep['id'] | undefined;
 
-  constructor(parts: ClusterParts, hasher: KeyHasher, onEnded: () => void) {
+  constructor(parts: FlushParts, hasher: KeyHasher, onEnded: () => void) {
     this.#onEnded = onEnded;
     this.#parts = parts;
     this.#hasher = hasher;

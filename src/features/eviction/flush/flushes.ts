@@ -1,11 +1,12 @@
 /** Deletes all keys of a database, or of the store, and spares later writes (`src/docs/eviction.md`). */
+
 import { latin1 } from '../../../base/bytes.ts';
 import { indefinite, KvError } from '../../../base/errors.ts';
-import type { ClusterParts, ClusterPorts } from '../../../service/cluster/parts.ts';
 import type { VersionPage } from '../../listing/ranges/by-slot/scan-page.ts';
 import { Fence } from './fence.ts';
 import { FlushMember } from './flush-member.ts';
 import { type FlushedKeysOptions, flushedKeys } from './flushed-keys.ts';
+import type { FlushParts } from './quorum-rounds.ts';
 import { QuorumRounds } from './quorum-rounds.ts';
 import { FLUSHED_KEYS_MAX } from './rpcs.ts';
 
@@ -23,21 +24,14 @@ export interface FlushRequest {
 
 export class Flushes {
   readonly handlers: FlushMember['handlers'];
-  readonly #parts: ClusterParts;
-  readonly #ports: ClusterPorts;
+  readonly #parts: FlushParts;
   readonly #reads: FlushedKeysOptions['reads'];
   readonly #rounds: QuorumRounds;
 
   /** @param onEnded called when any node's fenced flush has ended. */
-  constructor(
-    parts: ClusterParts,
-    ports: ClusterPorts,
-    reads: FlushedKeysOptions['reads'],
-    onEnded: () => void,
-  ) {
-    this.handlers = new FlushMember(parts, ports.hasher, onEnded).handlers;
+  constructor(parts: FlushParts, reads: FlushedKeysOptions['reads'], onEnded: () => void) {
+    this.handlers = new FlushMember(parts, parts.hasher, onEnded).handlers;
     this.#parts = parts;
-    this.#ports = ports;
     this.#reads = reads;
     this.#rounds = new QuorumRounds(parts, this.handlers);
   }
@@ -67,10 +61,10 @@ export class Flushes {
 
   /** Undefined if the cluster cannot be fenced. */
   async #hold({ database, r, w }: FlushRequest): Promise<Fence | undefined> {
-    const [parts, ports] = [this.#parts, this.#ports];
-    const fence = await Fence.hold({ parts, ports, rounds: this.#rounds, database, r, w });
+    const [parts, ports] = [this.#parts, this.#parts];
+    const fence = await Fence.hold({ parts, rounds: this.#rounds, database, r, w });
     if (fence !== undefined) return fence;
-    ports.log.warn(
+    parts.log.warn(
       'a flush may delete concurrent writes, because some versions are about a day or more ahead of the clock',
     );
     return undefined;

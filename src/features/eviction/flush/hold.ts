@@ -2,11 +2,12 @@
  * The hold of a flush, on the node that runs it (`src/docs/eviction.md`): it finds the fence's time, and confirms that no live member ran
  * an atomic operation between its report and the fence.
  */
+
 import { definite } from '../../../base/errors.ts';
 import { type FlushScope, holdMsOf } from '../../../replication/coordinator/flush-fences.ts';
 import type { Placement, ReplicaPeer } from '../../../replication/peer.ts';
-import type { ClusterParts } from '../../../service/cluster/parts.ts';
 import type { ReplyOf } from '../../../wire/peer-rpc.ts';
+import type { FlushParts } from './quorum-rounds.ts';
 import { Coverage, type QuorumRounds, Retry } from './quorum-rounds.ts';
 import { EXTRA_HOLD_MS_MAX, type FenceStep, FLUSH_FENCE, FLUSH_HOLD, isBehindFence } from './rpcs.ts';
 
@@ -14,7 +15,7 @@ import { EXTRA_HOLD_MS_MAX, type FenceStep, FLUSH_FENCE, FLUSH_HOLD, isBehindFen
 export class Hold {
   /** Whether a member may have taken the fence of some attempt. */
   mayHaveFenced = false;
-  readonly #parts: ClusterParts;
+  readonly #parts: FlushParts;
   readonly #rounds: QuorumRounds;
   readonly #r: number;
   /** The members that an attempt has missed. Later attempts ask them first, so that the others' holds do not lapse meanwhile. */
@@ -23,7 +24,7 @@ export class Hold {
   #reported = new Set<ReplicaPeer>();
   #lastId = '';
 
-  constructor(parts: ClusterParts, rounds: QuorumRounds, r: number) {
+  constructor(parts: FlushParts, rounds: QuorumRounds, r: number) {
     this.#parts = parts;
     this.#rounds = rounds;
     this.#r = r;

@@ -1,11 +1,12 @@
 /** The rounds of a flush. Each asks all live members, and needs a quorum of the owners of some slots, under one configuration. */
+
 import { definite, type KvError, requireKvError } from '../../../base/errors.ts';
 import { requireMembership } from '../../../membership/availability.ts';
 import { quorumOf } from '../../../membership/config/cluster-config.ts';
 import { pause, within } from '../../../ports/pause.ts';
 import type { Placement, RemotePeer, ReplicaPeer } from '../../../replication/peer.ts';
 import { SLOT_COUNT } from '../../../ring/slot.ts';
-import type { ClusterParts } from '../../../service/cluster/parts.ts';
+import type { StoreParts } from '../../../service/cluster/parts.ts';
 import { callLocally, type PeerRpc, type RpcHandler } from '../../../wire/peer-rpc.ts';
 import { type FenceStep, FLUSH_FENCE } from './rpcs.ts';
 
@@ -44,12 +45,28 @@ export class Retry {
   }
 }
 
+export type FlushParts = StoreParts<
+  | 'accepted'
+  | 'clock'
+  | 'coordinator'
+  | 'hasher'
+  | 'hybridClock'
+  | 'log'
+  | 'memory'
+  | 'peers'
+  | 'random'
+  | 'replica'
+  | 'self'
+  | 'transactions'
+  | 'votes'
+>;
+
 export class QuorumRounds {
-  readonly #parts: ClusterParts;
+  readonly #parts: FlushParts;
   readonly #own: readonly RpcHandler[];
 
   /** @param own this node's handlers. */
-  constructor(parts: ClusterParts, own: readonly RpcHandler[]) {
+  constructor(parts: FlushParts, own: readonly RpcHandler[]) {
     this.#parts = parts;
     this.#own = own;
   }

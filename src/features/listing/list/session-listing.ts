@@ -26,10 +26,9 @@ import {
 
 const NO_VALUE = new Uint8Array(0);
 
-interface ListingSession {
+interface Caller {
   readonly access: CallerAccess;
   requireDatabase(database: number): void;
-  list(request: ListRequest): Promise<ListPage>;
 }
 
 interface Backend {
@@ -41,7 +40,7 @@ interface Backend {
 
 /** @throws KvError, also synchronously. */
 export function listPage(
-  session: ListingSession,
+  session: Caller,
   backend: Backend,
   { request, context }: { request: ListRequest; context: CallContext },
 ): Promise<ListPage> {
@@ -61,7 +60,7 @@ export function listPage(
 
 /** Yields at least one page, and reads each only on demand. */
 export async function* listPages(
-  session: Pick<ListingSession, 'list'>,
+  session: { list(request: ListRequest): Promise<ListPage> },
   { keysMax = Number.POSITIVE_INFINITY, cursor, ...request }: ListPagesRequest,
 ): AsyncGenerator<ListPage, undefined> {
   let left = keysMax;

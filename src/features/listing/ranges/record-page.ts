@@ -1,8 +1,7 @@
-/**
- * A page of records for a transaction, which reads a range twice and compares (`src/docs/transactions.md`). Unlike the page of a listing
- * or scan, it has the tombstones too, and reads no key.
- */
-import { typeOf, type ValueType } from '../../../collections/collection.ts';
+/** Builds the pages that a transaction reads (`transactions/listings/record-page.ts`). */
+
+import { typeOf } from '../../../collections/collection.ts';
+import type { SettledRecord, Stamps } from '../../../transactions/listings/record-page.ts';
 import {
   hasFieldTtls,
   isProvisional,
@@ -13,36 +12,7 @@ import {
   recordVersion,
   typedValue,
 } from '../../../version/record.ts';
-import type { Version } from '../../../version/version.ts';
 import type { RangeMember, VotingRun } from './run-quorum.ts';
-
-/** A committed record that is no intent, and has no expiry to commit. */
-export interface SettledRecord {
-  /** That of the record itself, and not its kept version. */
-  readonly version: Version;
-  /** A renewal or a rewrite keeps it, and the key exists throughout. */
-  readonly keptVersion?: Version | undefined;
-  /** Undefined for a tombstone. */
-  readonly type: ValueType | undefined;
-  readonly expiryMs: number;
-  readonly hasFieldTtls: boolean;
-}
-
-export interface PageRecord {
-  /** A stored key. */
-  readonly key: Uint8Array;
-  /** Only an ordinary read can settle an `unsettled` key. An `unreadable` one is corrupt on too many replicas. */
-  readonly record: SettledRecord | 'unsettled' | 'unreadable';
-}
-
-/** By member. Its stamp changes when it reconnects, and before it collects further tombstones. */
-export type Stamps = ReadonlyMap<string, string>;
-
-export interface RecordPage {
-  readonly records: readonly PageRecord[];
-  readonly epoch: number;
-  readonly stamps: Stamps;
-}
 
 export function stampsOf<Member extends RangeMember>(
   runs: ReadonlyMap<Member, VotingRun>,

@@ -1,8 +1,9 @@
 /** Measures space across the cluster. One replica answers for each slot, so the figures describe one copy of the data, and need no quorum. */
+
 import { definite } from '../../../base/errors.ts';
 import { requireMembership } from '../../../membership/availability.ts';
 import { ALL_SLOTS, SLOT_COUNT, type Slot } from '../../../ring/slot.ts';
-import type { ClusterParts } from '../../../service/cluster/parts.ts';
+import type { StoreParts } from '../../../service/cluster/parts.ts';
 import { callLocally, type PeerRpc } from '../../../wire/peer-rpc.ts';
 import type { SpaceReport } from '../../../wire/requests/space.ts';
 import { type Answers, askOneReplicaEach } from './one-replica.ts';
@@ -16,12 +17,14 @@ const SIZES_TIMEOUT_MS = 500;
 /** Each holds the members' replies. */
 const REPORTS_MAX = 4;
 
+export type ClusterSpaceParts = StoreParts<'coordinator' | 'peers' | 'self' | 'transactions'>;
+
 export class ClusterSpace {
-  readonly #parts: ClusterParts;
+  readonly #parts: ClusterSpaceParts;
   readonly #local: ReplicaSpace;
   #reports = 0;
 
-  constructor(parts: ClusterParts, local: ReplicaSpace) {
+  constructor(parts: ClusterSpaceParts, local: ReplicaSpace) {
     this.#parts = parts;
     this.#local = local;
   }

@@ -1,9 +1,10 @@
 /** Serves the space RPCs from this node's records, for the slots on which it votes. */
+
 import { latin1 } from '../../../base/bytes.ts';
 import { definite } from '../../../base/errors.ts';
 import { spend } from '../../../base/work-meter.ts';
 import { type Slot, slotOf } from '../../../ring/slot.ts';
-import type { ClusterParts } from '../../../service/cluster/parts.ts';
+import type { StoreParts } from '../../../service/cluster/parts.ts';
 import { engineKey } from '../../../storage/keyspace.ts';
 import { handle, type ReplyOf } from '../../../wire/peer-rpc.ts';
 import { readHeads, type SpaceParts, STEPS_PER_ENTRY, sizeOf } from './key-sizes.ts';
@@ -13,18 +14,21 @@ import { type SurveyLimits, survey } from './survey.ts';
 /** Surveys run one at a time, which bounds their memory. This includes the running one. */
 const QUEUED_MAX = 8;
 
+export type ReplicaSpaceParts = Omit<SpaceParts, 'work'> &
+  StoreParts<'committer' | 'coordinator' | 'self' | 'votes'>;
+
 export class ReplicaSpace {
   readonly handlers = [
     handle(SURVEY_SPACE, (request) => this.#enqueue(request)),
     handle(VALUE_SIZES, ({ keys }) => this.#valueSizes(keys)),
   ];
-  readonly #parts: ClusterParts & SpaceParts;
+  readonly #parts: ReplicaSpaceParts & SpaceParts;
   readonly #limits: SurveyLimits | undefined;
   #last: Promise<unknown> = Promise.resolve();
   #queued = 0;
 
-  constructor(parts: ClusterParts, ports: Pick<SpaceParts, 'engine' | 'hasher'>, limits?: SurveyLimits) {
-    this.#parts = { ...parts, engine: ports.engine, hasher: ports.hasher, work: parts.coordinator.work };
+  constructor(parts: ReplicaSpaceParts, limits?: SurveyLimits) {
+    this.#parts = { ...parts, work: parts.coordinator.work };
     this.#limits = limits;
   }
 

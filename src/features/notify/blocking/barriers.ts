@@ -2,16 +2,19 @@
  * A *barrier* waits until the waiters of all nodes have what some keys hold for them (`src/docs/notify.md`). It only improves the
  * order, so it never fails, and gives up after a bounded time.
  */
+
 import { latin1Bytes } from '../../../base/bytes.ts';
 import type { BlockingCounters } from '../../../base/counters.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { within } from '../../../ports/pause.ts';
 import type { RoundTrips } from '../../../replication/round-trips.ts';
 import type { KeyHasher } from '../../../ring/hash.ts';
+import type { WaiterBarriers } from '../../../service/waiter-barriers.ts';
+import { NO_INTEREST, READING, TAKING, tagOf } from '../../../service/waiter-barriers.ts';
 import type { Waiters } from '../../../transactions/yielding.ts';
 import { handle } from '../../../wire/peer-rpc.ts';
 import type { PeerInterests } from './peer-interests.ts';
-import { NO_INTEREST, READING, SERVE_WAITERS, TAGS_PER_MESSAGE, TAKING, tagOf } from './rpcs.ts';
+import { SERVE_WAITERS, TAGS_PER_MESSAGE } from './rpcs.ts';
 import type { WaitedKeys } from './waited-keys.ts';
 
 export interface BarrierParts {
@@ -24,7 +27,7 @@ export interface BarrierParts {
 const WAIT_MS = 500;
 const WAIT_ROUND_TRIPS = 20;
 
-export class Barriers implements Waiters {
+export class Barriers implements Waiters, WaiterBarriers {
   readonly handler = handle(SERVE_WAITERS, ({ tags }) => this.#own.served(tags).then(() => ({})));
   readonly #parts: BarrierParts;
   readonly #own: WaitedKeys;
@@ -48,7 +51,6 @@ export class Barriers implements Waiters {
     return tagOf(hasher.lo);
   }
 
-  /** The highest interest of any node. */
   interestIn(tag: number): number {
     let interest = this.#own.interestIn(tag);
     if (this.#peers.peerCounts.has(tag))
@@ -61,7 +63,6 @@ export class Barriers implements Waiters {
     return this.interestIn(this.tagOf(latin1Bytes(name))) >= (use === 'read' ? TAKING : READING);
   }
 
-  /** @param timeoutMs the request's, or 0. @param after the barrier starts once this has resolved. */
   serve(tag: number, timeoutMs: number, after?: Promise<unknown>): Promise<unknown> {
     return this.#bounded(after?.then(() => this.#share(tag)) ?? this.#share(tag), timeoutMs);
   }
@@ -75,7 +76,6 @@ export class Barriers implements Waiters {
     return this.#bounded(this.#askAll(undefined), 0);
   }
 
-  /** Undefined if no peer has waiters for the key. */
   serveOnPeers(tag: number): Promise<unknown> | undefined {
     return this.#peers.peerCounts.has(tag) ? this.#bounded(this.#askPeers([tag]), 0) : undefined;
   }

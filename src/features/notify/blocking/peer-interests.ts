@@ -1,10 +1,12 @@
 /** Tells the peers for which keys this node has waiters, and keeps what they tell. Both hold for one connection. */
+
 import { definite } from '../../../base/errors.ts';
 import { type AnnouncedLink, Announcements } from '../../../links/announcements.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { NO_INTEREST } from '../../../service/waiter-barriers.ts';
 import { handle, type RequestOf } from '../../../wire/peer-rpc.ts';
 import type { WatchMember } from '../changes/channel.ts';
-import { NO_INTEREST, TAGS_PER_MESSAGE, WAITED_KEYS } from './rpcs.ts';
+import { TAGS_PER_MESSAGE, WAITED_KEYS } from './rpcs.ts';
 import type { WaitedKeys } from './waited-keys.ts';
 
 const TIMEOUT_MS = 3000;

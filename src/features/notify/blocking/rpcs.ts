@@ -1,17 +1,8 @@
+import { NO_INTEREST, TAKING } from '../../../service/waiter-barriers.ts';
 import { peerRpc } from '../../../wire/peer-rpc.ts';
 import * as s from '../../../wire/schema.ts';
 
-/** A node's *interest* in a key: it has no waiters, only some that read, or some that change the key. */
-export const NO_INTEREST = 0;
-export const READING = 1;
-export const TAKING = 2;
-
 export const TAGS_PER_MESSAGE = 4096;
-
-/** Small enough for V8 to store it without allocating. A collision costs only a needless barrier. */
-export function tagOf(hashLo: number): number {
-  return hashLo >>> 2;
-}
 
 const tag = s.integer(0, 2 ** 30 - 1);
 

@@ -1,14 +1,15 @@
 /** The keys that this node's clients wait for. The lines of a key share one subscription (`src/docs/notify.md`). */
+
 import { latin1Bytes } from '../../../base/bytes.ts';
 import type { Target } from '../../../base/target-index.ts';
 import type { Source } from '../../../ops/collections/wait.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { MemoryBudget } from '../../../scheduling/memory/budget.ts';
+import { NO_INTEREST, READING, TAKING } from '../../../service/waiter-barriers.ts';
 import type { Version } from '../../../version/version.ts';
 import type { Subscriptions, TargetListener } from '../changes/subscriptions.ts';
 import { Line } from './line.ts';
 import type { OwnSteps } from './own-steps.ts';
-import { NO_INTEREST, READING, TAKING } from './rpcs.ts';
 
 export interface WaitedKeysParts {
   readonly clock: Clock;

@@ -2,9 +2,7 @@
 
 import type { PeerLink } from '../../../links/peer-link.ts';
 import type { BackgroundTask } from '../../../service/background-task.ts';
-import type { NodeParts } from '../../../node/node-parts.ts';
-import type { NodeOptions } from '../../../node/options.ts';
-import type { KeyHasher } from '../../../ring/hash.ts';
+import type { StoreParts } from '../../../service/cluster/parts.ts';
 import { callLocally } from '../../../wire/peer-rpc.ts';
 import type { WatchMember } from './channel.ts';
 import { Notifier } from './notifier.ts';
@@ -13,6 +11,10 @@ import { Subscriptions } from './subscriptions.ts';
 /** Several times the tick at which a replica answers an idle poll. */
 const TIMEOUT_MS = 3000;
 
+export type WatchLinksParts = StoreParts<
+  'clock' | 'committer' | 'coordinator' | 'hasher' | 'peers' | 'replica' | 'self' | 'state'
+>;
+
 export class WatchLinks implements BackgroundTask {
   readonly notifier: Notifier;
   readonly subscriptions: Subscriptions;
@@ -20,11 +22,10 @@ export class WatchLinks implements BackgroundTask {
   readonly peers: () => WatchMember[];
   readonly #connections = new WeakMap<PeerLink, WatchMember>();
 
-  constructor(parts: NodeParts, hasher: KeyHasher, { watchLimits }: NodeOptions) {
-    const { queueBytesMax } = watchLimits ?? {};
-    const { coordinator, peers } = parts;
+  constructor(parts: WatchLinksParts, queueBytesMax: number | undefined) {
+    const { clock, committer, coordinator, hasher, peers, replica, state } = parts;
     const { name } = parts.self;
-    const notifier = new Notifier({ ...parts, epoch: () => parts.state.epoch, queueBytesMax });
+    const notifier = new Notifier({ clock, committer, replica, epoch: () => state.epoch, queueBytesMax });
     const self: WatchMember = {
       name,
       isLive: true,
@@ -34,7 +35,7 @@ export class WatchLinks implements BackgroundTask {
     this.notifier = notifier;
     this.peers = () => [...peers.links()].flatMap((link) => this.#connections.get(link) ?? []);
     this.subscriptions = new Subscriptions({
-      clock: parts.clock,
+      clock,
       stragglers: coordinator.stragglers,
       hasher,
       placement: () => coordinator.placement,

@@ -4,8 +4,8 @@ import { databaseOf } from '../../../base/databases.ts';
 import { KEY_BYTES_MAX } from '../../../base/limits.ts';
 import { isSystemKey } from '../../../base/system-keys.ts';
 import { type EventOnKey, type EventSink, eventBytes, onKey } from '../../../ops/key-events.ts';
-import { type PubSub, withIds } from '../pubsub/pubsub.ts';
 import { type EventForm, type Message, messageOfEvent } from '../../../service/channels.ts';
+import { type PubSub, withIds } from '../pubsub/pubsub.ts';
 import { parseFlags } from './flags.ts';
 
 /** @returns undefined if the flags enable no message. */

@@ -1,11 +1,13 @@
 /** Tells the peers how many subscribers this node has for each channel and pattern. The changes of one turn share a message. */
+
 import { asKvError } from '../../../base/errors.ts';
 import { type AnnouncedLink, Announcements } from '../../../links/announcements.ts';
+import { byKind, TOPIC_KINDS, type TopicKind } from '../../../service/channels.ts';
 import type { RequestOf } from '../../../wire/peer-rpc.ts';
 import { ACKNOWLEDGE_TIMEOUT_MS, informAll, isResponding, type Link, type LinkPorts } from './link.ts';
 import type { Topic } from './local-subscribers.ts';
 import { INTEREST } from './rpcs.ts';
-import { byKind, TOPIC_KINDS, type TopicKind, type TopicTable } from '../../../service/channels.ts';
+import type { TopicTable } from './topic-table.ts';
 
 /** With the longest names, a frame has about 4 MiB. */
 const TOPICS_PER_FRAME = 4096;

@@ -1,11 +1,9 @@
 /** This node's subscribers, by channel and pattern. It passes them their messages, and tells them when they have missed some. */
+
 import type { PubSubCounters } from '../../../base/counters.ts';
 import { definite } from '../../../base/errors.ts';
 import { COPIED_BYTES_PER_STEP, spend } from '../../../base/work-meter.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { DuplicateFilter } from './duplicate-filter.ts';
-import { type Arrival, EventOrder } from './event-order.ts';
-import type { Missed } from './missed-topics.ts';
 import {
   byKind,
   type Message,
@@ -13,8 +11,11 @@ import {
   sizeOf,
   TOPIC_KINDS,
   type TopicKind,
-  TopicTable,
 } from '../../../service/channels.ts';
+import { DuplicateFilter } from './duplicate-filter.ts';
+import { type Arrival, EventOrder } from './event-order.ts';
+import type { Missed } from './missed-topics.ts';
+import { TopicTable } from './topic-table.ts';
 
 /** Per node. Every peer holds a copy of the names, and tries every pattern on every message. */
 export const TOPICS_MAX: Readonly<Record<TopicKind, number>> = {

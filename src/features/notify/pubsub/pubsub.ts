@@ -9,13 +9,21 @@
 
 import { newCounters, PUBSUB_COUNTERS } from '../../../base/counters.ts';
 import { definite } from '../../../base/errors.ts';
-import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
 import { COPIED_BYTES_PER_STEP, spend } from '../../../base/work-meter.ts';
 import { type Membership, requireMembership } from '../../../membership/availability.ts';
 import type { PublicationId, Reach } from '../../../ops/key-events.ts';
 import { within } from '../../../ports/pause.ts';
 import type { RoundTrips } from '../../../replication/round-trips.ts';
 import type { WorkBudget } from '../../../scheduling/work-budget.ts';
+import type { MessageSink } from '../../../service/channels.ts';
+import {
+  type Address,
+  type ChannelKind,
+  type Message,
+  requirePublishable,
+  sizeOf,
+  type TopicKind,
+} from '../../../service/channels.ts';
 import { handle, type ReplyOf, type RequestOf } from '../../../wire/peer-rpc.ts';
 import { Announcer } from './announcer.ts';
 import { DeliveryQueue } from './delivery-queue.ts';
@@ -26,14 +34,6 @@ import { MissedTopics } from './missed-topics.ts';
 import { RemoteNode, type RemoteNodePorts } from './remote-node.ts';
 import { INTEREST, MISSED, PUBLISH } from './rpcs.ts';
 import { TopicLog } from './topic-log.ts';
-import {
-  type Address,
-  type ChannelKind,
-  type Message,
-  requireNameLength,
-  sizeOf,
-  type TopicKind,
-} from '../../../service/channels.ts';
 
 const LISTED_NAME_STEPS = 50;
 /** The longest that a write waits for the confirmation of its events. A forwarded write must not time out on their account. */
@@ -51,7 +51,7 @@ export interface PubSubOptions extends Omit<RemoteNodePorts, 'eventWaitMs'> {
   readonly placement: () => Membership;
 }
 
-export class PubSub {
+export class PubSub implements MessageSink {
   readonly handlers = [
     handle(INTEREST, (request, link: Link) => this.onInterest(link, request)),
     handle(PUBLISH, (request, link: Link) => this.onPublish(link, request)),
@@ -377,17 +377,4 @@ function withoutPause<T>(task: Generator<void, T>): T {
 /** A frame that is still arriving on a replaced link could come after newer ones on its successor. */
 function requireOpen(link: Link): void {
   if (link.isClosed) throw definite('CLOSED', 'this link has been closed');
-}
-
-/** @throws KvError */
-export function requirePublishable(
-  placement: Membership,
-  kind: ChannelKind,
-  channelBytes: number,
-  payloadBytes: number,
-): void {
-  requireMembership(placement);
-  requireNameLength(kind, channelBytes);
-  if (payloadBytes > VALUE_BYTES_MAX)
-    throw definite('TOO_LARGE', `a message may have at most ${VALUE_BYTES_MAX} bytes, got ${payloadBytes}`);
 }

@@ -5,11 +5,12 @@
  */
 
 import type { PubSubCounters } from '../../../base/counters.ts';
+import { type Address, type Message, sizeOf } from '../../../service/channels.ts';
 import { ACKNOWLEDGE_TIMEOUT_MS, isResponding, type Link, type LinkPorts } from './link.ts';
 import { type Missed, MissedTopics } from './missed-topics.ts';
 import { PUBLISH } from './rpcs.ts';
 import type { Position, TopicLog } from './topic-log.ts';
-import { type Address, type Message, sizeOf, TopicTable } from '../../../service/channels.ts';
+import { TopicTable } from './topic-table.ts';
 
 /** Beyond this backlog, messages are dropped. The link stays open, because quorums depend on it. */
 export const LINK_BACKLOG_BYTES_MAX = 32 * 1024 * 1024;

@@ -1,9 +1,5 @@
 /** The peer RPCs of pub/sub. */
 import { latin1, latin1Bytes } from '../../../base/bytes.ts';
-import { peerRpc } from '../../../wire/peer-rpc.ts';
-import * as s from '../../../wire/schema.ts';
-import type { Missed } from './missed-topics.ts';
-import type { Position } from './topic-log.ts';
 import {
   type Address,
   EVENT_FORMS,
@@ -13,6 +9,10 @@ import {
   TOPIC_KINDS,
   type TopicKind,
 } from '../../../service/channels.ts';
+import { peerRpc } from '../../../wire/peer-rpc.ts';
+import * as s from '../../../wire/schema.ts';
+import type { Missed } from './missed-topics.ts';
+import type { Position } from './topic-log.ts';
 
 /** The number of a node's subscribers to a channel or pattern. */
 export interface Interest {

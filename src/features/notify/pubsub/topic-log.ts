@@ -2,8 +2,9 @@
  * The channels on which this node has published lately, so that it can tell a peer what that has missed. A *position* counts the messages
  * of one run of the node. The log keeps only a channel's last position in each segment, so a busy channel takes little room.
  */
-import { addressOf, bytesOfId, idOf, MISSED_BYTES_MAX, type Missed } from './missed-topics.ts';
+
 import type { Address } from '../../../service/channels.ts';
+import { addressOf, bytesOfId, idOf, MISSED_BYTES_MAX, type Missed } from './missed-topics.ts';
 
 const SEGMENT_BYTES_MAX = MISSED_BYTES_MAX / 16;
 const SEGMENTS_MAX = 1024;

@@ -2,6 +2,7 @@
  * Reports every changed key under some prefixes, in all databases (`src/docs/notify.md`). It remembers only the versions that it
  * has reported recently, to filter the notifications of further replicas. Forgetting one costs at most another report.
  */
+
 import { latin1, latin1Bytes } from '../../../base/bytes.ts';
 import { DATABASE_COUNT, storedKey } from '../../../base/databases.ts';
 import { definite } from '../../../base/errors.ts';
@@ -9,6 +10,7 @@ import { RecencyMap } from '../../../base/recency-map.ts';
 import { type Target, TargetIndex } from '../../../base/target-index.ts';
 import { UNKNOWN_VERSION } from '../../../ops/key-view.ts';
 import { pause, within } from '../../../ports/pause.ts';
+import type { OwnWrite } from '../../../service/observer/observed.ts';
 import { isAbove, type Version } from '../../../version/version.ts';
 import { CheckedKey, type CheckOwner, Checks } from './checks.ts';
 import {
@@ -20,7 +22,7 @@ import {
   SYNC_RETRY_MS,
   TARGET_BYTES,
 } from './limits.ts';
-import type { Cache, OwnWrite, TrackingParts } from './parts.ts';
+import type { Cache, TrackingParts } from './parts.ts';
 
 interface Prefix {
   readonly caches: Set<Cache>;

@@ -5,6 +5,7 @@ import { databaseOf, storedKey } from '../../../base/databases.ts';
 import { RecencyMap } from '../../../base/recency-map.ts';
 import type { Target } from '../../../base/target-index.ts';
 import { UNKNOWN_VERSION } from '../../../ops/key-view.ts';
+import type { OwnWrite } from '../../../service/observer/observed.ts';
 import { isSameSeen, type Seen } from '../../../service/observer/seen.ts';
 import { isSameVersion, type Version } from '../../../version/version.ts';
 import { CheckedKey, type CheckOwner, Checks } from './checks.ts';
@@ -17,7 +18,7 @@ import {
   TABLE_SHARE,
   TARGET_BYTES,
 } from './limits.ts';
-import type { Cache, OwnWrite, TrackingParts } from './parts.ts';
+import type { Cache, TrackingParts } from './parts.ts';
 
 /** A subscription to one key, or to a whole database. */
 interface Source extends Target {

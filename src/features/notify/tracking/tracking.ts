@@ -1,8 +1,10 @@
 /** The clients of one node that cache keys, and the two ways in which they learn of changes (`src/docs/notify.md`). */
+
 import { type Membership, requireMembership } from '../../../membership/availability.ts';
+import type { OwnWrite } from '../../../service/observer/observed.ts';
 import { Broadcasts } from './broadcasts.ts';
 import { KeyTable } from './key-table.ts';
-import type { Cache, OwnWrite, TrackingParts } from './parts.ts';
+import type { Cache, TrackingParts } from './parts.ts';
 
 export interface TrackingOptions extends TrackingParts {
   readonly placement: () => Membership;

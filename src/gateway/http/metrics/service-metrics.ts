@@ -33,12 +33,12 @@ export const SERVICE_METRICS: readonly Metric[] = [
       samplesOf(
         TOPIC_KINDS,
         (kind) => ({ kind }),
-        (kind) => host.service.pubsub.localCounts(kind).subscriptions,
+        (kind) => host.notify.pubsub.localCounts(kind).subscriptions,
       ),
   },
-  ...counterMetrics(PUBSUB_COUNTERS, ({ host }) => host.service.pubsub.counters),
+  ...counterMetrics(PUBSUB_COUNTERS, ({ host }) => host.notify.pubsub.counters),
   ...counterMetrics(WATCH_COUNTERS, ({ monitor }) => monitor.meters.watches),
-  ...counterMetrics(BLOCKING_COUNTERS, ({ host }) => host.service.blocking.counts),
+  ...counterMetrics(BLOCKING_COUNTERS, ({ host }) => host.notify.blocking.counts),
   ...counterMetrics(WORK_COUNTERS, ({ status }) => status.work),
   {
     name: 'work_waiting',

@@ -93,14 +93,14 @@ function startAll(items: readonly BatchItem[], firstIndex: number, batch: BatchC
   /** The end of the latest operation on each key. Operations on the same key run in order. */
   const last = new Map<string, Promise<void>>();
   return items.map((item, i) => {
-    if (host.service.feed.isActive) feedStep(context, item.op, item.key);
+    if (host.notify.feed.isActive) feedStep(context, item.op, item.key);
     const id = latin1(item.key);
     const outcome = (last.get(id) ?? Promise.resolve()).then(async () => {
       const call = store.context({ terms: store.terms.with({ replyIndex: firstIndex + i }) });
       const startMs = host.clock.monotonicMs();
       const result = await run(item, batch, call).catch((error) => ({ ...problemOf(error) }));
       const trace = new RequestTrace(item.op, item.op).setKey(store.database, item.key);
-      host.service.load.record(
+      host.load.clients.record(
         trace,
         context,
         host.clock.monotonicMs() - startMs,

@@ -57,8 +57,9 @@ function list(context: HttpContext): Promise<HttpResponse> {
     values,
     r: context.quorum(R),
   };
+  const listing = context.listing(store);
   return listingResponse<ScanPageEntry>(context, {
-    pages: (size) => store.scanPages({ ...request, ...size }),
+    pages: (size) => listing.scanPages({ ...request, ...size }),
     toJson: (entry) => listedJson(entry, values),
     jsonPagesMax: JSON_PAGES_MAX,
   });

@@ -13,7 +13,7 @@ export const MONITOR_ROUTE: Route = {
   produces: [EVENTS_TYPE],
   result: {},
   async run(context) {
-    const { feed } = context.host.service;
+    const { feed } = context.host.notify;
     const stream = new MonitorStream(context);
     const announced = feed.open(stream);
     context.request.client.onEnded(() => feed.close(stream));

@@ -71,11 +71,12 @@ function list(context: HttpContext): Promise<HttpResponse> {
     isReverse,
     returns: values ? 'values' : 'keys',
   } as const;
+  const listing = context.listing(store);
   return listingResponse<FolderRow>(context, {
     pages: (size) =>
       delimiters === undefined
-        ? store.listPages({ ...request, ...size })
-        : folderPages(store, { ...request, ...size, delimiters, after }),
+        ? listing.listPages({ ...request, ...size })
+        : folderPages(listing, { ...request, ...size, delimiters, after }),
     toJson: (row) =>
       row.type === 'folder'
         ? jsonBytes('folder', row.key)
@@ -85,7 +86,7 @@ function list(context: HttpContext): Promise<HttpResponse> {
 }
 
 async function count(context: HttpContext): Promise<HttpResponse> {
-  const pages = context.store().listPages({ ...rangeOf(context), limit: LIST_LIMIT_MAX, returns: 'count' });
+  const pages = context.listing().listPages({ ...rangeOf(context), limit: LIST_LIMIT_MAX, returns: 'count' });
   let hasLeft = false;
   context.request.client.onEnded(() => {
     hasLeft = true;

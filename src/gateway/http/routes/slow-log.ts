@@ -38,9 +38,8 @@ export const SLOW_LOG_ROUTE: Route = {
 };
 
 function slowLog(context: HttpContext): HttpResponse {
-  const latest = context
-    .session()
-    .slowCommands()
+  const latest = context.host.load
+    .slowCommands(context.session())
     .slice(0, Math.min(context.param(LIMIT), ENTRIES_DEFAULT));
   const entries = latest.map(
     ({ id, command, operation, script, key, elapsedMs, wallMs, address, clientName, user }) => ({

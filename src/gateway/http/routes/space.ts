@@ -53,7 +53,7 @@ export const SPACE_ROUTE: Route = {
 };
 
 async function space(context: HttpContext): Promise<HttpResponse> {
-  const report = await context.session().space({
+  const report = await context.listing(context.session()).space({
     db: context.param(ONE_DB),
     prefix: context.param(PREFIX),
     delimiters: context.param(DELIMITER),

@@ -117,5 +117,5 @@ function reportOf(context: HttpContext, by: TopView, isLocal: boolean): Promise<
     windowMs: context.param(WINDOW),
     limit: Number.isFinite(limit) ? limit : undefined,
   };
-  return context.session().top(request);
+  return context.host.load.top(context.session(), request);
 }

@@ -72,7 +72,7 @@ async function transact(context: HttpContext): Promise<HttpResponse> {
   context.trace.setKeys(store.database, steps.length, (i) => steps[i]!.key);
   if (transaction.operations.every(({ operation }) => accessOf(operation) === 'read'))
     context.trace.kind = 'get';
-  if (host.service.feed.isActive)
+  if (host.notify.feed.isActive)
     for (const { key, operation } of transaction.operations) feedStep(context, operation.op, key);
   const growing = transaction.operations.filter(({ operation }) => mayGrow(operation.op));
   await context.pace(

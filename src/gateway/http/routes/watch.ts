@@ -53,7 +53,8 @@ export const WATCH_ROUTE: Route = {
 
 function watch(context: HttpContext): HttpResponse {
   const [target, values, store] = [targetOf(context), context.param(VALUES), context.session()];
-  const stream = new WatchStream(context, (sink) => store.watch(target, sink, { values }));
+  const { notify } = context.host;
+  const stream = new WatchStream(context, (sink) => notify.watch(store, target, sink, { values }));
   const encode = 'key' in target ? keyEvents(values, context.header('last-event-id')) : prefixEvents(values);
   return eventResponse(stream.body(encode));
 }

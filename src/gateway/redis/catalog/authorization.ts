@@ -6,12 +6,12 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { storedKey } from '../../../base/databases.ts';
 import { keyLengthProblem } from '../../../base/limits.ts';
-import { NAME_BYTES_MAX } from '../../../service/channels.ts';
 import type { CallerAccess } from '../../../service/access/caller-access.ts';
 import type { Grants } from '../../../service/access/grants.ts';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../../service/access/key-access.ts';
 import { type KeyDenial, keyDenial } from '../../../service/access/key-denial.ts';
 import { type Permission, SELECT } from '../../../service/access/permission.ts';
+import { NAME_BYTES_MAX } from '../../../service/channels.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { errorText } from '../errors.ts';
 import { isSentinelTopic, SENTINEL_TOPIC_BYTES_MAX } from '../sentinel-topics.ts';

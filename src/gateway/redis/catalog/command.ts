@@ -6,11 +6,11 @@
 import { fitsAllDatabases } from '../../../base/databases.ts';
 import type { RequestKind } from '../../../base/origin.ts';
 import { streamKeyRange } from '../../../collections/key-positions.ts';
-import type { TopicKind } from '../../../service/channels.ts';
 import type { CollectionGroup } from '../../../ops/collections/command.ts';
 import type { ArgumentDoc, KeyPositions } from '../../../ops/syntax.ts';
 import type { KeyAccess } from '../../../service/access/key-access.ts';
 import type { Category, Permission } from '../../../service/access/permission.ts';
+import type { TopicKind } from '../../../service/channels.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { integerAt, keywordAt } from '../arguments.ts';
 import type { CommandTable } from './command-table.ts';

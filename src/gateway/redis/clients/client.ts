@@ -91,7 +91,7 @@ export abstract class Client {
     this.connection = connection;
     this.outbox = new Outbox(connection, flusher);
     const disconnect = (): void => {
-      if (this.subscriptions?.isActive) host.service.pubsub.counters.slowSubscribers++;
+      if (this.subscriptions?.isActive) host.notify.pubsub.counters.slowSubscribers++;
       this.kill();
     };
     const client = { connection, outbox: this.outbox, disconnect, ...output };

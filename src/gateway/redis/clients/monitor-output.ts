@@ -43,7 +43,7 @@ export class MonitorOutput implements FeedReader {
     this.#held = '';
     this.#client.monitor = undefined;
     this.#client.memory.account.setSubscriber(false);
-    this.#client.host.service.feed.close(this);
+    this.#client.host.notify.feed.close(this);
   }
 
   onLines(lines: string): void {

@@ -8,6 +8,8 @@
 
 import { latin1Bytes } from '../../../base/bytes.ts';
 import type { Subscriber } from '../../../features/notify/pubsub/local-subscribers.ts';
+import type { Connection } from '../../../ports/network.ts';
+import type { Grants } from '../../../service/access/grants.ts';
 import {
   byKind,
   type Message,
@@ -16,8 +18,6 @@ import {
   TOPIC_KINDS,
   type TopicKind,
 } from '../../../service/channels.ts';
-import type { Connection } from '../../../ports/network.ts';
-import type { Grants } from '../../../service/access/grants.ts';
 import type { FaultBoundary } from '../../../service/fault-boundary.ts';
 import type { ServiceSession } from '../../../service/session.ts';
 import type { Outbox } from '../../../wire/outbox.ts';
@@ -102,7 +102,7 @@ export class Subscriptions implements Subscriber {
     const own = this.#names[kind];
     if (this.#isOnSentinelPort()) requirePortTopics([...own, ...names]);
     const added = [...new Set(names)].filter((name) => !own.has(name) && !this.#isForSentinel(kind, name));
-    const announced = this.#session.host.service.pubsub.subscribe(this, kind, added);
+    const announced = this.#session.host.notify.pubsub.subscribe(this, kind, added);
     const confirmations = names.map((name): Confirmation => {
       own.add(name);
       return [name, this.#confirmedCount(kind)];
@@ -140,14 +140,14 @@ export class Subscriptions implements Subscriber {
       return [name, this.#confirmedCount(kind)];
     });
     this.#session.memory.account.setSubscriber(this.isActive);
-    await this.#session.host.service.pubsub.unsubscribe(this, kind, names);
+    await this.#session.host.notify.pubsub.unsubscribe(this, kind, names);
     return confirmations;
   }
 
   /** Ends all subscriptions, without confirmations. */
   clear(): void {
     for (const kind of TOPIC_KINDS) {
-      void this.#session.host.service.pubsub.unsubscribe(this, kind, this.#names[kind]);
+      void this.#session.host.notify.pubsub.unsubscribe(this, kind, this.#names[kind]);
       this.#names[kind].clear();
     }
     this.#session.memory.account.setSubscriber(false);
@@ -212,7 +212,7 @@ export class Subscriptions implements Subscriber {
     if (message.event !== undefined && !this.#session.store.access.maySee(message.event.key)) return false;
     if (!this.#session.memory.account.admitEvent()) return false;
     if (this.#session.unreadBytes + this.#heldBytes + sizeOf(message) > SUBSCRIBER_BYTES_MAX) {
-      this.#session.host.service.pubsub.counters.slowSubscribers++;
+      this.#session.host.notify.pubsub.counters.slowSubscribers++;
       this.#logDisconnect('it is not reading its messages fast enough');
       this.#session.kill();
       return false;

@@ -1,11 +1,12 @@
 /** A connection with CLIENT TRACKING on: decides which of its reads count, and where their invalidations go (`src/docs/notify.md`). */
+
 import { latin1, latin1Bytes } from '../../../base/bytes.ts';
 import { databaseOf, userKey } from '../../../base/databases.ts';
-import type { Cache, OwnWrite } from '../../../features/notify/tracking/parts.ts';
+import type { Cache } from '../../../features/notify/tracking/parts.ts';
 import type { Tracking } from '../../../features/notify/tracking/tracking.ts';
 import { UNKNOWN_VERSION } from '../../../ops/key-view.ts';
 import type { Grants } from '../../../service/access/grants.ts';
-import type { KeyObserver } from '../../../service/observer/observed.ts';
+import type { KeyObserver, OwnWrite } from '../../../service/observer/observed.ts';
 import { isSameSeen, type Seen } from '../../../service/observer/seen.ts';
 import type { ServiceSession } from '../../../service/session.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';

@@ -86,8 +86,8 @@ function turnOn(context: CommandContext, options: Options): void {
   if (problem !== undefined) return context.fail(problem);
   const mode = (['bcast', 'optin', 'optout'] as const).find((flag) => flags.has(flag)) ?? 'default';
   const prefixes = mode === 'bcast' && options.prefixes.length === 0 ? [''] : options.prefixes;
-  host.service.tracking.broadcasts.requireRoom(prefixes);
-  const tracker = session.tracker ?? new Tracker(session, host.service.tracking);
+  host.notify.tracking.broadcasts.requireRoom(prefixes);
+  const tracker = session.tracker ?? new Tracker(session, host.notify.tracking);
   context.replyWith(
     tracker.configure({ mode, isNoLoop: flags.has('noloop'), redirect }, prefixes).then(() => OK),
   );

@@ -131,15 +131,15 @@ type NumberField = {
 function number(name: string, min: number, field: NumberField): Parameter {
   return {
     name,
-    read: ({ service: { runtimeConfig } }) => String(runtimeConfig[field]),
+    read: ({ load }) => String(load.clients.config[field]),
     change: {
       problem: (value) => {
         const parsed = parseInteger(value, 0, value.length);
         if (parsed === undefined) return "argument couldn't be parsed into an integer";
         return parsed < min ? `argument must be between ${min} and ${INT64_MAX_TEXT} inclusive` : undefined;
       },
-      apply: ({ service: { runtimeConfig } }, value) => {
-        runtimeConfig[field] = parseInteger(value, 0, value.length)!;
+      apply: ({ load }, value) => {
+        load.clients.config[field] = parseInteger(value, 0, value.length)!;
       },
     },
   };

@@ -15,7 +15,6 @@ import { ARENA_BYTES_MAX } from '../../../base/byte-arena.ts';
 import { latin1Bytes } from '../../../base/bytes.ts';
 import { KvError, requireKvError } from '../../../base/errors.ts';
 import { SCANNED_BYTES_PER_STEP, spend } from '../../../base/work-meter.ts';
-import { MESSAGE_OVERHEAD_BYTES } from '../../../service/channels.ts';
 import { pairOf } from '../../../ops/keys.ts';
 import { SEQUENCE_BYTES_MAX, type Watch } from '../../../ops/sequence.ts';
 import { ChargedWork } from '../../../scheduling/charged-work.ts';
@@ -23,6 +22,7 @@ import type { MemoryAccount } from '../../../scheduling/memory/account.ts';
 import { UNRESERVED_BYTES_MAX } from '../../../scheduling/memory/ledger.ts';
 import { SELECT } from '../../../service/access/permission.ts';
 import type { CallContext } from '../../../service/call-context.ts';
+import { MESSAGE_OVERHEAD_BYTES } from '../../../service/channels.ts';
 import type { ServiceSession } from '../../../service/session.ts';
 import type { InputSize } from '../../../transactions/request.ts';
 import { refusalOf } from '../catalog/authorization.ts';
@@ -168,7 +168,7 @@ function requireSelectable(store: ServiceSession, database: number): void {
 
 function requireRoomForMessages({ host }: Session): void {
   try {
-    host.service.pubsub.requireRoom();
+    host.notify.pubsub.requireRoom();
   } catch (error) {
     throw discarded(requireKvError(error));
   }

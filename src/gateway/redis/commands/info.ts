@@ -131,12 +131,12 @@ export function identityFields(host: RedisHost, mode: 'standalone' | 'sentinel',
 function clientFields({ host, status }: InfoInput): Field[] {
   const clients = host.clients.all();
   const watchers = clients.filter(({ transaction }) => transaction.watchedCount > 0);
-  const blocking = host.service.blocking.countKeys();
+  const blocking = host.notify.blocking.countKeys();
   return [
     ['connected_clients', host.clients.count],
     ['maxclients', host.connectionLimit.max],
     ['blocked_clients', clients.filter(({ waiting }) => waiting !== undefined).length],
-    ['tracking_clients', host.service.tracking.clients],
+    ['tracking_clients', host.notify.tracking.clients],
     ['pubsub_clients', clients.filter(({ subscriptions }) => subscriptions?.isActive === true).length],
     ['watching_clients', watchers.length],
     ['total_watched_keys', new Set(watchers.flatMap(({ transaction }) => [...transaction.watchedKeys])).size],
@@ -233,12 +233,12 @@ function statsFields({ host, monitor, status }: InfoInput): Field[] {
     ['expired_keys', requests.expired ?? 0],
     ['evicted_keys', status.eviction?.evicted ?? 0],
     ['evicted_scripts', host.scripts.shared.cache.evictions],
-    ['pubsub_channels', host.service.pubsub.localCounts('channel').topics],
-    ['pubsub_patterns', host.service.pubsub.localCounts('pattern').topics],
-    ['tracking_total_keys', host.service.tracking.keys.size],
-    ['tracking_total_items', host.service.tracking.keys.items],
-    ['tracking_total_prefixes', host.service.tracking.broadcasts.size],
-    ['pubsubshard_channels', host.service.pubsub.localCounts('shard').topics],
+    ['pubsub_channels', host.notify.pubsub.localCounts('channel').topics],
+    ['pubsub_patterns', host.notify.pubsub.localCounts('pattern').topics],
+    ['tracking_total_keys', host.notify.tracking.keys.size],
+    ['tracking_total_items', host.notify.tracking.keys.items],
+    ['tracking_total_prefixes', host.notify.tracking.broadcasts.size],
+    ['pubsubshard_channels', host.notify.pubsub.localCounts('shard').topics],
     ['total_error_replies', statistics.errorReplies],
     ['acl_access_denied_auth', denials.auth],
     ['acl_access_denied_cmd', denials.command],

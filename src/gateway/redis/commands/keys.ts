@@ -207,7 +207,7 @@ async function deleteKeys(context: CommandContext, database: number | undefined)
       throw definite('PERMISSION_DENIED', 'this user may no longer read and write all keys');
     store.requireDatabase(database ?? 0);
   };
-  await store.flush({
+  await host.eviction.flush(store, {
     database,
     requireAccess,
     deletePlainly: (keys) => writeAll(keys, remove, FLUSH_WINDOW),

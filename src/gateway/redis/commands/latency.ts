@@ -53,7 +53,7 @@ export const LATENCY_COMMANDS: readonly Command[] = [
         begin: (context) => {
           const text = doctor(
             context.host.latency.events(),
-            context.host.service.runtimeConfig.latencyThresholdMs,
+            context.host.load.clients.config.latencyThresholdMs,
           );
           context.reply((reply) => reply.verbatim(text));
         },

@@ -20,7 +20,7 @@ function monitor(context: CommandContext): void {
     return context.fail('ERR MONITOR needs a Redis connection; over HTTP, use GET /v1/monitor/events');
   if (session.monitor !== undefined) return context.reply(OK);
   const output = new MonitorOutput(session);
-  const announced = host.service.feed.open(output);
+  const announced = host.notify.feed.open(output);
   session.monitor = output;
   announced
     .then(() => {

@@ -1,11 +1,7 @@
 /** The pub/sub commands. The sharded forms behave like the others, in a namespace of their own. */
 import { latin1Bytes } from '../../../base/bytes.ts';
 import { Glob } from '../../../base/glob.ts';
-import {
-  type ChannelKind,
-  requireNameLength,
-  type TopicKind,
-} from '../../../service/channels.ts';
+import { type ChannelKind, requireNameLength, type TopicKind } from '../../../service/channels.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { type Confirmation, Subscriptions } from '../clients/subscriptions.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
@@ -75,7 +71,7 @@ function publishCommand(kind: ChannelKind): Command {
     order: 'publish',
     runsInScripts: true,
     begin(context, args) {
-      context.host.service.pubsub.requirePublishable(kind, args.length(1), args.length(2));
+      context.host.notify.pubsub.requirePublishable(kind, args.length(1), args.length(2));
       context.publish({ kind, channel: args.text(1), payload: args.copy(2) });
     },
   };
@@ -159,7 +155,7 @@ function query(parts: Pick<Command, 'name' | 'summary' | 'since' | 'begin' | 'sy
     complexity: PER_NAME,
     ...parts,
     begin(context, args) {
-      context.host.service.pubsub.requireAvailable();
+      context.host.notify.pubsub.requireAvailable();
       parts.begin(context, args);
     },
   };
@@ -194,7 +190,8 @@ function listChannels(context: CommandContext, kind: ChannelKind, args: RequestA
   const [pattern = '*'] = namesIn(args, 'pattern', 2);
   const glob = new Glob(latin1Bytes(pattern));
   const { grants } = context.session.store.access.principal;
-  const { work, pubsub } = context.host.service;
+  const { work } = context.host.service;
+  const { pubsub } = context.host.notify;
   const listing = work.filter(
     pubsub.topics(kind),
     (name) => glob.matches(latin1Bytes(name)) && grants?.allowsTopic(kind, name) === true,
@@ -208,7 +205,8 @@ function listChannels(context: CommandContext, kind: ChannelKind, args: RequestA
 }
 
 function countPatterns(context: CommandContext): void {
-  const { work, pubsub } = context.host.service;
+  const { work } = context.host.service;
+  const { pubsub } = context.host.notify;
   const listing = work.filter(pubsub.topics('pattern'), () => true);
   context.replyWith(
     listing.then(
@@ -224,7 +222,7 @@ function countSubscribers(context: CommandContext, kind: ChannelKind, names: rea
     reply.array(2 * names.length);
     for (const name of names) {
       reply.latin1(name);
-      reply.integer(context.host.service.pubsub.subscriberCount(kind, name));
+      reply.integer(context.host.notify.pubsub.subscriberCount(kind, name));
     }
   });
 }

@@ -256,7 +256,7 @@ async function readPart(
   prefix: Uint8Array,
   type?: string,
 ): Promise<Part> {
-  const share = Math.max(count, PART_KEYS_MIN) / context.session.store.divisibleRecordsIn(slotAt(from));
+  const share = Math.max(count, PART_KEYS_MIN) / context.host.listing.reads.divisibleRecordsIn(slotAt(from));
   if (share < 1) return readPartOfSlot(context, from, partAt(from, share), { prefix, type });
   const found: Found[] = [];
   let pages = 0;
@@ -352,10 +352,9 @@ async function collectKeys(
 function keyPages(context: CommandContext, options: Partial<ScanOptions>): AsyncIterable<Page> {
   const { store } = context.session;
   const defaults = { prefix: NO_PREFIX, limit: PAGE_KEYS, values: false, r: store.r };
-  return store.scanPages(
-    { ...defaults, takesUnreadable: true, finishesSlot: true, ...options },
-    context.callContext(),
-  );
+  return context.host.listing
+    .of(store)
+    .scanPages({ ...defaults, takesUnreadable: true, finishesSlot: true, ...options }, context.callContext());
 }
 
 /** Yields the keys of the command's database, one page at a time. */

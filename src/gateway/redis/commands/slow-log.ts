@@ -32,7 +32,9 @@ export const SLOW_LOG_COMMANDS: readonly Command[] = [
         name: 'len',
         summary: 'Returns the number of entries in the slow log.',
         begin: (context) =>
-          context.reply((reply) => reply.integer(context.session.store.slowCommands().length)),
+          context.reply((reply) =>
+            reply.integer(context.host.load.slowCommands(context.session.store).length),
+          ),
       },
       {
         name: 'reset',
@@ -40,7 +42,7 @@ export const SLOW_LOG_COMMANDS: readonly Command[] = [
         complexity: 'O(N) where N is the number of entries',
         begin: (context) => {
           context.audit();
-          context.host.service.slowLog.clear();
+          context.host.load.clients.slowLog.clear();
           context.reply(OK);
         },
       },
@@ -60,7 +62,9 @@ function get(context: CommandContext, args: RequestArguments): void {
   if (count === undefined || count < ALL) {
     return context.fail('ERR count should be greater than or equal to -1');
   }
-  const entries = context.session.store.slowCommands().slice(0, count === ALL ? undefined : count);
+  const entries = context.host.load
+    .slowCommands(context.session.store)
+    .slice(0, count === ALL ? undefined : count);
   context.reply((reply) => {
     reply.array(entries.length);
     for (const entry of entries) replyEntry(reply, entry);

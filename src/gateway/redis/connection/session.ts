@@ -350,7 +350,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     this.#queuedSinceMs = undefined;
     const context = this.#pipeline.startWithoutCommand();
     const name = command?.fullName ?? '';
-    this.host.service.load.totals[command?.kind ?? 'other'].count(FROM_REDIS, true);
+    this.host.load.clients.totals[command?.kind ?? 'other'].count(FROM_REDIS, true);
     if (name !== '') this.host.statistics.onCommand(name, 0, 'rejected');
     context.fail(this.transaction.onRefused(text, name));
     this.tracker?.onRefused();

@@ -87,10 +87,10 @@ function sessionOf(service: WorkerService, engine: LuaEngine, protocol: 2 | 3): 
       random,
       clock: { doubtMs: settings.doubtMs },
       scripts: { engine },
+      notify: { pubsub },
       service: {
         copiesPerTransaction: settings.copiesPerTransaction,
         collections,
-        pubsub,
         work: { limits: settings.workLimits },
         memory: { ledger: { requestBytesMax: settings.requestBytesMax } },
       },

@@ -5,12 +5,12 @@
  * its result it has no other effect, because it may begin several times.
  */
 
-import type { Message } from '../../../service/channels.ts';
 import type { CollectionCommand } from '../../../ops/collections/command.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.ts';
 import type { LogFields } from '../../../ports/log.ts';
 import type { CallContext } from '../../../service/call-context.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { CommandOperation } from '../../../service/execution/collections.ts';
 import type { TransactionView } from '../../../transactions/view.ts';
 import type { ReplyWriter } from '../../../wire/resp/reply-writer.ts';

@@ -1,8 +1,8 @@
 /** Runs a transaction for a connection. Only the commands of its last run are counted, and only that run's messages are sent. */
 import { KvError } from '../../../base/errors.ts';
-import type { Message } from '../../../service/channels.ts';
 import type { PublicationId } from '../../../ops/key-events.ts';
 import type { CallContext } from '../../../service/call-context.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { Publisher, TransactionRequest } from '../../../transactions/request.ts';
 import type { Session, ViewRequest } from './command-context.ts';
 import { type Counted, runCounted } from './run-statistics.ts';
@@ -67,7 +67,7 @@ export async function transactCounted<R>(
     return value;
   } catch (error) {
     const mayHaveCommitted = error instanceof KvError && !error.definite;
-    if (mayHaveCommitted && lastMessages.length > 0) host.service.pubsub.lose(lastMessages);
+    if (mayHaveCommitted && lastMessages.length > 0) host.notify.pubsub.lose(lastMessages);
     throw error;
   } finally {
     order.leave(place);
@@ -76,5 +76,5 @@ export async function transactCounted<R>(
 
 function publish(session: Session, messages: readonly Message[], id?: PublicationId): Promise<unknown> {
   session.holdMessages?.();
-  return session.host.service.pubsub.publishAll(messages, id);
+  return session.host.notify.pubsub.publishAll(messages, id);
 }

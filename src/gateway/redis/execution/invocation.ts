@@ -1,13 +1,13 @@
 /** Implements a command's context from two parts: a runner for its keys, and an exchange for its reply. */
 
 import { KvError } from '../../../base/errors.ts';
-import type { Message } from '../../../service/channels.ts';
 import type { CollectionCommand } from '../../../ops/collections/command.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { LogFields } from '../../../ports/log.ts';
 import type { KeyRef } from '../../../ring/key-ref.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
 import type { CallContext } from '../../../service/call-context.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { CommandOperation } from '../../../service/execution/collections.ts';
 import type { ReplyStream } from '../../../service/reads/reply-stream.ts';
 import type { ReadResult } from '../../../service/reads/reply-streams.ts';

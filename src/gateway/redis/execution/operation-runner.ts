@@ -1,8 +1,8 @@
 /** Runs commands as operations: in a sequence (`key-sequence.ts`), or each as its own request to the service. */
 
 import { assert } from '../../../base/errors.ts';
-import type { Message } from '../../../service/channels.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { Executed } from '../../../service/execution/executor.ts';
 import type { TransactionView } from '../../../transactions/view.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
@@ -112,7 +112,7 @@ export class OperationRunner implements Runner {
 
   publish(context: CommandContext, message: Message): void {
     this.#session.holdMessages?.();
-    context.host.service.pubsub
+    context.host.notify.pubsub
       .publish(message)
       .then((count) => context.reply((reply) => reply.integer(count)))
       .catch(this.#session.faults.onFault);

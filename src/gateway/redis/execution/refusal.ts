@@ -8,7 +8,7 @@ import type { Session } from './command-context.ts';
  */
 export function isRefusal({ host, store }: Session, error: unknown): error is KvError {
   if (!(error instanceof KvError && error.definite)) return false;
-  const { isStopping } = host.service.blocking;
+  const { isStopping } = host.notify.blocking;
   const hasLeft = store.account.presence.hasLeft || store.account.isClosed;
   switch (error.code) {
     case 'CONNECTION_LOST':

@@ -6,8 +6,8 @@
  * - `view-runner.ts` runs it synchronously on a transaction's view.
  */
 
-import type { Message } from '../../../service/channels.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { Body } from '../../../wire/body.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { type Reply, replyEntry } from '../replies.ts';

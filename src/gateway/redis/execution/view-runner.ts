@@ -2,8 +2,8 @@
 
 import { assert, KvError } from '../../../base/errors.ts';
 import { COPIED_BYTES_PER_STEP, spend, spendAfterwards, spendOnCopy } from '../../../base/work-meter.ts';
-import type { Message } from '../../../service/channels.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { TransactionView } from '../../../transactions/view.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { ReplyError } from '../errors.ts';
@@ -150,7 +150,7 @@ class ViewRunner implements Runner {
   }
 
   publish(context: CommandContext, message: Message): void {
-    const { pubsub } = context.host.service;
+    const { pubsub } = context.host.notify;
     const receivers = this.#view.checkLimit(() => {
       pubsub.requireRoom();
       const count = pubsub.expectedReceivers(message);

@@ -41,7 +41,7 @@ export class BlockedCommand implements Waiting {
     const session = this.#session;
     const hasLeft = this.#input.hasEnded || session.store.account.presence.hasLeft;
     const cannotWait =
-      session.waitRefusal !== undefined || hasLeft || session.host.service.blocking.isStopping;
+      session.waitRefusal !== undefined || hasLeft || session.host.notify.blocking.isStopping;
     if (cannotWait && command.wait!(args.map((arg) => latin1(arg))) !== undefined) {
       if (session.waitRefusal !== undefined) throw definite('BAD_REQUEST', session.waitRefusal);
       session.closeAfterReplies();
@@ -49,7 +49,7 @@ export class BlockedCommand implements Waiting {
       return true;
     }
     const request = { protocol: session.protocol, command, args };
-    this.#blocked = session.store.block(request, entry.invocation.callContext());
+    this.#blocked = session.host.notify.block(session.store, request, entry.invocation.callContext());
     if (this.#blocked === undefined) return false;
     session.waiting = this;
     this.#input.beginBacklog();
@@ -69,7 +69,7 @@ export class BlockedCommand implements Waiting {
 
   #fail(entry: PipelineEntry, error: unknown): void {
     const text = error === UNBLOCKED ? UNBLOCKED.message : errorTextOf(error);
-    if (this.#session.host.service.blocking.isStopping) this.#session.closeAfterReplies();
+    if (this.#session.host.notify.blocking.isStopping) this.#session.closeAfterReplies();
     this.#end(entry, this.#input.isStopped ? NO_REPLY : errorReply(text));
   }
 

@@ -6,8 +6,8 @@ import type { PipelineEntry } from './pipeline-entry.ts';
 
 export function recordCommand(session: Session, entry: PipelineEntry, failed: boolean): void {
   const { flags, fullName, kind } = entry.command!;
-  const { clock, statistics, service, latency } = session.host;
-  const { load } = service;
+  const { clock, statistics, latency } = session.host;
+  const load = session.host.load.clients;
   const elapsedMs = clock.monotonicMs() - entry.startMs;
   statistics.onCommand(fullName, elapsedMs, failed ? 'failed' : 'done');
   const totals = load.totals[entry.trace?.kind ?? kind];

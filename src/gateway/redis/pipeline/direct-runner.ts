@@ -3,9 +3,9 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { storedKey } from '../../../base/databases.ts';
 import type { ErrorCode } from '../../../base/errors.ts';
-import type { Message } from '../../../service/channels.ts';
 import type { Operation, ResultOf } from '../../../ops/table.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
+import type { Message } from '../../../service/channels.ts';
 import type { Executed } from '../../../service/execution/executor.ts';
 import { executeAnyLength } from '../../../service/programs/long-writes.ts';
 import type { Reader } from '../../../service/reads/in-order.ts';
@@ -57,7 +57,7 @@ export class DirectRunner extends OperationRunner implements Reader {
   }
 
   override publish(context: CommandContext, message: Message): void {
-    context.host.service.pubsub.requireRoom();
+    context.host.notify.pubsub.requireRoom();
     super.publish(context, message);
   }
 

@@ -43,7 +43,7 @@ export function feedCommand(session: Session, started: KnownCommand, startedArgs
   const add = (command: KnownCommand, args: RequestArguments): void => {
     const selected = command.fullName === 'select' ? databaseAt(args, 1) : undefined;
     if (typeof selected === 'number') database = selected;
-    host.service.feed.add(connection.remote, () => describe(command, args, database));
+    host.notify.feed.add(connection.remote, () => describe(command, args, database));
   };
   if (started.fullName === 'exec') for (const { command, args } of transaction.commands) add(command, args);
   add(started, startedArgs);

@@ -111,7 +111,7 @@ export class Pipeline implements EntryOwner {
     }
     this.#session.lastCommand = command.fullName;
     if (entry.role === 'alone' || command.needsView) entry.trace = traceCommand(this.#session, command, args);
-    if (this.#session.host.service.feed.isActive) feedCommand(this.#session, command, args);
+    if (this.#session.host.notify.feed.isActive) feedCommand(this.#session, command, args);
     this.#enqueue(entry);
     this.#session.tracker?.onStart(entry.terms.replyIndex, command, args);
     // EXEC takes over the queued commands.

@@ -1,7 +1,9 @@
 /** Listings through the service of a virtual cluster. Keys are Latin-1 strings. */
+
 import { latin1, latin1Bytes } from '../../../../src/base/bytes.ts';
 import type { ListPage, ListPagesRequest } from '../../../../src/features/listing/list/request.ts';
 import type { Cluster } from '../../../support/cluster.ts';
+import { listingOf } from '../../../support/sessions.ts';
 import { type Session, sessionOn } from '../../../transactions/rig.ts';
 
 export type Query = Partial<
@@ -18,7 +20,14 @@ export function listerOn(cluster: Cluster, session: Session = sessionOn(cluster,
       text === undefined ? undefined : latin1Bytes(text),
     );
     const found: ListPage[] = [];
-    for await (const page of session.listPages({ limit: 1000, returns: 'keys', ...query, prefix, from, to }))
+    for await (const page of listingOf(session).listPages({
+      limit: 1000,
+      returns: 'keys',
+      ...query,
+      prefix,
+      from,
+      to,
+    }))
       found.push(page);
     return found;
   };

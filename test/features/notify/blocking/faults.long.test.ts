@@ -47,7 +47,7 @@ for (const [title, { strike, raises, raisesOnSeveralKeys = raises }] of Object.e
       for (let step = 0; step < 2 * roundTrips; step++) {
         await rig.cluster.run(2000);
         await rig.write(`rpush q${step} ${ELEMENT} next`);
-        const { counts } = rig.service().blocking;
+        const { counts } = rig.blocking();
         const doubts = counts.inDoubt;
         const waiter = rig.start(`blpop ${earlierKeys}q${step} 0`);
         await rig.cluster.run((step + 0.5) * DELAY_MS);
@@ -73,7 +73,7 @@ t.test('members go back with their scores and the expiry of their key', async (t
   await rig.cluster.run(5 * DELAY_MS);
   waiter.cancel('gone');
   await rig.cluster.run(100);
-  t.equal(rig.service().blocking.counts.returned, 1);
+  t.equal(rig.blocking().counts.returned, 1);
   t.strictSame(await rig.read('zrange z 0 -1 withscores'), ['x', '1', 'y', '2']);
   await rig.cluster.run(5000);
   t.strictSame(await rig.read('zrange z 0 -1'), []);
@@ -142,6 +142,6 @@ t.test('elements that cannot go back are counted', async (t) => {
   await rig.write('set q string');
   rig.cluster.resume('a');
   await rig.cluster.run(1000);
-  const { blocking, memory } = rig.service();
+  const [blocking, { memory }] = [rig.blocking(), rig.service()];
   t.strictSame([blocking.counts.dropped, memory.ledger.blocked], [1, 0]);
 });

@@ -58,7 +58,7 @@ async function start(options: ClusterOptions = {}) {
     for (const lines of isPipelined ? [writes] : writes.map((line) => [line])) last = await send(lines, key);
     return [show((await cluster.until(waiting))!).includes('"job"'), last];
   };
-  const counts = (node = 'a') => cluster.machine(node).node!.host!.service.blocking.counts;
+  const counts = (node = 'a') => cluster.machine(node).node!.host!.notify.blocking.counts;
   return { cluster, connect, writer, near, far, send, play, counts };
 }
 

@@ -1,4 +1,5 @@
 /** Blocking commands on the sessions of a virtual cluster. Replies are shown as their strings, separated by spaces. */
+
 import { latin1, latin1Bytes } from '../../../../src/base/bytes.ts';
 import type { KvError } from '../../../../src/base/errors.ts';
 import type { Blocked } from '../../../../src/features/notify/blocking/waiter.ts';
@@ -7,6 +8,7 @@ import type { Service } from '../../../../src/service/service.ts';
 import type { ServiceSession } from '../../../../src/service/session.ts';
 import { Cluster, type ClusterOptions } from '../../../support/cluster.ts';
 import { RespClient } from '../../../support/resp-client.ts';
+import { hostOf } from '../../../support/sessions.ts';
 import { sessionAt } from '../../../support/watch-recorder.ts';
 
 export class Waiting {
@@ -19,7 +21,11 @@ export class Waiting {
   constructor(session: ServiceSession, line: string) {
     const [name, ...args] = line.split(' ');
     const command = COLLECTION_COMMANDS.get(name)!;
-    const blocked = session.block({ command, args: args.map(latin1Bytes), protocol: 2 })!;
+    const blocked = hostOf(session).notify.block(session, {
+      command,
+      args: args.map(latin1Bytes),
+      protocol: 2,
+    })!;
     this.cancel = (reason) => blocked.cancel(reason);
     this.ended = this.#follow(blocked);
   }
@@ -47,6 +53,10 @@ export class Rig {
   static async formed(options?: ClusterOptions): Promise<Rig> {
     const cluster = await Cluster.formed(options);
     return new Rig(cluster, await RespClient.connect(cluster, 'b'));
+  }
+
+  blocking(node = 'a') {
+    return this.cluster.machine(node).node!.host!.notify.blocking;
   }
 
   service(node = 'a'): Service {

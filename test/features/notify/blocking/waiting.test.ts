@@ -1,4 +1,5 @@
 /** Who is woken, in which order, and at what cost. */
+
 import t from 'tap';
 import { latin1Bytes } from '../../../../src/base/bytes.ts';
 import { definite } from '../../../../src/base/errors.ts';
@@ -8,6 +9,7 @@ import { clientMemoryLimit } from '../../../../src/scheduling/memory/ledger.ts';
 import { packRecords } from '../../../../src/wire/backup-records.ts';
 import type { Body } from '../../../../src/wire/body.ts';
 import { AccessRig } from '../../../service/access/rig.ts';
+import { hostOf, restoreStep } from '../../../support/sessions.ts';
 import { sessionAt, WatchRecorder } from '../../../support/watch-recorder.ts';
 import { Rig, textsOf, Waiting } from './rig.ts';
 
@@ -133,7 +135,9 @@ t.test('many waiters share a few batches on a paged list', async (t) => {
 t.test('a watch and a wait on one key outlive each other', async (t) => {
   const session = sessionAt(cluster, 'a');
   const all = await rig.block('blpop p 0');
-  session.watch({ key: latin1Bytes('p') }, { onEvent: () => true, onEnd() {} }).close();
+  hostOf(session)
+    .notify.watch(session, { key: latin1Bytes('p') }, { onEvent: () => true, onEnd() {} })
+    .close();
   await cluster.run(100);
   await rig.write('rpush p 1');
   t.strictSame(textsOf(all), ['p 1']);
@@ -180,7 +184,7 @@ t.test('a client that does not read its replies is passed over', async (t) => {
 });
 
 t.test('waiters are refused at their share of the memory, and free it', async (t) => {
-  const { memory, blocking } = rig.service();
+  const [blocking, { memory }] = [rig.blocking(), rig.service()];
   const all: Waiting[] = [];
   t.throws(
     () => {
@@ -248,7 +252,7 @@ t.test('a restore wakes a waiter', async (t) => {
   const own = await Rig.formed();
   const all = await own.block('blpop q 0');
   const restore = (body: Body) =>
-    own.cluster.until(sessionAt(own.cluster, 'b').restore({ run: 'run', ...body }));
+    own.cluster.until(restoreStep(sessionAt(own.cluster, 'b'), { run: 'run', ...body }));
   const { version } = await restore({ step: 'inspect' });
   await restore({
     step: 'begin',

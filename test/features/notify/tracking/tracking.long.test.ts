@@ -59,7 +59,7 @@ for (const mode of ['', 'BCAST PREFIX k'])
     client.close();
     await cluster.run(100);
     t.strictSame(
-      [service.memory.ledger.tracked, service.tracking.clients],
+      [service.memory.ledger.tracked, cluster.machine('a').node!.host!.notify.tracking.clients],
       [0, 0],
       'closing frees everything',
     );

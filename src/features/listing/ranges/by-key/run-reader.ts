@@ -2,11 +2,12 @@
  * The replica's side of a listing: takes keys from the index, and looks up their records as a read does. It pauses for the work budget,
  * and to load cache misses off the main thread. A run is therefore no snapshot.
  */
+
 import { definite, type KvError } from '../../../../base/errors.ts';
 import { boundaryPast, storedKeysAt } from '../../../../base/key-range.ts';
 import { SCANNED_BYTES_PER_STEP, spend, spendOnScan } from '../../../../base/work-meter.ts';
 import type { Coordinator } from '../../../../replication/coordinator.ts';
-import type { LocalParts } from '../../../../replication/replica/local-parts.ts';
+import type { Parts } from '../../../../replication/replica/local-parts.ts';
 import { EXAMINED_BYTES_MAX } from '../../../../replication/replica/scan-range.ts';
 import type { KeyHasher } from '../../../../ring/hash.ts';
 import { KeyRef } from '../../../../ring/key-ref.ts';
@@ -27,7 +28,8 @@ import { RunWriter } from './run.ts';
 
 const STEPS_PER_KEY = 200;
 
-export interface RunParts extends LocalParts {
+export interface RunParts
+  extends Parts<'committer' | 'gcWatermarks' | 'orderedKeys' | 'replica' | 'storage' | 'store' | 'votes'> {
   readonly coordinator: Pick<Coordinator, 'placement' | 'work'>;
 }
 

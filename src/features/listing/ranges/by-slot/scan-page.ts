@@ -31,6 +31,7 @@ import {
 } from '../../../../replication/replica/scan-range.ts';
 import type { SlotPart } from '../../../../ring/scan-position.ts';
 import { idOfEngineKey, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../../../storage/keyspace.ts';
+import type { PageRecord, RecordPage } from '../../../../transactions/listings/record-page.ts';
 import {
   hasDueFields,
   holdsCollection,
@@ -45,7 +46,7 @@ import {
 } from '../../../../version/record.ts';
 import { compareVersions, type Version } from '../../../../version/version.ts';
 import { corruptKeyError } from '../errors.ts';
-import { type PageRecord, type RecordPage, stampsOf, unanimousRecord } from '../record-page.ts';
+import { stampsOf, unanimousRecord } from '../record-page.ts';
 import { lackOfQuorum, RunCollector } from '../run-collector.ts';
 import type { RangeMember } from '../run-quorum.ts';
 import { isBefore, type ScanPlacement, ScanQuorum, type ScanRun, type ScanRuns } from './scan-quorum.ts';
