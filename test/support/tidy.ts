@@ -44,6 +44,12 @@ const FORBIDDEN: ReadonlyMap<string, string> = new Map([
   ['gateway → replication', 'go through src/service/'],
 ]);
 
+/** The other features read ranges of keys through it. */
+const SHARED_FEATURE = 'listing';
+const FEATURE_LIST = 'src/node/features.ts';
+/** It names the types of the features' limits. */
+const NODE_OPTIONS = 'src/node/options.ts';
+
 const CLIENT_IMPORTS = new Set(['base', 'ports', 'collections', 'version', 'ring', 'wire', 'membership']);
 
 /** The only file below the entries that may reach for the real clock and network. */
@@ -290,7 +296,21 @@ function importProblem(path: string, specifier: string): string | undefined {
     return isAllowed ? undefined : `${fromTop}/ may not import ${toTop}/`;
   }
   if (toTop !== 'src') return `src/ may not import ${target}`;
-  return folderProblem(path, fromFolder, toFolder);
+  return folderProblem(path, fromFolder, toFolder) ?? featureProblem(path, target);
+}
+
+/** The layers keep the store from importing a feature. These rules keep the features apart, and the node to their entry points. */
+function featureProblem(path: string, target: string): string | undefined {
+  const featureOf = (file: string) => /^src\/features\/([^/]+)\//.exec(file)?.[1];
+  const [from, to] = [featureOf(path), featureOf(target)];
+  if (to === undefined || from === to) return undefined;
+  if (from !== undefined)
+    return to === SHARED_FEATURE
+      ? undefined
+      : `${from} may import another feature only if it is ${SHARED_FEATURE}`;
+  if (!path.startsWith('src/node/') || path === NODE_OPTIONS) return undefined;
+  const isEntry = path === FEATURE_LIST && target === `src/features/${to}/${to}.ts`;
+  return isEntry ? undefined : `src/node/ knows a feature only by its entry point, in ${FEATURE_LIST}`;
 }
 
 function folderProblem(path: string, from: string, to: string): string | undefined {

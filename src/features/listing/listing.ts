@@ -1,4 +1,4 @@
-/** The entry point of scans, listings in key order and space reports (`src/docs/ordered-keys.md`). */
+/** The entry point of scans, listings in key order and space reports (`src/docs/listing.md`). */
 
 import { COUNT_KEYS, SCAN } from '../../service/access/permission.ts';
 import type { Executor } from '../../service/execution/executor.ts';

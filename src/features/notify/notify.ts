@@ -1,6 +1,6 @@
 /**
  * The entry point of everything that tells clients of changes: watches, blocking commands, pub/sub, keyspace events, client tracking
- * and the command feed (`src/docs/watch.md`). The first two, and tracking, learn of changes from the replicas through `changes/`.
+ * and the command feed (`src/docs/notify.md`). The first two, and tracking, learn of changes from the replicas through `changes/`.
  */
 
 import type { CheckedClock } from '../../membership/time/checked-clock.ts';

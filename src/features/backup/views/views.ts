@@ -6,23 +6,27 @@
  * replica that holds its commits neither changes its storage nor acknowledges anything new.
  */
 
+import { u64At, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { definite, stoppingError } from '../../../base/errors.ts';
 import type { NodeStatus } from '../../../base/node-status.ts';
 import type { Timer } from '../../../ports/clock.ts';
 import { messageOrCrash } from '../../../ports/fatal-assertion.ts';
+import type { EngineReader } from '../../../ports/storage-engine.ts';
 import type { Parts } from '../../../replication/replica/local-parts.ts';
 import type { ScanRangeRequest, ScanRangeResult } from '../../../replication/replica/scan-range.ts';
 import type { RoundTrips } from '../../../replication/round-trips.ts';
 import type { Deadline } from '../../../scheduling/deadline.ts';
 import type { PinnedViews } from '../../../service/cluster/replica-scan.ts';
+import type { CommitWriter } from '../../../storage/commit/group-committer.ts';
 import type { Generation } from '../../../storage/generation.ts';
-import { SLOT_BYTES } from '../../../storage/keyspace.ts';
+import { LAST_BACKUP_KEY, SLOT_BYTES } from '../../../storage/keyspace.ts';
 import type { PageStore } from '../../../storage/pages/page-store.ts';
+import { readMetadata } from '../../../storage/read-metadata.ts';
 import { SystemSnapshot } from '../../../storage/records/system-snapshot.ts';
 import type { Resource, SpaceLevel } from '../../../storage/space/space.ts';
+import type { Storage } from '../../../storage/storage.ts';
 import { epochMismatch, requireEpoch } from '../../../wire/epoch.ts';
 import { handle, type ReplyOf, type RequestOf } from '../../../wire/peer-rpc.ts';
-import { LastBackup } from './last-backup.ts';
 import { BACKUPS_MAX, HOLD_MS_MAX, HOLD_ROUND_TRIPS, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.ts';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.ts';
 import { noView, View } from './view.ts';
@@ -240,4 +244,32 @@ export class BackupViews implements PinnedViews {
 /** A node at its capacity gains no room for keys by releasing a view. */
 function hasRoom(level: SpaceLevel): boolean {
   return level === 'enough' || level === 'full';
+}
+
+/** The time of the last completed backup, which each member stores for monitoring. */
+class LastBackup {
+  /** Milliseconds since 1970, by the clock of that backup's initiator. */
+  takenAtMs: number | undefined;
+  readonly #engine: EngineReader;
+  readonly #committer: CommitWriter;
+
+  constructor(storage: Storage) {
+    this.#engine = storage.engine;
+    this.#committer = storage.mirror(this);
+    this.resume();
+  }
+
+  resume(): void {
+    // A corrupt value is replaced by the next backup.
+    const stored = readMetadata(this.#engine, LAST_BACKUP_KEY);
+    this.takenAtMs = stored?.length === 8 ? u64At(stored, 0) : undefined;
+  }
+
+  async store(takenAtMs: number): Promise<void> {
+    this.takenAtMs = takenAtMs;
+    const value = new Uint8Array(8);
+    writeU64(viewOf(value), 0, takenAtMs);
+    this.#committer.put(LAST_BACKUP_KEY, value);
+    await this.#committer.whenCommitted();
+  }
 }

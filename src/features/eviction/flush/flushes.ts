@@ -61,7 +61,7 @@ export class Flushes {
 
   /** Undefined if the cluster cannot be fenced. */
   async #hold({ database, r, w }: FlushRequest): Promise<Fence | undefined> {
-    const [parts, ports] = [this.#parts, this.#parts];
+    const parts = this.#parts;
     const fence = await Fence.hold({ parts, rounds: this.#rounds, database, r, w });
     if (fence !== undefined) return fence;
     parts.log.warn(

@@ -5,13 +5,15 @@
  * No request waits for the feed. Lines that exceed a bound are skipped, and the monitors are told how many.
  * They are also told of members that do not confirm the announcement.
  */
+
 import { definite, type KvError } from '../../../base/errors.ts';
 import { Announcements } from '../../../links/announcements.ts';
 import type { CallerAccess } from '../../../service/access/caller-access.ts';
+import { READ } from '../../../service/access/key-access.ts';
+import { MONITOR, SELECT } from '../../../service/access/permission.ts';
 import { handle } from '../../../wire/peer-rpc.ts';
 import { type MonitoredCommand, monitorLine, noticeLine } from '../../../wire/resp/monitor-line.ts';
 import { ACKNOWLEDGE_TIMEOUT_MS, informAll, type Link, type LinkPorts } from '../pubsub/link.ts';
-import { feedProblem } from './access.ts';
 import { MONITOR_INTEREST, MONITOR_LINES } from './rpcs.ts';
 
 /** Per node. */
@@ -205,4 +207,15 @@ function send(link: Link, lines: string): void {
 
 function tooSlow(): KvError {
   return definite('BUSY', 'the monitor is not reading its lines fast enough; write them to a file');
+}
+
+const NEEDS = 'MONITOR shows all keys, databases and channels, so it needs the rules %R~* +select &*';
+
+/** The error for a caller that may not see everything that the feed shows. The denial is recorded. */
+function feedProblem(access: CallerAccess): KvError | undefined {
+  const problem = access.commandProblem(MONITOR);
+  if (problem !== undefined) return problem;
+  const limit =
+    access.allKeysProblem(READ) ?? access.commandProblem(SELECT) ?? access.topicProblem('pattern', '*');
+  return limit && definite(limit.code, `${limit.message}; ${NEEDS}`);
 }

@@ -3,6 +3,7 @@
  * counts the reports for itself. Until they have published the event, the replica delays its replies to writes of the key, so that no
  * event of those writes comes first.
  */
+import type { PubSubCounters } from '../../../base/counters.ts';
 import { isSystemKey } from '../../../base/system-keys.ts';
 import type { Clock, Timer } from '../../../ports/clock.ts';
 import { hasSelf } from '../../../replication/peer.ts';
@@ -16,8 +17,7 @@ import { handle, type RpcHandler } from '../../../wire/peer-rpc.ts';
 import { isResponding, type Link } from '../pubsub/link.ts';
 import type { PubSub } from '../pubsub/pubsub.ts';
 import { MovedLapses, type MovedLapsesOptions } from './moved-lapses.ts';
-import { RecentTable } from './recent-table.ts';
-import { ReportCalls } from './report-calls.ts';
+import { entryBytes, RecentTable } from './recent-table.ts';
 import { AWAIT_LAPSE, CALL_TIMEOUT_MS, callsOf, LAPSES, type Report } from './rpcs.ts';
 import { Tallies } from './tallies.ts';
 
@@ -178,5 +178,40 @@ class DelayedClient extends ReplicaClient {
     const copy = new Reply().copyFrom(reply);
     // Outside the promise, so that an exception ends the node as in any other reply.
     void this.#delay.then(() => this.#clock.defer(() => this.#client.onReply(id, copy)));
+  }
+}
+
+const BYTES_PER_TARGET_MAX = 16 * 1024 * 1024;
+
+/** Bounds the reports that are on their way to each node, so that a stalled node costs the others no events. */
+class ReportCalls {
+  readonly #bytes = new Map<string, number>();
+  readonly #counters: PubSubCounters;
+
+  constructor(counters: PubSubCounters) {
+    this.#counters = counters;
+  }
+
+  /** Calls `send` at once if there is room. Otherwise, or if that rejects, the reports count as dropped. @returns whether it has called. */
+  start(target: string, reports: readonly Report[], send: () => Promise<unknown>): boolean {
+    const drop = () => {
+      this.#counters.eventsDropped += reports.length;
+    };
+    if ((this.#bytes.get(target) ?? 0) > BYTES_PER_TARGET_MAX) {
+      drop();
+      return false;
+    }
+    const bytes = reports.reduce((sum, { key }) => sum + entryBytes(key), 0);
+    this.#add(target, bytes);
+    void send()
+      .catch(drop)
+      .then(() => this.#add(target, -bytes));
+    return true;
+  }
+
+  #add(target: string, bytes: number): void {
+    const total = (this.#bytes.get(target) ?? 0) + bytes;
+    if (total === 0) this.#bytes.delete(target);
+    else this.#bytes.set(target, total);
   }
 }

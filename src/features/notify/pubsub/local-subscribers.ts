@@ -2,8 +2,10 @@
 
 import type { PubSubCounters } from '../../../base/counters.ts';
 import { definite } from '../../../base/errors.ts';
+import { RecencyMap } from '../../../base/recency-map.ts';
 import { COPIED_BYTES_PER_STEP, spend } from '../../../base/work-meter.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { MessageId } from '../../../service/channels.ts';
 import {
   byKind,
   type Message,
@@ -12,7 +14,6 @@ import {
   TOPIC_KINDS,
   type TopicKind,
 } from '../../../service/channels.ts';
-import { DuplicateFilter } from './duplicate-filter.ts';
 import { type Arrival, EventOrder } from './event-order.ts';
 import type { Missed } from './missed-topics.ts';
 import { TopicTable } from './topic-table.ts';
@@ -138,5 +139,27 @@ export class LocalSubscribers {
         'TOO_LARGE',
         `a node may have at most ${SUBSCRIPTIONS_MAX} subscriptions to ${noun}; ${advice}`,
       );
+  }
+}
+
+const PUBLICATIONS_MAX = 32_768;
+
+/**
+ * Lets each message of a forwarded transaction pass once. The arbiter publishes them, and the sender repeats them if the arbiter does not
+ * report back. Both copies are in order, so a count for each publication is enough.
+ */
+class DuplicateFilter {
+  /** A repeat follows its original within seconds. */
+  readonly #originals = new RecencyMap<string, number>();
+  /** The original of a frozen arbiter may follow much later. Repeats are rare, so this table remembers them for long. */
+  readonly #repeats = new RecencyMap<string, number>();
+
+  passes({ publication, index, isRepeat }: MessageId): boolean {
+    const passed = Math.max(this.#originals.get(publication) ?? 0, this.#repeats.get(publication) ?? 0);
+    if (index < passed) return false;
+    const table = isRepeat ? this.#repeats : this.#originals;
+    table.set(publication, index + 1);
+    if (table.size > PUBLICATIONS_MAX) table.delete(table.oldest!.key);
+    return true;
   }
 }
