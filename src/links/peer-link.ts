@@ -1,9 +1,8 @@
 /**
  * The link to one other member: a single connection that carries requests and replies in both directions.
  *
- * States: down → connecting → handshake → up, and back to down with a jittered backoff. The member whose name sorts
- * first dials. The other one waits, and dials too if that takes long. While the link is up, the peer is live as long as
- * frames keep arriving and its storage works.
+ * `link-state.ts` lists its states, and `link-dialler.ts` opens its connections. The member whose name sorts first dials. The other one
+ * waits, and dials too if that takes long. While the link is up, the peer is live as long as frames keep arriving and its storage works.
  */
 
 import { definite, type KvError } from '../base/errors.ts';
@@ -11,20 +10,16 @@ import { FLOAT_ZERO } from '../base/float-zero.ts';
 import { STORAGE_FAILED } from '../base/node-status.ts';
 import { addressProblem, type Member } from '../membership/config/cluster-config.ts';
 import { type LevelSupport, parseSupport } from '../membership/config/feature-level.ts';
-import { isUnknownAddress, UNKNOWN_ADDRESS } from '../membership/config/fork.ts';
+import { UNKNOWN_ADDRESS } from '../membership/config/fork.ts';
 import {
   HEARTBEATS_PER_PONG,
-  type Liveness,
   linkLiveness,
-  reconnectDelayMs,
   SILENCE_LOST_MS,
   SILENCE_SUSPECT_MS,
 } from '../membership/heartbeat.ts';
 import { NO_REACH, type Reach } from '../membership/reach.ts';
 import type { ClockReading } from '../membership/time/cluster-time.ts';
 import { PeerClock } from '../membership/time/peer-clock.ts';
-import type { Timer } from '../ports/clock.ts';
-import { type Connection, LOOKUP_MS_MAX } from '../ports/network.ts';
 import type { ReplicaPeer } from '../replication/peer.ts';
 import { ReplyTimes } from '../replication/reply-times.ts';
 import { decodeNotice, NO_EVICTION } from '../storage/space/eviction-notice.ts';
@@ -32,7 +27,7 @@ import type { Resource } from '../storage/space/space.ts';
 import { type Body, decodeBody, writeBody } from '../wire/body.ts';
 import { readError } from '../wire/error-message.ts';
 import type { Frame } from '../wire/frame.ts';
-import { FrameConnection, type FrameConsumer } from '../wire/frame-connection.ts';
+import type { FrameConnection, FrameConsumer } from '../wire/frame-connection.ts';
 import { FRAMES_AHEAD } from '../wire/frame-decoder.ts';
 import { LINK_FIELDS, PEER_HELLO } from '../wire/handshake-messages.ts';
 import { ERROR, FLAG_NOT_SERVING, HELLO, PONG, WELCOME } from '../wire/message-type.ts';
@@ -43,6 +38,8 @@ import { parse } from '../wire/schema.ts';
 import { DiallerLogin } from './dialler-login.ts';
 import { clockVerdictIn, reachIn, shortageIn, writeHeartbeat } from './heartbeat-flags.ts';
 import type { LinkContext } from './link-context.ts';
+import { LinkDialler, NULL_CONSUMER } from './link-dialler.ts';
+import type { LinkConnection, LinkHandshake, LinkState, LinkUp } from './link-state.ts';
 import { dispatchPeerFrame } from './peer-frames.ts';
 import { notConnected, PendingRpcs } from './pending-rpcs.ts';
 import { LinkClient } from './reply-frames.ts';
@@ -59,9 +56,6 @@ const PASSIVE_WAIT_MS_MAX = 600;
 /** Connections that open within this time of each other count as dialled at once. */
 const CROSSED_DIAL_MS = 2000;
 
-/** A dial is abandoned and retried after this time, not counting the lookup of a host name. */
-const DIAL_MS_MAX = 3000;
-
 /** How long requests wait for the first connection to a member. */
 const CONNECTING_MS_MAX = 1000;
 const CONNECTING_ROUND_TRIPS = 10;
@@ -69,64 +63,42 @@ const CONNECTING_ROUND_TRIPS = 10;
 /** No peer RPC times out sooner. */
 const RPC_ROUND_TRIPS = 3;
 
+/** The fields of a peer's HELLO or WELCOME that outlast its connection. */
+interface Advertised {
+  readonly features: readonly unknown[];
+  readonly levelSupport: LevelSupport | undefined;
+  readonly epoch: number;
+  readonly httpAddress: string;
+}
+
+const NOTHING_ADVERTISED: Advertised = { features: [], levelSupport: undefined, epoch: 0, httpAddress: '' };
+
 export class PeerLink implements ReplicaPeer, FrameConsumer {
   member: Member;
   readonly isSelf = false;
   readonly rpcs: PendingRpcs;
   readonly replyTimes: ReplyTimes;
-  readonly #context: LinkContext<PeerLink>;
-  #channel: FrameConnection | undefined;
-  /** The login on the current connection, if this node dialled it. */
-  #login: DiallerLogin | undefined;
-  #isEstablished = false;
-  /** From the peer's last handshake. */
-  #features: readonly unknown[] = [];
-  #liveness: Liveness = 'alive';
-  #isServing = true;
-  #attempts = 0;
-  #redial: Timer | undefined;
-  #dialling: DialHandler | undefined;
-  #connectedAtMs = 0;
-  /** When the last heartbeat that expects a PONG was sent. */
-  #pingSentAtMs = 0;
-  /** Heartbeats sent on this connection. */
-  #pings = 0;
-  /** When the link last went down, or a dial last failed. */
-  #waitingSinceMs: number;
-  #isClosed = false;
-  /** Where the next dial goes instead of the configured address. */
-  #foundAt: string | undefined;
-  /** The address of the current connection's peer: the one that was dialled, or the one in its HELLO. */
-  #peerAddress = '';
-  readonly #createdAtMs: number;
   /** Whether the failure detector suspects the peer or has declared it faulty, regardless of the link's state. */
   isSuspect = false;
   /** Changes with every connect and disconnect, so that callers can discard state from an earlier connection. */
   generation = 0;
   heardAtMs = 0;
-  /** Whether the peer opened the current connection. */
-  isAccepted = false;
-  /** Whether the peer has proved the cluster secret on the current connection. */
-  isAuthenticated = false;
-  /** The peer's epoch at the handshake. */
-  handshakeEpoch = 0;
-  /** The HTTP address from the peer's last handshake; empty if it has none. */
-  httpAddress = '';
-  client: LinkClient | undefined;
   latencyMs = 1;
+  unsureUntilMs = FLOAT_ZERO;
+  // These three come from the peer's last heartbeat. They outlast the connection, and the next handshake resets them.
   shortage: Resource | undefined;
   eviction = NO_EVICTION;
-  /** From the peer's last heartbeat on this connection. */
   offeredReach: Reach = NO_REACH;
-  /** The feature levels that the peer advertised in its last handshake. */
-  levelSupport: LevelSupport | undefined;
-  unsureUntilMs = FLOAT_ZERO;
-  /** The round-trip time of the last acknowledged heartbeat; −1 until known. */
-  rttMs = -1;
+  readonly #context: LinkContext<PeerLink>;
+  readonly #dialler: LinkDialler;
   readonly #roundTrip = new RoundTripEstimate();
-  #peerClock = new PeerClock();
-  /** Why the last attempt failed. */
-  #lastProblem = '';
+  readonly #createdAtMs: number;
+  #state: LinkState;
+  /** The state while it is `up`. The request path reads only this field, and so sees objects of one shape. */
+  #up: LinkUp | undefined;
+  /** Independent of the state, because a closed link keeps its connection until the peer has closed it too. */
+  #isClosed = false;
+  #advertised = NOTHING_ADVERTISED;
 
   constructor(member: Member, context: LinkContext<PeerLink>) {
     this.member = member;
@@ -134,7 +106,15 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.replyTimes = new ReplyTimes(context.clock, context.coordinator.roundTrips);
     this.rpcs = new PendingRpcs(context.clock, member.name);
     this.#createdAtMs = context.clock.monotonicMs();
-    this.#waitingSinceMs = this.#createdAtMs;
+    this.#state = { kind: 'down', sinceMs: this.#createdAtMs, problem: '' };
+    this.#dialler = new LinkDialler(context, {
+      configuredAddress: () => this.member.address,
+      needsConnection: () => !this.#isClosed && this.#state.kind === 'down',
+      onConnected: (channel, address) => this.#onDialled(channel, address),
+      onFailed: (problem) => this.#onDialFailed(problem),
+      onTimeout: () => this.#down('connection attempt timed out'),
+      onUnknownAddress: () => this.#onUnknownAddress(),
+    });
   }
 
   get name(): string {
@@ -143,7 +123,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
 
   /** Where the member runs. While it is connected, that may be an address that the configuration lacks yet. */
   get address(): string {
-    return this.#channel === undefined ? this.member.address : this.#peerAddress;
+    return this.#connection()?.peerAddress ?? this.member.address;
   }
 
   get isClosed(): boolean {
@@ -151,22 +131,24 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   get isUp(): boolean {
-    return this.#isEstablished;
+    return this.#up !== undefined;
   }
 
   get isLive(): boolean {
-    return this.#isEstablished && this.#isServing && this.#liveness === 'alive';
+    const up = this.#up;
+    return up?.isServing === true && up.liveness === 'alive';
   }
 
   get hasFailedStorage(): boolean {
-    return this.#isEstablished && !this.#isServing;
+    return this.#up?.isServing === false;
   }
 
   /** Why the link is not live; empty while it is. `monitoring/broken-links.ts` classifies these messages. */
   get problem(): string {
-    if (!this.#isEstablished) return this.#lastProblem || 'not connected yet';
-    if (this.#liveness !== 'alive') return 'no heartbeat';
-    return this.#isServing ? '' : STORAGE_FAILED;
+    const state = this.#state;
+    if (state.kind !== 'up') return state.problem || 'not connected yet';
+    if (state.liveness !== 'alive') return 'no heartbeat';
+    return state.isServing ? '' : STORAGE_FAILED;
   }
 
   /** Stricter than {@link isLive}, which a starved node keeps up although the peer is silent. */
@@ -185,13 +167,47 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     return this.#roundTrip.ms;
   }
 
+  /** The round-trip time of the last acknowledged heartbeat on this connection; −1 until known. */
+  get rttMs(): number {
+    return this.#up?.rttMs ?? -1;
+  }
+
   get outbox(): Outbox {
-    return this.#channel!.outbox;
+    return this.#up!.outbox;
+  }
+
+  get client(): LinkClient | undefined {
+    return this.#up?.client;
   }
 
   /** The peer's wall time; undefined until its first heartbeat on this connection. */
   get clockReading(): ClockReading | undefined {
-    return this.#peerClock.read(this.#context.clock.monotonicMs());
+    return this.#up?.peerClock.read(this.#context.clock.monotonicMs());
+  }
+
+  /** Whether the peer opened the current connection. */
+  get isAccepted(): boolean {
+    return this.#connection()?.isAccepted === true;
+  }
+
+  /** Whether the link is up, and the peer has proved the cluster secret. */
+  get isAuthenticated(): boolean {
+    return this.#up?.isAuthenticated === true;
+  }
+
+  /** The peer's epoch at its last handshake; 0 before the first. */
+  get handshakeEpoch(): number {
+    return this.#advertised.epoch;
+  }
+
+  /** The HTTP address from the peer's last handshake; empty if it has none. */
+  get httpAddress(): string {
+    return this.#advertised.httpAddress;
+  }
+
+  /** The feature levels that the peer advertised in its last handshake. */
+  get levelSupport(): LevelSupport | undefined {
+    return this.#advertised.levelSupport;
   }
 
   /** Whether this side dials first. A node whose address has changed always does, because the peer cannot find it. */
@@ -200,16 +216,14 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   start(): void {
-    if (this.isDialer) this.#dial();
+    if (this.isDialer) this.#dialler.dial();
   }
 
   /** The member has been seen at this address. Unless the link is up, the next dial goes there, at once if possible. */
   dialAt(address: string): void {
-    if (this.#isEstablished || this.#dialling?.address === address) return;
-    this.#foundAt = address;
-    if (this.#channel !== undefined) return;
-    if (this.#redial !== undefined) this.#context.clock.clearTimer(this.#redial);
-    this.#dial();
+    if (this.isUp || !this.#dialler.redirect(address) || this.#state.kind !== 'down') return;
+    this.#dialler.cancelBackoff();
+    this.#dialler.dial();
   }
 
   /** Closes the link permanently. */
@@ -217,27 +231,29 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
     this.#isClosed = true;
     this.rpcs.close();
     this.#context.coordinator.roundTrips.delete(this);
-    if (this.#redial !== undefined) this.#context.clock.clearTimer(this.#redial);
-    this.#channel?.outbox.flush();
-    this.#channel?.connection.end();
+    this.#dialler.cancelBackoff();
+    this.#connection()?.channel.outbox.flush();
+    this.#connection()?.channel.connection.end();
   }
 
   /** Closes the link because this node no longer serves. Frames that still arrive are ignored: its storage may be closed by then. */
   stop(): void {
     this.close();
-    if (this.#channel !== undefined)
-      this.#channel.consumer = { onFrame() {}, onClosed: (error) => this.onClosed(error) };
+    const channel = this.#connection()?.channel;
+    if (channel !== undefined) channel.consumer = { onFrame() {}, onClosed: (error) => this.onClosed(error) };
   }
 
   /** Drops the connection, also during its handshake. The link then connects again. */
   disconnect(problem: string): void {
-    if (this.#channel !== undefined) this.#drop(definite('CONNECTION_LOST', problem));
+    if (this.#state.kind !== 'down') this.#drop(definite('CONNECTION_LOST', problem));
   }
 
   /** Whether to refuse the peer's connection because both sides dialled at once. If each accepted the other's, both would be closed. */
   get keepsOwnConnection(): boolean {
-    if (this.#channel === undefined || this.isAccepted || this.#context.name > this.member.name) return false;
-    return this.#context.clock.monotonicMs() - this.#connectedAtMs < CROSSED_DIAL_MS;
+    const connection = this.#connection();
+    if (connection === undefined || connection.isAccepted || this.#context.name > this.member.name)
+      return false;
+    return this.#context.clock.monotonicMs() - connection.openedAtMs < CROSSED_DIAL_MS;
   }
 
   /**
@@ -252,17 +268,15 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
 
   /** Adopts a connection on which the peer has sent HELLO, replacing any existing one. */
   accept(channel: FrameConnection, hello: Body, isAuthenticated: boolean): void {
-    if (this.#channel !== undefined) this.#drop(definite('CONNECTION_LOST', 'the peer reconnected'));
+    this.disconnect('the peer reconnected');
     const { address = '' } = parse(PEER_HELLO, hello)!;
-    this.#adopt(channel, addressProblem(address) === undefined ? address : this.member.address);
-    this.isAccepted = true;
-    this.isAuthenticated = isAuthenticated;
-    this.#establish(hello);
+    const peerAddress = addressProblem(address) === undefined ? address : this.member.address;
+    this.#establish(this.#adopt(channel, peerAddress, undefined), hello, isAuthenticated);
   }
 
   /** Sends a peer RPC. Not for the request path. */
   call<Q, R>(rpc: PeerRpc<Q, R>, request: NoInfer<Q>, timeoutMs: number): Promise<R> {
-    if (!this.#isEstablished) return Promise.reject(notConnected(this.name));
+    if (!this.isUp) return Promise.reject(notConnected(this.name));
     if (!this.supports(rpc))
       return Promise.reject(
         definite('UNKNOWN_TYPE', `${rpc.name} cannot be sent to ${this.name} until it is upgraded`),
@@ -272,7 +286,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   supports({ feature, level }: PeerRpc): boolean {
-    if (feature !== undefined && !this.#features.includes(feature)) return false;
+    if (feature !== undefined && !this.#advertised.features.includes(feature)) return false;
     return level === undefined || level <= this.#context.featureLevel();
   }
 
@@ -280,32 +294,32 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   onTick(nowMs: number, ownLagMs: number): void {
     this.rpcs.sweep();
     if (nowMs - this.heardAtMs > SILENCE_LOST_MS) this.#context.coordinator.roundTrips.delete(this);
-    if (this.#channel === undefined)
-      return this.#dialling === undefined
-        ? this.#dialIfOverdue(nowMs)
-        : this.#checkDialTimeout(this.#dialling, nowMs);
-    if (!this.#isEstablished) {
-      if (nowMs - this.#connectedAtMs > HANDSHAKE_TIMEOUT_MS)
-        this.#drop(definite('TIMEOUT', 'handshake timed out'));
-      return;
+    const state = this.#state;
+    switch (state.kind) {
+      case 'down':
+        return this.#dialler.isDialling
+          ? this.#dialler.checkTimeout(nowMs)
+          : this.#dialIfOverdue(nowMs - state.sinceMs);
+      case 'handshake':
+        if (nowMs - state.connection.openedAtMs > HANDSHAKE_TIMEOUT_MS)
+          this.#drop(definite('TIMEOUT', 'handshake timed out'));
+        return;
+      case 'up':
+        return this.#checkLiveness(state, nowMs, ownLagMs);
     }
-    const before = this.#liveness;
-    this.#liveness = linkLiveness(nowMs - this.heardAtMs, ownLagMs, before);
-    if (this.#liveness === 'lost') return this.#drop(definite('TIMEOUT', 'heartbeat timed out'));
-    if (this.#liveness !== before) this.#onLivenessChanged();
-    this.#sendPing(nowMs);
   }
 
   /** The peer should dial, but may be unable to. If both dial at once, the name that sorts first wins. */
-  #dialIfOverdue(nowMs: number): void {
-    if (!this.isDialer && nowMs - this.#waitingSinceMs > PASSIVE_WAIT_MS_MAX) this.#dial();
+  #dialIfOverdue(waitedMs: number): void {
+    if (!this.isDialer && waitedMs > PASSIVE_WAIT_MS_MAX) this.#dialler.dial();
   }
 
-  /** The operating system may keep trying for minutes, long after the route has recovered. */
-  #checkDialTimeout(dial: DialHandler, nowMs: number): void {
-    if (dial.isLookingUp || nowMs - dial.startMs <= DIAL_MS_MAX) return;
-    this.#dialling = undefined;
-    this.#down('connection attempt timed out');
+  #checkLiveness(up: LinkUp, nowMs: number, ownLagMs: number): void {
+    const before = up.liveness;
+    up.liveness = linkLiveness(nowMs - this.heardAtMs, ownLagMs, before);
+    if (up.liveness === 'lost') return this.#drop(definite('TIMEOUT', 'heartbeat timed out'));
+    if (up.liveness !== before) this.#onLivenessChanged(up.liveness === 'alive');
+    this.#sendPing(up, nowMs);
   }
 
   /** Prefetches the cache entries of the upcoming frames, so that their memory accesses overlap. */
@@ -317,9 +331,13 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   onFrame(frame: Frame): void {
     this.heardAtMs = this.#context.clock.monotonicMs();
     this.replyTimes.onFrame();
-    if (this.#isEstablished) return dispatchPeerFrame(this, this.#context, frame);
-    if (this.#login?.isPending === true) return this.#login.onFrame(frame);
-    if (frame.type === WELCOME) return this.#onWelcome(decodeBody(frame.body()));
+    if (this.#up !== undefined) return dispatchPeerFrame(this, this.#context, frame);
+    if (this.#state.kind === 'handshake') this.#onHandshakeFrame(this.#state, frame);
+  }
+
+  #onHandshakeFrame(handshake: LinkHandshake, frame: Frame): void {
+    if (handshake.login?.isPending === true) return handshake.login.onFrame(frame);
+    if (frame.type === WELCOME) return this.#onWelcome(handshake, decodeBody(frame.body()));
     const problem = frame.type === ERROR ? readError(frame) : definite('PROTOCOL', 'expected WELCOME');
     if (problem.code === 'NOT_A_MEMBER') this.#context.onNotAMember(this);
     this.#drop(problem);
@@ -330,74 +348,46 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   onPong(frame: Frame): void {
+    const up = this.#up;
+    if (up === undefined) return;
     const { clock, coordinator } = this.#context;
-    this.rttMs = clock.monotonicMs() - this.#pingSentAtMs;
+    up.rttMs = clock.monotonicMs() - up.pingSentAtMs;
     this.onPing(frame);
     if (this.#isClosed) return;
     const { lag } = this.replyTimes;
-    lag.onSample(this.rttMs, false);
-    this.#roundTrip.onPong(this.rttMs, coordinator.isQueueing || lag.isLagging);
+    lag.onSample(up.rttMs, false);
+    this.#roundTrip.onPong(up.rttMs, coordinator.isQueueing || lag.isLagging);
     coordinator.roundTrips.set(this, this.roundTripMs);
     if (this.#roundTrip.needsConfirmation) this.#measureRoundTrip();
   }
 
   /** Records the peer's clock and storage state from a PING or PONG. */
   onPing(frame: Frame): void {
+    const up = this.#up;
+    if (up === undefined) return;
     const { clock } = this.#context;
     const [wallMs, verdict] = [readPingWallField(frame), clockVerdictIn(frame.flags)];
-    if (this.#peerClock.onHeartbeat(wallMs, verdict, frame.type === PONG, clock.monotonicMs())) clock.check();
+    if (up.peerClock.onHeartbeat(wallMs, verdict, frame.type === PONG, clock.monotonicMs())) clock.check();
     this.shortage = shortageIn(frame.flags);
     const { pace } = this.eviction;
     this.eviction = decodeNotice(readPingEvictionField(frame));
     if (this.eviction.pace !== pace) this.#context.coordinator.admission.cache.refresh();
     this.offeredReach = reachIn(frame.flags);
-    this.onServing((frame.flags & FLAG_NOT_SERVING) === 0);
+    this.#onServing(up, (frame.flags & FLAG_NOT_SERVING) === 0);
   }
 
   /** The peer has reported whether its storage works. */
-  onServing(isServing: boolean): void {
-    if (isServing === this.#isServing) return;
-    this.#isServing = isServing;
+  #onServing(up: LinkUp, isServing: boolean): void {
+    if (isServing === up.isServing) return;
+    up.isServing = isServing;
     if (!isServing) this.#context.coordinator.onPeerDown(this);
     this.#context.log.info(isServing ? 'peer storage recovered' : 'peer reports failed storage', {
       peer: this.name,
     });
   }
 
-  #dial(): void {
-    this.#redial = undefined;
-    if (this.#isClosed || this.#channel !== undefined) return;
-    const context = this.#context;
-    const address = this.#foundAt ?? this.member.address;
-    this.#foundAt = undefined;
-    if (isUnknownAddress(address)) {
-      this.#lastProblem = UNKNOWN_ADDRESS;
-      return;
-    }
-    const handler = new DialHandler(this, address, context.clock.monotonicMs());
-    this.#dialling = handler;
-    const onConnect = (connection: Connection): void => {
-      const channel = new FrameConnection(connection, context.flusher, NULL_CONSUMER);
-      handler.channel = channel;
-      if (this.#isClosed || this.#channel !== undefined || this.#dialling !== handler) {
-        return connection.destroy();
-      }
-      this.#dialling = undefined;
-      this.#adopt(channel, address);
-      this.#logIn(channel);
-    };
-    context.network.connect(address, handler, onConnect, {
-      timeoutMs: DIAL_MS_MAX,
-      lookupTimeoutMs: LOOKUP_MS_MAX,
-      onLookup: (isPending) => {
-        handler.isLookingUp = isPending;
-        handler.startMs = context.clock.monotonicMs();
-      },
-    });
-  }
-
-  #logIn(channel: FrameConnection): void {
-    this.#login = new DiallerLogin({
+  #onDialled(channel: FrameConnection, address: string): void {
+    const login = new DiallerLogin({
       auth: this.#context.auth,
       channel,
       to: this.name,
@@ -405,93 +395,107 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
       onReady: () => writeBody(channel.outbox, HELLO, 0, this.#context.hello(this.member)),
       onFailed: (error) => this.#drop(error),
     });
-    this.#login.start();
+    this.#adopt(channel, address, login);
+    login.start();
   }
 
-  onDialFailed(handler: DialHandler, error: Error | undefined): void {
-    if (this.#dialling !== handler) return; // Already abandoned.
-    this.#dialling = undefined;
-    if (this.#channel !== undefined) return;
-    this.#down(error?.message ?? 'connection closed');
+  #onDialFailed(problem: string): void {
+    if (this.#state.kind !== 'down') return;
+    this.#down(problem);
     this.#context.onDialFailed(this);
   }
 
-  #adopt(channel: FrameConnection, peerAddress: string): void {
-    this.#peerAddress = peerAddress;
-    this.#channel = channel;
+  #onUnknownAddress(): void {
+    if (this.#state.kind === 'down') this.#enter({ ...this.#state, problem: UNKNOWN_ADDRESS });
+  }
+
+  /** @param login undefined if the peer opened the connection. */
+  #adopt(channel: FrameConnection, peerAddress: string, login: DiallerLogin | undefined): LinkConnection {
+    const openedAtMs = this.#context.clock.monotonicMs();
+    const connection = { channel, peerAddress, isAccepted: login === undefined, openedAtMs };
+    const problem = this.#state.kind === 'up' ? '' : this.#state.problem;
+    this.#enter({ kind: 'handshake', connection, login, problem });
     channel.consumer = this;
     this.generation++;
-    this.#connectedAtMs = this.#context.clock.monotonicMs();
-    this.heardAtMs = this.#connectedAtMs;
+    this.heardAtMs = openedAtMs;
+    return connection;
   }
 
-  #onWelcome(body: Body | undefined): void {
+  #onWelcome({ connection, login }: LinkHandshake, body: Body | undefined): void {
     const problem = this.#context.welcomeProblem(this.member, body);
     if (problem !== undefined) return this.#drop(definite('NOT_A_MEMBER', problem));
-    const proved = this.#login?.proved;
+    const proved = login?.proved;
     if (proved !== undefined && proved.identity !== this.member.identity)
       return this.#drop(definite('AUTH_FAILED', 'the WELCOME does not match the peer login before it'));
-    this.isAuthenticated = proved !== undefined;
-    this.#establish(body!);
+    this.#establish(connection, body!, proved !== undefined);
   }
 
-  #establish(body: Body): void {
+  #establish(connection: LinkConnection, body: Body, isAuthenticated: boolean): void {
     const { time, features, epoch, http } = parse(LINK_FIELDS, body)!;
     this.#context.onHandshake(this.member, body);
     // Requests that wait for this link take their versions before the first heartbeat arrives.
     this.#context.hybridClock.observe(time);
-    this.#features = features;
-    this.levelSupport = parseSupport(body);
-    this.handshakeEpoch = epoch;
-    this.httpAddress = addressProblem(http) === undefined ? http : '';
-    const channel = this.#channel!;
-    this.#isEstablished = true;
-    this.#foundAt = undefined;
-    this.#attempts = 0;
-    this.#isServing = true;
+    const httpAddress = addressProblem(http) === undefined ? http : '';
+    this.#advertised = { features, levelSupport: parseSupport(body), epoch, httpAddress };
     this.shortage = undefined;
     this.eviction = NO_EVICTION;
     this.offeredReach = NO_REACH;
-    this.#liveness = 'alive';
-    this.#lastProblem = '';
-    this.client = new LinkClient(channel.outbox, this.#context.hybridClock);
-    this.client.peer = this;
+    this.#enterUp(connection, isAuthenticated);
+    this.#dialler.onLinkUp();
     this.#context.log.info('peer connected', { peer: this.name, address: this.address });
     this.#roundTrip.onConnected();
     this.#measureRoundTrip();
     this.#context.onLinkUp(this);
   }
 
+  #enterUp(connection: LinkConnection, isAuthenticated: boolean): void {
+    const { outbox } = connection.channel;
+    const client = new LinkClient(outbox, this.#context.hybridClock);
+    client.peer = this;
+    this.#enter({
+      kind: 'up',
+      connection,
+      outbox,
+      client,
+      isAuthenticated,
+      peerClock: new PeerClock(),
+      liveness: 'alive',
+      isServing: true,
+      pings: 0,
+      pingSentAtMs: 0,
+      rttMs: -1,
+    });
+  }
+
   /** Sends the flags of this node's heartbeat now, instead of at the next heartbeat. */
   announce(): void {
-    if (this.#isEstablished) this.#sendPing(this.#context.clock.monotonicMs());
+    if (this.#up !== undefined) this.#sendPing(this.#up, this.#context.clock.monotonicMs());
   }
 
   /** Measures the peer's clock anew. */
   measureClock(): void {
-    this.#peerClock.dropUpperBound();
+    this.#up?.peerClock.dropUpperBound();
     // Deferred, because the caller may be reading the time in the middle of writing a frame.
     this.#context.clock.defer(() => this.#isClosed || this.#measureRoundTrip());
   }
 
   #measureRoundTrip(): void {
-    this.#pings = 0;
+    if (this.#up !== undefined) this.#up.pings = 0;
     this.announce();
   }
 
-  #sendPing(nowMs: number): void {
+  #sendPing(up: LinkUp, nowMs: number): void {
     const isProbe = this.replyTimes.lag.needsSamples && !this.#roundTrip.awaitsPong;
-    const expectsPong = this.#pings++ % HEARTBEATS_PER_PONG === 0 || isProbe;
+    const expectsPong = up.pings++ % HEARTBEATS_PER_PONG === 0 || isProbe;
     if (expectsPong) {
-      this.#pingSentAtMs = nowMs;
+      up.pingSentAtMs = nowMs;
       this.#roundTrip.onPing();
-      this.#peerClock.onAsked(nowMs);
+      up.peerClock.onAsked(nowMs);
     }
-    writeHeartbeat(this.outbox, this.#context, { isUnanswered: !expectsPong });
+    writeHeartbeat(up.outbox, this.#context, { isUnanswered: !expectsPong });
   }
 
-  #onLivenessChanged(): void {
-    const isAlive = this.#liveness === 'alive';
+  #onLivenessChanged(isAlive: boolean): void {
     if (!isAlive) this.#context.coordinator.onPeerDown(this);
     this.#context.log.info(isAlive ? 'peer is responding again' : 'peer is not responding', {
       peer: this.name,
@@ -499,7 +503,7 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   #drop(error: KvError): void {
-    const channel = this.#channel;
+    const channel = this.#connection()?.channel;
     this.#down(error.message);
     if (channel === undefined) return;
     channel.consumer = NULL_CONSUMER;
@@ -507,67 +511,30 @@ export class PeerLink implements ReplicaPeer, FrameConsumer {
   }
 
   #down(problem: string): void {
-    const wasUp = this.#isEstablished;
-    this.#channel = undefined;
-    this.#isEstablished = false;
-    this.#login = undefined;
-    this.isAccepted = false;
-    this.isAuthenticated = false;
-    this.client = undefined;
-    this.#waitingSinceMs = this.#context.clock.monotonicMs();
-    this.rttMs = -1;
-    this.#peerClock = new PeerClock();
+    const before = this.#state;
+    this.#enter({ kind: 'down', sinceMs: this.#context.clock.monotonicMs(), problem });
     this.generation++;
-    if (wasUp || this.#lastProblem !== problem) {
+    if (before.kind === 'up' || before.problem !== problem) {
       this.#context.log.info('peer is not connected', { peer: this.name, problem });
     }
-    this.#lastProblem = problem;
-    if (wasUp) {
+    if (before.kind === 'up') {
       this.#context.coordinator.onPeerDown(this);
       this.rpcs.failAll();
       this.#context.onLinkDown(this);
     }
-    this.#scheduleDial();
+    if (!this.#isClosed && this.isDialer) this.#dialler.dialAfterBackoff();
   }
 
-  #scheduleDial(): void {
-    if (this.#isClosed || !this.isDialer || this.#redial !== undefined) return;
-    const delay = reconnectDelayMs(this.#attempts++, this.#context.random.next());
-    this.#redial = this.#context.clock.setTimer(delay, () => this.#dial());
+  #enter(state: LinkState): void {
+    this.#state = state;
+    this.#up = state.kind === 'up' ? state : undefined;
+  }
+
+  #connection(): LinkConnection | undefined {
+    return this.#state.kind === 'down' ? undefined : this.#state.connection;
   }
 }
 
 /** Prefetching does not pay off for fewer records. */
 const HASHES_AHEAD_MIN = 3;
 const hashesAhead = new Int32Array(FRAMES_AHEAD);
-
-const NULL_CONSUMER: FrameConsumer = { onFrame() {}, onClosed() {} };
-
-/** Stands in for the channel until the dialled connection is open. */
-class DialHandler {
-  channel: FrameConnection | undefined;
-  isLookingUp = false;
-  /** When the dial started, or its name lookup ended. */
-  startMs: number;
-  readonly address: string;
-  readonly #link: PeerLink;
-
-  constructor(link: PeerLink, address: string, startMs: number) {
-    this.address = address;
-    this.startMs = startMs;
-    this.#link = link;
-  }
-
-  onData(bytes: Uint8Array): void {
-    this.channel?.onData(bytes);
-  }
-
-  onDrain(): void {
-    this.channel?.onDrain();
-  }
-
-  onClose(error?: Error): void {
-    if (this.channel === undefined) this.#link.onDialFailed(this, error);
-    else this.channel.onClose(error);
-  }
-}
