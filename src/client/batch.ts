@@ -151,7 +151,7 @@ export class Batch implements RequestSink {
       this.#fail(keyOf(item), error);
       return;
     }
-    request.sink = this;
+    request.receiver = this;
     request.sinkIndex = index;
     this.#outstanding++;
     this.#dispatcher.start(request);

@@ -1,6 +1,6 @@
 /**
  * Drives each operation to its outcome: admits it, sends it to a node, reads the reply, and after a failure either
- * retries or reports the error. `request.ts` lists the states.
+ * retries or reports the error. `transport/request-state.ts` lists the states.
  *
  * Invariants:
  * - Every request completes exactly once, no later than its deadline. A BLOCK that has been sent has none (`waits.ts`), and a
@@ -17,7 +17,7 @@ import type { Clock } from '../ports/clock.ts';
 import type { Random } from '../ports/random.ts';
 import { type Body, frameBody } from '../wire/body.ts';
 import type { Frame } from '../wire/frame.ts';
-import { BLOCK, CHANGE, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
+import { BLOCK, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
 import { enterDatabase } from './requests/database.ts';
 import { AbortWatch } from './timing/abort-watch.ts';
 import { Alarm } from './timing/alarm.ts';
@@ -38,8 +38,9 @@ import {
 import { failoverAt } from './transport/failover.ts';
 import type { Welcome } from './transport/node-connection.ts';
 import type { NodePool } from './transport/node-pool.ts';
-import type { Request } from './transport/request.ts';
+import type { AtomicRequest, Request } from './transport/request.ts';
 import { assignBound, lastAttemptMs, NO_BOUND, RequestIds } from './transport/request-ids.ts';
+import { COMPLETED, PARKED, PAUSED } from './transport/request-state.ts';
 import { REQUESTS_MAX, RequestTable, SHARED_REQUESTS_MAX } from './transport/request-table.ts';
 import { writeRequest } from './transport/request-writer.ts';
 import {
@@ -121,7 +122,7 @@ export class Dispatcher implements NodeListener {
 
   run(request: Request): Promise<unknown> {
     return new Promise((resolve) => {
-      request.resolve = resolve;
+      request.receiver = resolve;
       this.start(request);
     });
   }
@@ -135,7 +136,7 @@ export class Dispatcher implements NodeListener {
     if (--this.#unfinished === 0) this.#onDrained?.();
   }
 
-  /** Starts a request that already has a `resolve` or a sink for its outcome. */
+  /** Starts a request that already has a receiver for its outcome. */
   start(request: Request): void {
     const nowMs = this.#clock.monotonicMs();
     const { signal } = request;
@@ -213,7 +214,7 @@ export class Dispatcher implements NodeListener {
       this.#ring.onRingStale(nowMs, this.#unfinished > 0);
     if (this.#parked === 0) return;
     this.#table.forEach((request) => {
-      if (request.state === 'parked') this.#dispatch(request, nowMs);
+      if (request.state === PARKED) this.#dispatch(request, nowMs);
     });
   }
 
@@ -227,17 +228,17 @@ export class Dispatcher implements NodeListener {
     }
     const result = request.readReply(frame);
     if (result === undefined) return this.#onMalformed(request, connection, frame.type);
-    if (request.type === CHANGE) return this.#onAtomicReply(request, connection, result as Body);
+    if (request.isAtomic()) return this.#onAtomicReply(request, connection, result as Body);
     if (frame.type === DONE)
       this.#ids.onOverwritten(request, connection, readU64(frame.view, frame.bodyStart));
     this.#succeed(request, result);
   }
 
-  #onAtomicReply(request: Request, connection: ClientConnection, reply: Body): void {
+  #onAtomicReply(request: AtomicRequest, connection: ClientConnection, reply: Body): void {
     if (reply.refused === true && request.isRepeatable) return this.#onRefused(request, connection, reply);
-    if (reply.redirected === true) return this.#onRedirected(request);
+    if (reply.redirected === true) return this.#onRedirected(request, connection);
     if (reply.tooLong === true && !request.isLongWrite) return this.#onTooLong(request, connection);
-    const result = request.parseResult!(reply);
+    const result = request.atomic.parseResult(reply);
     if (result === undefined) return this.#onMalformed(request, connection, RESULT);
     this.#ids.onReply(request, connection, reply);
     this.#succeed(request, result);
@@ -247,17 +248,17 @@ export class Dispatcher implements NodeListener {
    * The attempt did not run. Unless an earlier attempt is in doubt, restart at once on the same connection, whose clock
    * is now known.
    */
-  #onRefused(request: Request, connection: ClientConnection, reply: Body): void {
+  #onRefused(request: AtomicRequest, connection: ClientConnection, reply: Body): void {
     this.#ids.onReply(request, connection, reply);
-    if (request.isInDoubt) return this.#fail(request, noReceiptError(request, connection.label));
-    request.refusals++;
+    if (request.failures.isInDoubt) return this.#fail(request, noReceiptError(request, connection.label));
+    request.atomic.refusals++;
     this.#sendAgain(request, connection);
   }
 
   /** No attempt has taken effect, or ever will. The write starts over as a transaction. */
-  #onTooLong(request: Request, connection: ClientConnection): void {
+  #onTooLong(request: AtomicRequest, connection: ClientConnection): void {
     this.#ids.close(request);
-    request.isInDoubt = false;
+    request.clearDoubt();
     request.body = { ...request.body, long: true };
     if (this.#mayExtendDeadline(request)) request.deadlineMs = this.#clock.monotonicMs() + request.timeoutMs;
     this.#sendAgain(request, connection);
@@ -270,8 +271,8 @@ export class Dispatcher implements NodeListener {
   }
 
   /** The attempt did not run. The key is contended, and coordinators in several regions would starve each other. */
-  #onRedirected(request: Request): void {
-    request.tried?.delete(request.connection!.node);
+  #onRedirected(request: Request, connection: ClientConnection): void {
+    request.tried?.delete(connection.node);
     this.#detach(request);
     request.avoid = undefined;
     const nowMs = this.#clock.monotonicMs();
@@ -292,7 +293,7 @@ export class Dispatcher implements NodeListener {
     const nowMs = this.#clock.monotonicMs();
     this.#pool.onConnectEnded(node, error, nowMs);
     this.#table.forEach((request) => {
-      if (request.state !== 'parked') return;
+      if (request.state !== PARKED) return;
       if (this.#pool.refusalOf(request) !== undefined) this.#park(request, nowMs);
       else if (this.#pool.openConnections(request, nowMs) > nowMs)
         this.#onAttemptFailed(request, unreachableError(request, error), nowMs);
@@ -343,13 +344,9 @@ export class Dispatcher implements NodeListener {
   }
 
   #send(request: Request, connection: ClientConnection, nowMs: number): void {
-    this.#setState(request, 'sent');
-    request.connection = connection;
+    this.#setState(request, connection.sent);
     request.sentAtMs = nowMs;
-    const hasId = request.type === CHANGE && this.#settings.retries > 0 && !request.isLongWrite;
-    let idFields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
-    if (request.requestId !== undefined && this.#pool.routesByDistance(request))
-      idFields = { ...idFields, redirect: true };
+    const idFields = request.isAtomic() ? this.#idFields(request, connection, nowMs) : undefined;
     connection.inFlight++;
     if (request.type === BLOCK) request.deadlineMs = Number.POSITIVE_INFINITY;
     writeRequest(
@@ -360,6 +357,13 @@ export class Dispatcher implements NodeListener {
       this.#mayExtendDeadline(request) ? FLAG_PATIENT : 0,
     );
     this.#wakeAt(request, nowMs + this.timeouts.silenceMs, nowMs);
+  }
+
+  #idFields(request: AtomicRequest, connection: ClientConnection, nowMs: number): Body | undefined {
+    const hasId = this.#settings.retries > 0 && !request.isLongWrite;
+    const fields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
+    const mayRedirect = request.atomic.requestId !== undefined && this.#pool.routesByDistance(request);
+    return mayRedirect ? { ...fields, redirect: true } : fields;
   }
 
   #mayExtendDeadline({ inheritsTimeout, background }: Request): boolean {
@@ -389,16 +393,16 @@ export class Dispatcher implements NodeListener {
       this.#fail(request, unreachableError(request, cause));
       return;
     }
-    this.#setState(request, reachAtMs > nowMs ? 'paused' : 'parked');
+    this.#setState(request, reachAtMs > nowMs ? PAUSED : PARKED);
     this.#wakeAt(request, reachAtMs > nowMs ? reachAtMs : request.deadlineMs, nowMs);
   }
 
   #onAttemptFailed(request: Request, error: KvError, nowMs: number): void {
     this.#extendDeadline(request);
-    request.failures++;
     const { code, definite: isDefinite } = error;
-    if (!request.isRead && !isDefinite) request.isInDoubt = true;
-    const { isRepeatable, isInDoubt, failures } = request;
+    request.onFailure(error, isDefinite);
+    const { isRepeatable } = request;
+    const { count: failures, isInDoubt } = request.failures;
     const delayMs = retryDelayMs(failures, this.#random);
     const isRetryable = mayRetry({
       code,
@@ -412,9 +416,8 @@ export class Dispatcher implements NodeListener {
       this.#fail(request, error);
       return;
     }
-    request.lastError = error;
     this.#detach(request);
-    this.#setState(request, 'paused');
+    this.#setState(request, PAUSED);
     this.#wakeAt(request, nowMs + delayMs, nowMs);
   }
 
@@ -431,7 +434,7 @@ export class Dispatcher implements NodeListener {
     let nextMs = this.#waiting.dueMs;
     this.#table.forEach((request) => {
       if (request.dueMs <= nowMs) this.#onDue(request, nowMs);
-      if (request.state !== 'done') nextMs = Math.min(nextMs, request.dueMs);
+      if (request.state !== COMPLETED) nextMs = Math.min(nextMs, request.dueMs);
     });
     if (nextMs < Number.POSITIVE_INFINITY) this.#alarm.fireBy(nextMs, nowMs);
   }
@@ -439,14 +442,14 @@ export class Dispatcher implements NodeListener {
   #onDue(request: Request, nowMs: number): void {
     this.#extendDeadline(request);
     if (nowMs >= request.deadlineMs) this.#onDeadline(request, nowMs);
-    else if (request.state === 'sent') this.#onSilence(request, nowMs);
+    else if (request.state.kind === 'sent') this.#onSilence(request, request.state.connection, nowMs);
     else this.#dispatch(request, nowMs);
   }
 
   /** If one node refused the login and the others never responded, the refusal is the error to act on. */
   #onDeadline(request: Request, nowMs: number): void {
     this.#slow.onTimeout(request, nowMs, this.timeouts);
-    const refusal = request.state === 'parked' ? this.#pool.refusalOf(request) : undefined;
+    const refusal = request.state === PARKED ? this.#pool.refusalOf(request) : undefined;
     this.#fail(
       request,
       refusal === undefined
@@ -456,8 +459,7 @@ export class Dispatcher implements NodeListener {
   }
 
   /** A reply is late. If the node has sent nothing at all, it may be stalled or partitioned. */
-  #onSilence(request: Request, nowMs: number): void {
-    const connection = request.connection!;
+  #onSilence(request: Request, connection: ClientConnection, nowMs: number): void {
     const { silenceMs, pingMs } = this.timeouts;
     if (connection.lastWaitingMs > request.sentAtMs) this.#setAside(request);
     if (request.type === BLOCK)
@@ -473,7 +475,7 @@ export class Dispatcher implements NodeListener {
       request.isRepeatable &&
       !request.isSingleAttempt &&
       request.pinned === undefined &&
-      request.failures < this.#settings.retries;
+      request.failures.count < this.#settings.retries;
     if (!canFailOver && request.followUp !== 'expendable') return;
     const failoverAtMs = failoverAt(request, silentSinceMs + silenceMs + pingMs, connection.inFlight - 1);
     if (nowMs < failoverAtMs) this.#wakeAt(request, failoverAtMs, nowMs);
@@ -491,14 +493,9 @@ export class Dispatcher implements NodeListener {
 
   /** Resends a request to another node, and abandons the current attempt. */
   #failOver(request: Request, from: ClientConnection, nowMs: number): void {
-    request.failures++;
-    if (!request.isRead) request.isInDoubt = true;
-    request.lastError = definite(
-      'TIMEOUT',
-      `${from.label} did not respond for ${this.timeouts.silenceMs} ms`,
-    );
-    if (request.followUp === 'expendable')
-      return this.#fail(request, lostError(request, from.label, request.lastError));
+    const error = definite('TIMEOUT', `${from.label} did not respond for ${this.timeouts.silenceMs} ms`);
+    request.onFailure(error, false);
+    if (request.followUp === 'expendable') return this.#fail(request, lostError(request, from.label, error));
     this.#detach(request);
     this.#dispatch(request, nowMs);
   }
@@ -506,33 +503,35 @@ export class Dispatcher implements NodeListener {
   // Completion.
 
   #onAbort(request: Request): void {
-    if (request.type === BLOCK && request.state === 'sent')
-      request.connection!.outbox.begin(UNBLOCK, 0, request.id, 0, 0);
+    if (request.type === BLOCK && request.state.kind === 'sent')
+      request.state.connection.outbox.begin(UNBLOCK, 0, request.id, 0, 0);
     else this.#fail(request, abortedError(request));
   }
 
   #succeed(request: Request, result: unknown): void {
     this.#release(request);
-    if (request.sink !== undefined) request.sink.onDone(request, result);
-    else request.resolve?.(result);
+    const { receiver } = request;
+    if (typeof receiver === 'function') receiver(result);
+    else receiver?.onDone(request, result);
     this.#afterCompletion(request);
   }
 
   #fail(request: Request, error: KvError): void {
     this.#release(request);
-    this.#reject(request, withEarlierDoubt(request, error));
+    this.#reject(request, withEarlierDoubt(request.failures, error));
     this.#afterCompletion(request);
   }
 
   #reject(request: Request, error: KvError): void {
-    if (request.sink !== undefined) request.sink.onFailed(request, error);
-    else if (request.resolve !== undefined) rejectWithCallerStack(request.resolve, error);
+    const { receiver } = request;
+    if (typeof receiver === 'function') rejectWithCallerStack(receiver, error);
+    else receiver?.onFailed(request, error);
   }
 
   #release(request: Request): void {
     this.#detach(request);
-    this.#setState(request, 'done');
-    if (request.type === CHANGE) this.#ids.close(request);
+    this.#setState(request, COMPLETED);
+    if (request.isAtomic()) this.#ids.close(request);
     if (request.signal !== undefined) this.#aborts.remove(request.signal, request);
     if (!request.background) this.#unfinished--;
     if (request.index < 0) return;
@@ -546,7 +545,7 @@ export class Dispatcher implements NodeListener {
   #detach(request: Request): void {
     const { connection } = request;
     if (connection === undefined) return;
-    request.connection = undefined;
+    this.#setState(request, PAUSED);
     request.avoid = connection.node;
     // A new id ensures that a late reply to this attempt is ignored.
     this.#table.renew(request);
@@ -554,8 +553,8 @@ export class Dispatcher implements NodeListener {
   }
 
   #setState(request: Request, state: Request['state']): void {
-    if (request.state === 'parked') this.#parked--;
-    if (state === 'parked') this.#parked++;
+    if (request.state === PARKED) this.#parked--;
+    if (state === PARKED) this.#parked++;
     request.state = state;
   }
 

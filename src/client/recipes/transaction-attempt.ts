@@ -303,10 +303,10 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
     return () => this.#resultOf(logged, (result) => replyIn(result, command.name));
   }
 
-  #logOperation<T>({ key, body, parseResult }: Request): () => Promise<T> {
+  #logOperation<T>({ key, body, atomic }: Request): () => Promise<T> {
     const value = body!.value instanceof Uint8Array ? { value: copyBytes(body!.value) } : NONE;
     const logged = this.#log.add({ ...body, ...value, key: this.#beforeStep(key, 'write') }, 'write');
-    return () => this.#resultOf(logged, (result) => parseResult!(result) as T | undefined);
+    return () => this.#resultOf(logged, (result) => atomic!.parseResult(result) as T | undefined);
   }
 
   /** Moves the key's buffered write to the log, so that the next step sees it. Returns the transaction's copy of the key. */

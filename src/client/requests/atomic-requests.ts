@@ -215,8 +215,7 @@ function isWithin(value: unknown, max: number): value is number {
 
 function atomicRequest(target: AtomicTarget, body: Body, parseResult: ResultParser<unknown>): Request {
   const { key, options, timeoutMs } = target;
-  const request = changeRequest(keyBytes(key), body, options, timeoutMs);
-  request.parseResult = parseResult;
+  const request = changeRequest(keyBytes(key), body, parseResult, options, timeoutMs);
   if (body.value instanceof Uint8Array) request.value = body.value;
   return request;
 }

@@ -127,8 +127,7 @@ export function commandRequest(checked: Command, timeoutMs: number): Request {
     request.isReadOnly = isRead;
   } else {
     const body = { op: 'command', command, args: args.slice(1), ...expiry };
-    request = changeRequest(key, body, options, timeoutMs);
-    request.parseResult = (result) => replyIn(result, command);
+    request = changeRequest(key, body, (result) => replyIn(result, command), options, timeoutMs);
   }
   request.bodyBytes = bodyBytes;
   return request;

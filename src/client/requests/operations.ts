@@ -21,7 +21,7 @@ import {
 } from '../options/options.ts';
 import { kindOf } from '../options/shown.ts';
 import { showKey } from '../transport/errors.ts';
-import { type ReplyReader, Request } from '../transport/request.ts';
+import { type ReplyReader, Request, type ResultParser } from '../transport/request.ts';
 import { readDeleted, readResult, readWritten } from './replies.ts';
 
 /** Repairing a large node takes a long time. A node that dies meanwhile is detected by its silence. */
@@ -98,11 +98,13 @@ export function callRequest<Q, R>(
 export function changeRequest(
   key: Uint8Array,
   operation: Body,
+  parseResult: ResultParser<unknown>,
   options: OperationOptions,
   timeoutMs: number,
 ): Request {
   const request = newRequest(CHANGE, key, readResult, options, timeoutMs);
   request.body = operation;
+  request.atomic = { parseResult, requestId: undefined, refusals: 0 };
   return request;
 }
 

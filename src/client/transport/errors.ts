@@ -4,7 +4,7 @@ import { definite, indefinite, KvError } from '../../base/errors.ts';
 import type { Body } from '../../wire/body.ts';
 import { BLOCK, CHANGE, COMMAND, EVAL, POST, RING, TRANSACT, typeName } from '../../wire/message-type.ts';
 import { parseError } from './connection-errors.ts';
-import type { Request } from './request.ts';
+import type { Failures, Request } from './request.ts';
 
 const KEY_CHARACTERS_SHOWN = 40;
 const KEY_BYTES_SHOWN = KEY_CHARACTERS_SHOWN * 4;
@@ -88,7 +88,10 @@ export function refusalError(refusal: KvError): KvError {
 export function timeoutError(request: Request, lookup?: string): KvError {
   const state = lookup === undefined ? describeState(request) : `waiting for the DNS lookup for ${lookup}`;
   const message = `${showRequest(request)} timed out after ${request.timeoutMs} ms, ${state}`;
-  return new KvError('TIMEOUT', message, { definite: hadNoEffect(request), cause: request.lastError });
+  return new KvError('TIMEOUT', message, {
+    definite: hadNoEffect(request),
+    cause: request.failures.lastError,
+  });
 }
 
 export function abortedError(request: Request): KvError {
@@ -102,15 +105,15 @@ export function closedError(request: Request): KvError {
 }
 
 /** Makes the last attempt's error indeterminate if an earlier attempt may have taken effect. */
-export function withEarlierDoubt(request: Pick<Request, 'isInDoubt'>, error: KvError): KvError {
-  if (!request.isInDoubt || !error.definite) return error;
+export function withEarlierDoubt({ isInDoubt }: Pick<Failures, 'isInDoubt'>, error: KvError): KvError {
+  if (!isInDoubt || !error.definite) return error;
   const message = `${error.message}; an earlier attempt may have taken effect`;
   return new KvError(error.code, message, { definite: false, cause: error });
 }
 
 /** Whether the current attempt definitely had no effect. For earlier attempts, see {@link withEarlierDoubt}. */
 function hadNoEffect(request: Request): boolean {
-  return request.isRead || request.state !== 'sent';
+  return request.isRead || request.state.kind !== 'sent';
 }
 
 function indeterminateSuffix(request: Request): string {
@@ -122,18 +125,19 @@ function indeterminateSuffix(request: Request): string {
 }
 
 function describeState(request: Request): string {
-  const last = request.lastError === undefined ? '' : `; previous error: ${request.lastError.message}`;
-  switch (request.state) {
+  const { state, failures } = request;
+  const last = failures.lastError === undefined ? '' : `; previous error: ${failures.lastError.message}`;
+  switch (state.kind) {
     case 'sent':
-      return `waiting for ${request.connection?.label}${indeterminateSuffix(request)}${last}`;
+      return `waiting for ${state.connection.label}${indeterminateSuffix(request)}${last}`;
     case 'new':
       return 'before it was sent';
-    case 'waiting':
+    case 'queued':
       return 'queued behind other operations; see inFlightMax';
     case 'parked':
       return `waiting for a connection${last}`;
     case 'paused':
-    case 'done':
+    case 'completed':
       return `waiting to retry${last}`;
   }
 }

@@ -34,6 +34,7 @@ import { type Infer, parse } from '../../wire/schema.ts';
 import { networkReason, parseError } from './connection-errors.ts';
 import { isLoginRefusal, type Login } from './login.ts';
 import { NodeClock } from './node-clock.ts';
+import { type Sent, sentOn } from './request-state.ts';
 
 /** How long a suspect connection may stay silent before it is closed. No request can wait longer than this. */
 export const SILENCE_MS_MAX = REQUEST_TIMEOUT_MS_MAX;
@@ -83,6 +84,8 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
   readonly address: Address;
   /** Identifies the node in messages: its address, and its name once known. */
   label: string;
+  /** The state of every request that awaits a reply on this connection. */
+  readonly sent: Sent<NodeConnection<Node>> = sentOn(this);
   /** Requests awaiting a reply on this connection. */
   inFlight = 0;
   /** When bytes last arrived (monotonic). */

@@ -197,7 +197,7 @@ export class NodePool {
 
   /** An address whose name lookup keeps `request` waiting for a connection, if there is one. */
   pendingLookup(request: Request): Address | undefined {
-    if (request.state !== 'parked') return undefined;
+    if (request.state.kind !== 'parked') return undefined;
     return (request.pinned === undefined ? this.#all : [request.pinned]).find((node) => node.isLookingUp)
       ?.address;
   }

@@ -13,7 +13,7 @@ import { parseClock, replyTime, requestIdField } from '../../wire/request-id.ts'
 import { REFUSALS_MAX, RequestIssuer } from '../../wire/request-issuer.ts';
 import { NodeClock } from './node-clock.ts';
 import type { NodeConnection } from './node-connection.ts';
-import type { Request } from './request.ts';
+import type { AtomicRequest, Request } from './request.ts';
 
 /**
  * A node of 0.8.0 sends no clock in WELCOME until it is a member. A stamp that is too low is safe: at worst the node refuses it, and
@@ -29,10 +29,11 @@ export class RequestIds {
   }
 
   /** The id fields of the attempt that is about to be sent; undefined if it has none. */
-  attempt(request: Request, connection: NodeConnection, nowMs: number): Body | undefined {
-    const isRetry = request.isInDoubt;
+  attempt(request: AtomicRequest, connection: NodeConnection, nowMs: number): Body | undefined {
+    const isRetry = request.failures.isInDoubt;
     if (!isRetry) this.#renew(request, connection, nowMs);
-    const { requestId, trace } = request;
+    const { trace } = request;
+    const { requestId } = request.atomic;
     let id = requestId && this.#issuer.attempt(requestId, isRetry);
     if (id !== undefined && trace?.retryStampMin !== undefined)
       id = { ...id, isRetry: true, stamp: Math.max(id.stamp, trace.retryStampMin) };
@@ -40,14 +41,14 @@ export class RequestIds {
     return id && { request: requestIdField(id) };
   }
 
-  #renew(request: Request, { nodeClock }: NodeConnection, nowMs: number): void {
+  #renew(request: AtomicRequest, { nodeClock }: NodeConnection, nowMs: number): void {
     this.close(request);
-    if (request.refusals >= REFUSALS_MAX) return;
-    request.requestId = this.#issuer.open(request.key, nodeClock?.stamp(nowMs) ?? STAMP_WITHOUT_CLOCK);
+    if (request.atomic.refusals >= REFUSALS_MAX) return;
+    request.atomic.requestId = this.#issuer.open(request.key, nodeClock?.stamp(nowMs) ?? STAMP_WITHOUT_CLOCK);
   }
 
   /** Handles the reply to the latest attempt: a result or a refusal. */
-  onReply(request: Request, connection: NodeConnection, reply: Body): void {
+  onReply(request: AtomicRequest, connection: NodeConnection, reply: Body): void {
     const reading = parseClock(reply);
     if (reading !== undefined) connection.nodeClock = new NodeClock(reading, connection.lastReceivedMs);
     else connection.nodeClock?.observe(replyTime(reply));
@@ -61,9 +62,9 @@ export class RequestIds {
   }
 
   /** No further attempt will carry the request's id. */
-  close(request: Request, reply?: Body): void {
-    if (request.requestId !== undefined) this.#issuer.close(request.requestId, reply);
-    request.requestId = undefined;
+  close({ atomic }: AtomicRequest, reply?: Body): void {
+    if (atomic.requestId !== undefined) this.#issuer.close(atomic.requestId, reply);
+    atomic.requestId = undefined;
   }
 }
 

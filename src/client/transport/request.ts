@@ -1,11 +1,4 @@
-/**
- * The state of one operation: its arguments, its reply reader and its progress. One object serves all attempts.
- *
- *     new ──▶ waiting ──▶ sent ──▶ done      waiting: queued behind the in-flight limits
- *      └───────────────▶  │  ▲               parked:  no node is connected; sent on the next connection
- *                         ▼  │               paused:  backing off until `dueMs`
- *                    parked, paused          sent:    awaiting a node's reply
- */
+/** One operation: its arguments, its reply reader and its progress. One object serves all attempts. `request-state.ts` lists its states. */
 
 import type { KvError } from '../../base/errors.ts';
 import type { Body } from '../../wire/body.ts';
@@ -26,8 +19,7 @@ import {
 import type { RequestId } from '../../wire/request-id.ts';
 import type { OpenRequest } from '../../wire/request-issuer.ts';
 import type { ClientConnection, ClientNode } from './client-node.ts';
-
-export type RequestState = 'new' | 'waiting' | 'parked' | 'paused' | 'sent' | 'done';
+import { NEW, type RequestState } from './request-state.ts';
 
 /**
  * Extracts the result from a reply; undefined if the reply is malformed or unexpected. Must copy any bytes that it
@@ -52,6 +44,28 @@ export interface IdTrace {
   /** If set, every attempt goes out as a retry with at least this stamp. */
   readonly retryStampMin?: number;
 }
+
+/** The fields that only a CHANGE has. */
+export interface AtomicState {
+  /** Reads the result from the map that `readReply` returns. */
+  readonly parseResult: ResultParser<unknown>;
+  /** The id by which nodes deduplicate retries. Without it, an attempt with an indeterminate outcome is not retried. */
+  requestId: OpenRequest | undefined;
+  /** How many times its request id was refused. */
+  refusals: number;
+}
+
+export type AtomicRequest = Request & { readonly atomic: AtomicState };
+
+/** The attempts of a request that have failed. */
+export interface Failures {
+  readonly count: number;
+  readonly lastError: KvError | undefined;
+  /** One of them may have taken effect, or still may. */
+  readonly isInDoubt: boolean;
+}
+
+const NO_FAILURES: Failures = { count: 0, lastError: undefined, isInDoubt: false };
 
 /** The slot has not been computed yet, or the request has no key. */
 export const NO_SLOT = -1;
@@ -101,18 +115,7 @@ export class Request {
   ignoresDistance = false;
   /** If set, the request may be sent only to this node. */
   pinned: ClientNode | undefined = undefined;
-  /**
-   * CHANGE: the id by which nodes deduplicate retries. Without it, an attempt with an indeterminate outcome is not
-   * retried.
-   */
-  requestId: OpenRequest | undefined = undefined;
   trace: IdTrace | undefined = undefined;
-  /** CHANGE: how many times its request id was refused. */
-  refusals = 0;
-  /** CHANGE: reads the result from the map that `readReply` returns. */
-  parseResult: ResultParser<unknown> | undefined = undefined;
-  /** A failed attempt may have taken effect, or still may. */
-  isInDoubt = false;
   /** The dispatcher never retries it: its caller does, or a second request would be rejected while the first still runs. */
   isSingleAttempt = false;
   /** It continues an operation, so a closing client still sends it. An `expendable` one fails if its node falls silent and another is ready. */
@@ -120,15 +123,17 @@ export class Request {
   /** An internal request, a renewal or a BLOCK. It is exempt from the in-flight limits, and `drain` does not wait for it. */
   background = false;
 
-  // Completion. Exactly one of `resolve` and `sink` is set.
+  // Completion.
   readonly readReply: ReplyReader<unknown>;
-  resolve: ((result: unknown) => void) | undefined = undefined;
-  sink: RequestSink | undefined = undefined;
+  /** The function that resolves the request's promise, or its sink. */
+  receiver: ((result: unknown) => void) | RequestSink | undefined = undefined;
   /** Identifies the request to its sink. */
   sinkIndex = 0;
 
   // Progress. Times are on the monotonic clock.
-  state: RequestState = 'new';
+  state: RequestState<ClientConnection> = NEW;
+  failures = NO_FAILURES;
+  atomic: AtomicState | undefined = undefined;
   slot: number = NO_SLOT;
   /** The index in the request table, and the wire id of the current attempt. */
   index = -1;
@@ -136,17 +141,14 @@ export class Request {
   deadlineMs = 0;
   /** When the dispatcher's sweep must next examine the request. */
   dueMs = 0;
+  /** When the latest attempt was sent. It outlasts the attempt. */
   sentAtMs = 0;
   /** It probably waits for a transaction, so it no longer counts towards `inFlightMax`. */
   isAside = false;
-  /** The number of failed attempts. */
-  failures = 0;
-  connection: ClientConnection | undefined = undefined;
   /** The node of the last failed attempt. Routing prefers any other node. */
   avoid: ClientNode | undefined = undefined;
   /** A renewal: the nodes that it and its hedged duplicates were sent to. Routing prefers the others. */
   tried: Set<ClientNode> | undefined = undefined;
-  lastError: KvError | undefined = undefined;
 
   constructor(
     type: number,
@@ -162,6 +164,11 @@ export class Request {
     this.signal = signal;
   }
 
+  /** The connection of the current attempt; undefined unless the request is `sent`. */
+  get connection(): ClientConnection | undefined {
+    return this.state.connection;
+  }
+
   /** Reads have no effects, so they can always be retried and their errors are always definite. */
   get isRead(): boolean {
     return this.isReadOnly || !WRITES.includes(this.type);
@@ -169,7 +176,7 @@ export class Request {
 
   /** Safe to resend even if the outcome of an earlier attempt is unknown. */
   get isRepeatable(): boolean {
-    return this.isRead || this.requestId !== undefined;
+    return this.isRead || this.atomic?.requestId !== undefined;
   }
 
   /** A CHANGE that runs as a transaction, and so has no id. */
@@ -185,5 +192,24 @@ export class Request {
   /** The size that counts towards `inFlightBytesMax`. */
   get bytes(): number {
     return this.key.length + this.value.length + this.bodyBytes;
+  }
+
+  isAtomic(): this is AtomicRequest {
+    return this.atomic !== undefined;
+  }
+
+  /** Records a failed attempt. @param isDefinite whether the attempt is known to have had no effect. */
+  onFailure(error: KvError, isDefinite: boolean): void {
+    const { count, isInDoubt } = this.failures;
+    this.failures = {
+      count: count + 1,
+      lastError: error,
+      isInDoubt: isInDoubt || (!isDefinite && !this.isRead),
+    };
+  }
+
+  /** A node has shown that no earlier attempt has taken effect, or ever will. */
+  clearDoubt(): void {
+    this.failures = { ...this.failures, isInDoubt: false };
   }
 }

@@ -2,6 +2,7 @@
  * The FIFO queue of requests held back by the in-flight limits. Requests that complete while queued are skipped lazily.
  */
 import type { Request } from './request.ts';
+import { QUEUED } from './request-state.ts';
 
 const COMPACT_AT = 1024;
 
@@ -17,7 +18,7 @@ export class WaitQueue {
   }
 
   push(request: Request): void {
-    request.state = 'waiting';
+    request.state = QUEUED;
     this.#items.push(request);
     this.#dueMs = Math.min(this.#dueMs, request.deadlineMs);
   }
@@ -27,7 +28,7 @@ export class WaitQueue {
     if (this.#items.length === 0) return undefined;
     while (this.#head < this.#items.length) {
       const request = this.#items[this.#head]!;
-      if (request.state === 'waiting') return request;
+      if (request.state === QUEUED) return request;
       this.#head++;
     }
     this.#items.length = 0;
@@ -47,7 +48,7 @@ export class WaitQueue {
   /** Removes and returns the requests whose deadlines have passed. */
   expire(nowMs: number): Request[] {
     if (nowMs < this.#dueMs) return [];
-    const waiting = this.#items.slice(this.#head).filter((request) => request.state === 'waiting');
+    const waiting = this.#items.slice(this.#head).filter((request) => request.state === QUEUED);
     this.#items = waiting.filter((request) => request.deadlineMs > nowMs);
     this.#head = 0;
     this.#dueMs = this.#items.reduce(

@@ -278,7 +278,7 @@ const abandonedReplyRead: PlantedBug = {
       patch(Dispatcher.prototype, {
         onReply(connection, frame) {
           const request = sent.get(connection)?.get(frame.id);
-          answered = request?.state === 'sent' ? request : undefined;
+          answered = request?.state.kind === 'sent' ? request : undefined;
           onReply.call(this, answered?.connection ?? connection, frame);
           answered = undefined;
         },
@@ -295,7 +295,7 @@ const startsOverInDoubt: PlantedBug = {
     const { onReply } = RequestIds.prototype;
     return patch(RequestIds.prototype, {
       onReply(request, connection, reply) {
-        if (reply.refused === true) request.isInDoubt = false;
+        if (reply.refused === true) request.clearDoubt();
         onReply.call(this, request, connection, reply);
       },
     });
