@@ -2,7 +2,7 @@
  * The subset of the client library that kvcli uses. `connect` in `src/client/index.ts` returns one; tests use a fake.
  */
 
-import type { RunningBackup } from '../src/client/backup.ts';
+import type { IncrementOutcome, IncrementRequest, RunningBackup } from '../src/client/backup.ts';
 import type {
   ChangePlan,
   ClusterChange,
@@ -143,7 +143,8 @@ export interface CliClient
   restoreStep(body: Body, options: { near?: Uint8Array | undefined; signal?: AbortSignal }): Promise<Body>;
   storeLimits(): Promise<StoreLimits>;
   /** Makes one attempt to begin a backup. */
-  beginBackup(): Promise<RunningBackup>;
+  beginBackup(follower?: string): Promise<RunningBackup>;
+  beginIncrement(request: IncrementRequest): Promise<IncrementOutcome>;
   owners(key: Uint8Array): OwnersView | Promise<OwnersView>;
   close(): unknown;
 }

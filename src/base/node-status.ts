@@ -152,7 +152,8 @@ const STATUS = {
     slowsWrites: false,
     ...newCounters(EVICTION_COUNTERS),
   },
-  backups: { running: 0, lastTakenAtMs: NUMBER_OR_NULL },
+  /** `lastMomentAtMs` is the latest time to which a continuous backup can restore the cluster. */
+  backups: { running: 0, lastTakenAtMs: NUMBER_OR_NULL, lastMomentAtMs: NUMBER_OR_NULL },
   scheduler: { load: 0, workMs: {} as Readonly<Record<string, number>> },
   work: { ...newCounters(WORK_COUNTERS), waiting: 0 },
   requests: { ...newCounters(REQUEST_COUNTERS), inFlight: 0 },

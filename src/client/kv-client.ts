@@ -24,7 +24,13 @@ import { EVENTS_RPC, LOG_LEVEL_RPC, OWNERS_RPC, STATUS_RPC, TOP_RPC } from '../w
 import type { RequestOf } from '../wire/requests/client-rpc.ts';
 import { SCAN_RPC } from '../wire/requests/list.ts';
 import { SPACE_RPC, SPACE_TIMEOUT_MS, type SpaceReport, type SpaceRequest } from '../wire/requests/space.ts';
-import { beginBackup, type RunningBackup } from './backup.ts';
+import {
+  beginBackup,
+  beginIncrement,
+  type IncrementOutcome,
+  type IncrementRequest,
+  type RunningBackup,
+} from './backup.ts';
 import { Batch } from './batch.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { ExpiryWarning } from './expiry-warning.ts';
@@ -494,8 +500,13 @@ export class KvClient extends MessagingClient {
   }
 
   /** Begins a `kvcli backup`. Not for applications: it may change between releases. */
-  beginBackup(): Promise<RunningBackup> {
-    return beginBackup(this.#dispatcher);
+  beginBackup(follower?: string): Promise<RunningBackup> {
+    return beginBackup(this.#dispatcher, follower);
+  }
+
+  /** Continues a `kvcli backup --follow`. Not for applications: it may change between releases. */
+  beginIncrement(request: IncrementRequest): Promise<IncrementOutcome> {
+    return beginIncrement(this.#dispatcher, request);
   }
 
   /**

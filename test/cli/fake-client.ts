@@ -63,6 +63,10 @@ export class FakeClient implements CliClient {
   /** Called before each answer to `status`. */
   onStatus: (address: string) => void = () => {};
   /** Tests of backups replace it. */
+  beginIncrement(): ReturnType<CliClient['beginIncrement']> {
+    return Promise.reject(new Error('not in this test'));
+  }
+
   beginBackup = (): Promise<RunningBackup> => Promise.reject(definite('UNKNOWN_TYPE', 'unknown type 0x1b'));
   storeLimits = async () => ({ collectionBytesMax: undefined, nowMs: undefined });
   getHeader = async (key: Uint8Array) => this.#entryOf(key);

@@ -201,6 +201,10 @@ async function backup({ host, store, context, frame }: NativeRequest): Promise<B
         throw definite('BAD_REQUEST', 'invalid cursor');
       return backups.page(request.backup, context.terms, cursor);
     }
+    case 'increment':
+    case 'changes':
+    case 'treePages':
+      throw definite('BAD_REQUEST', 'this node takes no increments');
     case 'keep':
       return backups.keep(request.backup);
     case 'end':

@@ -1,7 +1,8 @@
 /** The steps of BACKUP and RESTORE. */
 
-import { KEY_BYTES_MAX } from '../../base/limits.ts';
+import { ENTRY_BYTES_MAX, KEY_BYTES_MAX } from '../../base/limits.ts';
 import { REDIS_BEHAVIOR } from '../../base/redis-version.ts';
+import { PAGE_NAME_BYTES } from '../../collections/tree/page-source.ts';
 import { BACKUP, RESTORE } from '../message-type.ts';
 import * as s from '../schema.ts';
 import { names, version, versionTime } from './fields.ts';
@@ -10,31 +11,68 @@ const backup = s.fallback(s.string, '');
 /** Undefined for `7.0`. */
 const redisBehavior = s.lenient(s.oneOf(REDIS_BEHAVIOR));
 
+const ID_LENGTH_MAX = 128;
+
+const id = s.where(s.string, ({ length }) => length <= ID_LENGTH_MAX);
+
+/** One request for pages of a tree may name this many, and, unless it names only one, this many bytes. */
+export const TREE_PAGES_MAX = 4096;
+export const TREE_PAGES_BYTES_MAX = 2 * 1024 * 1024;
+
+const pageRef = s.map({
+  name: s.where(s.bytes, ({ length }) => length === PAGE_NAME_BYTES),
+  length: s.integer(1, 2 * ENTRY_BYTES_MAX),
+  height: s.integer(0, 255),
+});
+
+const cutFields = {
+  backup: s.string,
+  clusterId: s.string,
+  takenAtMs: s.count,
+  versionTime,
+  pauseMs: s.number,
+  anyType: s.flag,
+  parts: s.flag,
+  fieldTtls: s.flag,
+  fieldOrder: s.flag,
+  redisBehavior,
+};
+
 export const BACKUP_RPC = {
   type: BACKUP,
   request: s.steps(
     {
       /** Only a node of 0.8.0 reads the first three. */
-      begin: { anyType: s.flag, parts: s.flag, fieldTtls: s.flag, fieldOrder: s.flag },
+      begin: {
+        anyType: s.flag,
+        parts: s.flag,
+        fieldTtls: s.flag,
+        fieldOrder: s.flag,
+        follower: s.optional(id),
+      },
+      increment: { follower: id, since: id, isDue: s.flag },
+      changes: { backup },
+      treePages: { backup, key: s.bytes, refs: s.array(pageRef, TREE_PAGES_MAX) },
       page: { backup, cursor: s.lenient(s.bytes) },
       keep: { backup },
-      end: { backup, isComplete: s.flag },
+      end: { backup, isComplete: s.flag, moment: s.optional(id) },
     },
     'op',
   ),
   replies: {
-    begin: s.map({
-      backup: s.string,
-      clusterId: s.string,
-      takenAtMs: s.count,
-      versionTime,
-      pauseMs: s.number,
-      anyType: s.flag,
-      parts: s.flag,
-      fieldTtls: s.flag,
-      fieldOrder: s.flag,
-      redisBehavior,
+    /** A node of 0.8.0 ignores `follower`, and so omits `isFollowed`. */
+    begin: s.map({ ...cutFields, isFollowed: s.flag }),
+    increment: s.steps(
+      { begun: cutFields, unchanged: { atMs: s.count }, waiting: {}, gap: { reason: s.string } },
+      'outcome',
+    ),
+    changes: s.map({
+      records: s.bytes,
+      deleted: s.array(s.bytes),
+      trees: s.array(s.map({ key: s.bytes, expiryMs: s.count, root: s.bytes })),
+      isLast: s.boolean,
     }),
+    treePages: s.map({ pages: s.array(s.bytes) }),
     /** Only an explicit null ends the backup: a missing cursor must not make a part of it look complete. */
     page: s.map({
       records: s.bytes,
@@ -47,9 +85,6 @@ export const BACKUP_RPC = {
   },
 };
 
-const ID_LENGTH_MAX = 128;
-
-const id = s.where(s.string, ({ length }) => length <= ID_LENGTH_MAX);
 const prefix = s.where(s.bytes, ({ length }) => length <= KEY_BYTES_MAX);
 /** A step without it belongs to no run. */
 const run = s.lenient(s.string);

@@ -30,6 +30,7 @@ class BackupClient extends FakeClient {
     await this.#receive('begin');
     return {
       cut: { ...ORIGIN, pauseMs: 12.3 },
+      isFollowed: false,
       page: async (cursor: Uint8Array | undefined) => {
         const index = cursor?.[0] ?? 0;
         await this.#receive(`page ${index}`);

@@ -92,7 +92,11 @@ export class BackupViews implements PinnedViews {
   }
 
   status(): NodeStatus['backups'] {
-    return { running: this.#leases.size, lastTakenAtMs: this.#lastBackup.takenAtMs ?? null };
+    return {
+      running: this.#leases.size,
+      lastTakenAtMs: this.#lastBackup.takenAtMs ?? null,
+      lastMomentAtMs: null,
+    };
   }
 
   /** BACKUP_HOLD. Replies once the view is pinned, with the slots in which it does not count. */
