@@ -14,6 +14,8 @@ export const PARTS_VERSION = 3;
 export const FIELD_TTLS_VERSION = 4;
 /** May also hold hashes with the order of their fields. */
 export const FIELD_ORDER_VERSION = 5;
+/** An increment, which may also hold change blocks. No full backup has this version. */
+export const INCREMENT_VERSION = 6;
 
 export const CIPHER_NONE = 0;
 export const CIPHER_AES_256_GCM = 1;
@@ -34,11 +36,26 @@ export const BLOCK_HEAD_BYTES = 5;
 export const HEADER_BLOCK = 1;
 export const RECORDS_BLOCK = 2;
 export const TRAILER_BLOCK = 3;
+export const CHANGES_BLOCK = 4;
 
+/** kvcli ends a block at this size, when it packs one itself. */
+export const CONTENT_BYTES = 1024 * 1024;
 /** The content of a block, before compression. The largest record fits. */
 export const CONTENT_BYTES_MAX = 16 * 1024 * 1024;
 /** Leaves room for content that compression enlarges. */
 export const PAYLOAD_BYTES_MAX = CONTENT_BYTES_MAX + 1024 * 1024;
+
+/** The place of a file in a continuous backup. */
+export interface ChainLink {
+  /** Names the continuous backup to the nodes. */
+  readonly follower: string;
+  /** The number of the file's moment, from 1. */
+  readonly sequence: number;
+  /** The random id of that moment. An increment shares it with the full backup that was merged from it. */
+  readonly moment: string;
+  /** The id of the moment before. Every increment has it. */
+  readonly previous?: string | undefined;
+}
 
 /** The instant of a cluster that a backup holds. */
 export interface BackupOrigin {
@@ -49,6 +66,8 @@ export interface BackupOrigin {
   readonly versionTime: number;
   /** Undefined for 7.0. */
   readonly redisBehavior?: RedisBehavior | undefined;
+  /** Set in the files of a continuous backup. */
+  readonly chain?: ChainLink | undefined;
 }
 
 export interface BackupHeader extends BackupOrigin {

@@ -16,12 +16,15 @@ const DENIALS: readonly ErrorCode[] = ['AUTH_REQUIRED', 'AUTH_FAILED', 'PERMISSI
 export interface NodeBackupOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
+  /** Set if increments will follow. */
+  readonly follower?: string;
   /** Called when a request is about to be repeated, for a reason other than the previous one. */
   readonly onRetry: (error: KvError) => void;
 }
 
 export class NodeBackup {
   readonly cut: BackupCut;
+  readonly isFollowed: boolean;
   readonly #backup: RunningBackup;
   readonly #options: NodeBackupOptions;
   /** Aborted by {@link end}. */
@@ -31,6 +34,7 @@ export class NodeBackup {
 
   private constructor(backup: RunningBackup, options: NodeBackupOptions) {
     this.cut = backup.cut;
+    this.isFollowed = backup.isFollowed;
     this.#backup = backup;
     this.#options = options;
     // The command may be blocked on its output, and the nodes should not wait for that.
@@ -41,7 +45,10 @@ export class NodeBackup {
 
   /** The caller must {@link end} the result. */
   static async begin(client: CliClient, options: NodeBackupOptions): Promise<NodeBackup> {
-    return new NodeBackup(await withRetries(() => client.beginBackup(), BEGIN_RETRY_MS, options), options);
+    return new NodeBackup(
+      await withRetries(() => client.beginBackup(options.follower), BEGIN_RETRY_MS, options),
+      options,
+    );
   }
 
   /** Yields every page, or throws. The node works on the next page while the caller handles the current one. */
@@ -57,10 +64,10 @@ export class NodeBackup {
   }
 
   /** Resolves with whether the node confirmed. Only the first call has an effect. */
-  end(isComplete: boolean): Promise<boolean> {
+  end(isComplete: boolean, moment?: string): Promise<boolean> {
     this.#options.signal.removeEventListener('abort', this.#onInterrupt);
     this.#ended.abort();
-    this.#ending ??= this.#backup.end(isComplete).then(
+    this.#ending ??= this.#backup.end(isComplete, moment).then(
       () => true,
       () => false,
     );

@@ -12,6 +12,7 @@ import { openSource, type Source } from '../transfer/files.ts';
 import { UsageError } from '../usage-error.ts';
 import { BlockRules } from './block-rules.ts';
 import { ByteReader } from './byte-reader.ts';
+import { type Change, unpackChanges } from './change-block.ts';
 import { decompress } from './compression.ts';
 import { BlockCipher, deriveKey } from './encryption.ts';
 import {
@@ -19,12 +20,14 @@ import {
   type BackupHeader,
   type BackupTotals,
   BLOCK_HEAD_BYTES,
+  CHANGES_BLOCK,
   CHECKSUM_BYTES,
+  type ChainLink,
   CIPHER_AES_256_GCM,
   CIPHER_NONE,
-  FIELD_ORDER_VERSION,
   HEADER_BLOCK,
   ID_BYTES,
+  INCREMENT_VERSION,
   MAGIC,
   PARAMETER_BYTES,
   PAYLOAD_BYTES_MAX,
@@ -41,6 +44,13 @@ import { describeOtherFile, EXAMINED_BYTES } from './other-files.ts';
 /** A path, or a stream with its name for messages, such as `standard input`. */
 export type BackupInput = string | { readonly name: string; readonly chunks: AsyncIterable<Uint8Array> };
 
+export interface ChangeBlock {
+  readonly changes: readonly Change[];
+}
+
+/** The file is not as it was written. A wrong key or a failed read is a plain `UsageError`. */
+export class DamagedBackup extends UsageError {}
+
 export interface OpenBackup {
   readonly header: BackupHeader;
   /** The totals of the blocks read so far. */
@@ -53,6 +63,8 @@ export interface OpenBackup {
    * Can be iterated once. Each block is checked before it is yielded, but only an iteration that ends without an error
    * shows that the file is complete.
    */
+  contents(): AsyncGenerator<RecordBlock | ChangeBlock>;
+  /** The {@link contents} of a full backup. It refuses an increment. */
   blocks(): AsyncGenerator<RecordBlock>;
   /** Closes a file that was opened by its path. */
   close(): void;
@@ -132,10 +144,22 @@ class BackupReader implements OpenBackup {
   }
 
   async *blocks(): AsyncGenerator<RecordBlock> {
+    if (this.header.formatVersion === INCREMENT_VERSION)
+      throw this.#refused(
+        'is an increment, which holds only changes; give its directory, and a time with --at',
+      );
+    yield* this.contents() as AsyncGenerator<RecordBlock>;
+  }
+
+  async *contents(): AsyncGenerator<RecordBlock | ChangeBlock> {
     const rules = new BlockRules(this.header.formatVersion);
     for (;;) {
       const { type, content } = await this.#readBlock();
       if (type === TRAILER_BLOCK && rules.mayEnd) return await this.#checkEnd(content);
+      if (type === CHANGES_BLOCK && this.header.formatVersion === INCREMENT_VERSION) {
+        yield { changes: this.#parsed(() => unpackChanges(content)) };
+        continue;
+      }
       if (type !== RECORDS_BLOCK) throw this.#damaged('is of an unexpected type');
       const block = this.#parsed(() => ({ packed: content, records: unpackRecords(content) }));
       if (rules.add(block) !== undefined) throw this.#damaged('is malformed');
@@ -150,14 +174,14 @@ class BackupReader implements OpenBackup {
 
   async #readVersion(): Promise<number> {
     const start = await this.#read(VERSION_END);
-    if (start.length === 0) throw this.#refused('is empty; check that the backup or the copy succeeded');
+    if (start.length === 0) throw this.#broken('is empty; check that the backup or the copy succeeded');
     if (!start.subarray(0, MAGIC.length).equals(MAGIC.subarray(0, start.length)))
-      throw this.#refused(describeOtherFile(Buffer.concat([start, await this.#read(EXAMINED_BYTES)])));
+      throw this.#broken(describeOtherFile(Buffer.concat([start, await this.#read(EXAMINED_BYTES)])));
     await this.#readChecksumOf(start);
     const version = start.readUInt16BE(VERSION_AT);
-    if (version >= STRINGS_VERSION && version <= FIELD_ORDER_VERSION) return version;
+    if (version >= STRINGS_VERSION && version <= INCREMENT_VERSION) return version;
     throw this.#refused(
-      `has format version ${version}, but this kvcli reads up to version ${FIELD_ORDER_VERSION}; use a newer kvcli`,
+      `has format version ${version}, but this kvcli reads up to version ${INCREMENT_VERSION}; use a newer kvcli`,
     );
   }
 
@@ -185,12 +209,13 @@ class BackupReader implements OpenBackup {
   async #readHeader(id: string, formatVersion: number): Promise<void> {
     const { type, content } = await this.#readBlock();
     const fields = type === HEADER_BLOCK ? this.#fieldsOf(content) : {};
-    const { clusterId, takenAtMs, versionTime } = fields;
+    const { clusterId, takenAtMs, versionTime, chain } = fields;
     if (
       typeof clusterId !== 'string' ||
       !isCount(versionTime) ||
       !isCount(takenAtMs) ||
-      takenAtMs > DATE_MS_MAX
+      takenAtMs > DATE_MS_MAX ||
+      (chain !== undefined && !isChainLink(chain))
     )
       throw this.#damaged('is not a valid header');
     const isEncrypted = this.#cipher !== undefined;
@@ -199,6 +224,7 @@ class BackupReader implements OpenBackup {
       takenAtMs,
       versionTime,
       ...(fields.redisBehavior === REDIS_BEHAVIOR && { redisBehavior: REDIS_BEHAVIOR }),
+      ...(chain && { chain }),
       id,
       formatVersion,
       isEncrypted,
@@ -211,7 +237,7 @@ class BackupReader implements OpenBackup {
       throw this.#damaged('has totals that differ from the records');
     const end = formatCount(this.#bytes.position);
     if ((await this.#read(1)).length > 0)
-      throw this.#refused(
+      throw this.#broken(
         `has extra data after the backup, which is ${end} bytes long; cut it off, or copy the file again`,
       );
   }
@@ -239,7 +265,7 @@ class BackupReader implements OpenBackup {
   async #readChecksumOf(part: Buffer): Promise<void> {
     const stored = await this.#read(CHECKSUM_BYTES);
     if (stored.length < CHECKSUM_BYTES)
-      throw this.#refused(
+      throw this.#broken(
         `is truncated: it ends after ${formatCount(this.#bytes.position)} bytes; copy it again, or use another backup`,
       );
     this.#checksum = crc32(part, this.#checksum);
@@ -266,12 +292,22 @@ class BackupReader implements OpenBackup {
 
   #damaged(problem: string): UsageError {
     const part = this.#blockAt === 0 ? 'its preamble' : `the block at byte ${formatCount(this.#blockAt)}`;
-    return this.#refused(`is damaged: ${part} ${problem}; copy it again, or use another backup`);
+    return this.#broken(`is damaged: ${part} ${problem}; copy it again, or use another backup`);
+  }
+
+  #broken(predicate: string): DamagedBackup {
+    return new DamagedBackup(`${this.#name} ${predicate}`);
   }
 
   #refused(predicate: string): UsageError {
     return new UsageError(`${this.#name} ${predicate}`);
   }
+}
+
+function isChainLink(value: unknown): value is ChainLink {
+  const { follower, sequence, moment, previous } = (value ?? {}) as Record<string, unknown>;
+  const isId = (id: unknown) => typeof id === 'string' && /^[0-9a-f]{32}$/.test(id);
+  return isId(follower) && isCount(sequence) && isId(moment) && (previous === undefined || isId(previous));
 }
 
 function isCount(value: unknown): value is number {

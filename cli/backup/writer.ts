@@ -4,6 +4,7 @@ import { crc32 } from '../../src/base/crc32.ts';
 import { systemCrypto } from '../../src/os/system-crypto.ts';
 import { unpackRecords } from '../../src/wire/backup-records.ts';
 import { BlockRules } from './block-rules.ts';
+import { type Change, packChanges } from './change-block.ts';
 import { compress } from './compression.ts';
 import { BlockCipher, deriveKey } from './encryption.ts';
 import {
@@ -13,6 +14,7 @@ import {
   type BackupOrigin,
   type BackupTotals,
   BLOCK_HEAD_BYTES,
+  CHANGES_BLOCK,
   CHECKSUM_BYTES,
   CIPHER_AES_256_GCM,
   CIPHER_NONE,
@@ -21,6 +23,7 @@ import {
   FIELD_TTLS_VERSION,
   HEADER_BLOCK,
   ID_BYTES,
+  INCREMENT_VERSION,
   KEY_CHECK_BYTES,
   MAGIC,
   PARTS_VERSION,
@@ -47,15 +50,15 @@ export class BackupWriter {
 
   private constructor(
     write: Write,
-    origin: BackupOrigin & { formatVersion: number },
+    origin: BackupOrigin & { formatVersion: number; id: string },
     key: string | undefined,
   ) {
-    const id = Buffer.from(systemCrypto.randomBytes(ID_BYTES));
+    const id = Buffer.from(origin.id, 'hex');
     const salt = systemCrypto.randomBytes(SALT_BYTES);
     const derived = key === undefined ? undefined : deriveKey(key, salt);
     const isEncrypted = derived !== undefined;
     const cipher = Uint8Array.of(isEncrypted ? CIPHER_AES_256_GCM : CIPHER_NONE);
-    this.header = { ...origin, id: id.toString('hex'), isEncrypted };
+    this.header = { ...origin, isEncrypted };
     this.#write = write;
     this.#rules = new BlockRules(origin.formatVersion);
     this.#parameters = Buffer.concat([cipher, id, salt, derived?.keyCheck ?? Buffer.alloc(KEY_CHECK_BYTES)]);
@@ -63,11 +66,22 @@ export class BackupWriter {
   }
 
   /** Writes the preamble and the header. With a `key`, the file is encrypted. */
-  static async start(write: Write, from: BackupOrigin & Features, key?: string): Promise<BackupWriter> {
-    const { clusterId, takenAtMs, versionTime, redisBehavior } = from;
-    const origin = { clusterId, takenAtMs, versionTime, ...(redisBehavior && { redisBehavior }) };
+  static async start(
+    write: Write,
+    from: BackupOrigin & Features,
+    key?: string,
+    id = newId(),
+  ): Promise<BackupWriter> {
+    const { clusterId, takenAtMs, versionTime, redisBehavior, chain } = from;
+    const origin = {
+      clusterId,
+      takenAtMs,
+      versionTime,
+      ...(redisBehavior && { redisBehavior }),
+      ...(chain && { chain }),
+    };
     const formatVersion = versionFor(from);
-    const writer = new BackupWriter(write, { ...origin, formatVersion }, key);
+    const writer = new BackupWriter(write, { ...origin, formatVersion, id }, key);
     await writer.#writeChecked(Buffer.concat([MAGIC, Uint8Array.of(0, formatVersion)]), writer.#parameters);
     await writer.#writeBlock(HEADER_BLOCK, Buffer.from(JSON.stringify(origin)));
     return writer;
@@ -79,13 +93,16 @@ export class BackupWriter {
    */
   async add(packed: Uint8Array): Promise<void> {
     if (packed.length === 0) return;
-    if (packed.length > CONTENT_BYTES_MAX)
-      throw new RangeError(`${packed.length} bytes do not fit in a block`);
-    const block = { packed, records: unpackRecords(packed) };
+    const block = { packed, records: unpackRecords(fitting(packed)) };
     const problem = this.#rules.add(block);
     if (problem !== undefined) throw new RangeError(problem);
     addToTotals(this.totals, block);
     await this.#writeBlock(RECORDS_BLOCK, packed);
+  }
+
+  /** Writes one block of an increment. */
+  addChanges(changes: readonly Change[]): Promise<void> {
+    return this.#writeBlock(CHANGES_BLOCK, fitting(packChanges(changes)));
   }
 
   /** Writes the trailer. A file without it is refused as truncated. */
@@ -117,10 +134,23 @@ export class BackupWriter {
   }
 }
 
-/** What the cluster's pages may hold. */
-type Features = Readonly<Partial<Record<'anyType' | 'parts' | 'fieldTtls' | 'fieldOrder', boolean>>>;
+function fitting(content: Uint8Array): Uint8Array {
+  if (content.length <= CONTENT_BYTES_MAX) return content;
+  throw new RangeError(`${content.length} bytes do not fit in a block`);
+}
 
-function versionFor({ anyType, parts, fieldTtls, fieldOrder }: Features): number {
+/** The random id of a file, a moment or a follower. */
+export function newId(): string {
+  return Buffer.from(systemCrypto.randomBytes(ID_BYTES)).toString('hex');
+}
+
+/** What the file may hold. */
+export type Features = Readonly<
+  Partial<Record<'anyType' | 'parts' | 'fieldTtls' | 'fieldOrder' | 'changes', boolean>>
+>;
+
+function versionFor({ anyType, parts, fieldTtls, fieldOrder, changes }: Features): number {
+  if (changes) return INCREMENT_VERSION;
   if (fieldOrder) return FIELD_ORDER_VERSION;
   if (fieldTtls) return FIELD_TTLS_VERSION;
   return parts ? PARTS_VERSION : anyType ? ANY_TYPE_VERSION : STRINGS_VERSION;

@@ -18,7 +18,7 @@ export async function verifyBackupFile(
   const backup = await openBackup(inputOf(session, path), await readKeyFile(keyFile));
   const progress = startProgress({ output, clock, label: 'verify', totalBytes: backup.totalBytes, quiet });
   try {
-    for await (const _block of backup.blocks()) {
+    for await (const _block of backup.contents()) {
       if (signal.aborted) break;
       progress.update(backup.doneBytes, backup.totals.keys);
     }

@@ -10,14 +10,12 @@ import { renderEventLines, renderEvents } from '../output/events-view.ts';
 import { writeJson } from '../output/output.ts';
 import { DONE, type ExitCode, pause, type Session } from '../session.ts';
 import { missingTexts } from '../text/attribution.ts';
-import { parseDurationMs } from '../text/duration.ts';
-import { parseDate } from '../transfer/expiry.ts';
-import { MalformedLine } from '../transfer/malformed-line.ts';
+import { type GivenTime, timeMsOf } from '../transfer/given-time.ts';
 import { UsageError } from '../usage-error.ts';
 import { isUnreachable, queryReport, shortProblem } from './nodes.ts';
 
 export interface EventsOptions {
-  readonly since?: { readonly agoMs: number } | { readonly atMs: number };
+  readonly since?: GivenTime;
   readonly limit?: number;
   readonly follow?: boolean;
 }
@@ -26,23 +24,12 @@ const POLL_MS = 1000;
 /** Members record the same event within this time, unless they were away. */
 const SAME_EVENT_MS = 30_000;
 
-/** Takes a period before now, or a date. @throws UsageError */
-export function parseSince(text: string): NonNullable<EventsOptions['since']> {
-  if (!/^\s*\d{4}-/.test(text)) return { agoMs: parseDurationMs(text, 's', 'The period') };
-  try {
-    return { atMs: parseDate(text.trim(), 'The time') };
-  } catch (error) {
-    if (!(error instanceof MalformedLine)) throw error;
-    throw new UsageError('The time must be a date with a time zone, such as 2027-01-04T09:00:00Z.');
-  }
-}
-
 export async function events(
   session: Session,
   { since: given, limit, follow }: EventsOptions,
 ): Promise<ExitCode> {
   const { output, settings, clock } = session;
-  const since = given && Math.max(0, Math.round('atMs' in given ? given.atMs : clock.wallMs() - given.agoMs));
+  const since = given && timeMsOf(given, clock);
   if (follow === true) return followEvents(session, since, limit ?? EVENTS_DEFAULT);
   const report = await fetchEvents(session, since, limit);
   if (!settings.json) await output.write(renderEvents(report, output));

@@ -15,16 +15,19 @@ import { openBackup, verifyBackup } from '../backup/reader.ts';
 import { errorLine, viewError } from '../output/error-view.ts';
 import { writeJson, writeLine } from '../output/output.ts';
 import { type Progress, startProgress } from '../output/progress.ts';
-import { BackupSource } from '../restore/backup-source.ts';
+import type { BackupSource } from '../restore/backup-source.ts';
+import { openFileOrMoment } from '../restore/moment-source.ts';
 import { RestoreRun, SYSTEM_PARTS } from '../restore/restore-run.ts';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.ts';
 import { decodeArgument } from '../text/byte-encoding.ts';
+import type { GivenTime } from '../transfer/given-time.ts';
 import { UsageError } from '../usage-error.ts';
 
 export interface RestoreOptions {
   /** Encoded like a key. */
   readonly prefix?: string;
   readonly keyFile?: string;
+  readonly at?: GivenTime;
   readonly overwrite?: true;
   readonly users: boolean;
   readonly functions: boolean;
@@ -44,7 +47,7 @@ export async function restoreBackup(
 ): Promise<ExitCode> {
   const prefix = storedPrefix(session, options);
   const key = await readKeyFile(options.keyFile);
-  const source = await BackupSource.open(session, path);
+  const source = await openFileOrMoment(session, path, { ...options, key, prefix });
   try {
     const { header, needsFieldOrder } = await verify(session, source, { key, prefix }, options);
     const client = await session.client();

@@ -14,7 +14,7 @@ import { SPACE_ROWS_DEFAULT, SPACE_ROWS_MAX } from '../../src/wire/requests/spac
 import { argument, type Command, integerParser, Option } from '../command-line.ts';
 import { owners, ring } from '../commands/cluster.ts';
 import { du } from '../commands/du.ts';
-import { type EventsOptions, events, parseSince } from '../commands/events.ts';
+import { type EventsOptions, events } from '../commands/events.ts';
 import { health } from '../commands/health.ts';
 import { logLevel } from '../commands/log-level.ts';
 import { members } from '../commands/members.ts';
@@ -24,6 +24,7 @@ import { status } from '../commands/status.ts';
 import { top } from '../commands/top.ts';
 import { type TopByOptions, topBy } from '../commands/top-by.ts';
 import { parseDurationMs } from '../text/duration.ts';
+import { parseTime } from '../transfer/given-time.ts';
 import { UsageError } from '../usage-error.ts';
 import type { ActionMaker } from './action.ts';
 
@@ -113,7 +114,7 @@ export function addClusterCommands(program: Command, action: ActionMaker): void 
     .option(
       '--since <time>',
       'only the events of this last period or since this time, such as 30m or 2027-01-04T09:00:00Z',
-      argument(parseSince),
+      argument(parseTime),
     )
     .option('-f, --follow', 'keep printing new events')
     .option('--limit <n>', `the number of events (default: ${EVENTS_DEFAULT})`, integerParser(1, EVENTS_MAX))

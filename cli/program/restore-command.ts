@@ -2,6 +2,7 @@
 import { argument, type Command, integerParser, Option } from '../command-line.ts';
 import { type RestoreOptions, restoreBackup } from '../commands/restore.ts';
 import { parseDurationMs } from '../text/duration.ts';
+import { parseTime } from '../transfer/given-time.ts';
 import type { ActionMaker } from './action.ts';
 
 const RETRY_FOR_MS_DEFAULT = 120_000;
@@ -9,8 +10,13 @@ const RETRY_FOR_MS_DEFAULT = 120_000;
 export function addRestoreCommand(program: Command, action: ActionMaker): void {
   program
     .command('restore <file>')
-    .description('restore a backup into the cluster; - reads standard input')
+    .description('restore a backup file or directory into the cluster; - reads standard input')
     .option('--key-file <file>', 'the key of an encrypted backup')
+    .option(
+      '--at <time>',
+      'of a directory: the last moment before this time, such as 30m or 2027-01-04T09:00:00Z (default: the latest)',
+      argument(parseTime),
+    )
     .option('--prefix <prefix>', 'restore only the keys with this prefix, and nothing else')
     .option('--overwrite', 'restore into a cluster that is not empty, replacing the keys that the backup has')
     .option('--no-users', 'do not restore users')

@@ -6,6 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Write } from '../backup/writer.ts';
 import type { Session } from '../session.ts';
 import { fileError } from '../system-error.ts';
 import { UsageError } from '../usage-error.ts';
@@ -29,14 +30,14 @@ export class BackupSource {
     if (path === '-') {
       if (input === undefined)
         throw new UsageError('cannot restore standard input at the prompt; specify a file');
-      return BackupSource.#spool('standard input', input, signal);
+      return BackupSource.spool('standard input', signal, copyOf(input));
     }
     let file: FileHandle | undefined;
     try {
       file = await open(path);
       const stats = await file.stat();
       if (stats.isFile()) return new BackupSource(path, file, stats.size);
-      const source = await BackupSource.#spool(path, chunksOf(file, null), signal);
+      const source = await BackupSource.spool(path, signal, copyOf(chunksOf(file, null)));
       await file.close();
       return source;
     } catch (error) {
@@ -45,10 +46,11 @@ export class BackupSource {
     }
   }
 
-  static async #spool(
+  /** A temporary file with what `fill` writes. @throws UsageError */
+  static async spool(
     name: string,
-    chunks: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
+    fill: (write: Write) => Promise<void>,
   ): Promise<BackupSource> {
     const path = join(tmpdir(), `kvcli-restore-${randomUUID()}`);
     const failToWrite = (error: unknown): never => {
@@ -59,15 +61,15 @@ export class BackupSource {
     try {
       await rm(path).catch(failToWrite);
       let totalBytes = 0;
-      for await (const chunk of chunks) {
-        if (signal.aborted) throw new UsageError('interrupted before anything was restored');
+      await fill(async (chunk) => {
+        signal.throwIfAborted();
         await file.writeFile(chunk).catch(failToWrite);
         totalBytes += chunk.length;
-      }
+      });
       return new BackupSource(name, file, totalBytes);
     } catch (error) {
       await file.close();
-      throw error;
+      throw signal.aborted ? new UsageError('interrupted before anything was restored') : error;
     }
   }
 
@@ -79,6 +81,12 @@ export class BackupSource {
   close(): Promise<void> {
     return this.#file.close();
   }
+}
+
+function copyOf(chunks: AsyncIterable<Uint8Array>): (write: Write) => Promise<void> {
+  return async (write) => {
+    for await (const chunk of chunks) await write(chunk);
+  };
 }
 
 /** @param from null for a pipe, which has no positions. */

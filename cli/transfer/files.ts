@@ -131,6 +131,10 @@ export async function isSameFile(path: string, other: string): Promise<boolean> 
   return one !== undefined && two !== undefined && one.dev === two.dev && one.ino === two.ino;
 }
 
+export async function isDirectory(path: string): Promise<boolean> {
+  return (await stat(path).catch(() => undefined))?.isDirectory() === true;
+}
+
 /** Whether the path is a non-empty regular file. */
 export async function hasContent(path: string): Promise<boolean> {
   const stats = await stat(path).catch(() => undefined);

@@ -63,7 +63,9 @@ export class FakeClient implements CliClient {
   /** Called before each answer to `status`. */
   onStatus: (address: string) => void = () => {};
   /** Tests of backups replace it. */
-  beginIncrement(): ReturnType<CliClient['beginIncrement']> {
+  beginIncrement(
+    _request: Parameters<CliClient['beginIncrement']>[0],
+  ): ReturnType<CliClient['beginIncrement']> {
     return Promise.reject(new Error('not in this test'));
   }
 

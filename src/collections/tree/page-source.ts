@@ -3,6 +3,7 @@
 /** A `u64` serial and a `u32` CRC of the page, seeded with the low half of the key's hash, as a Latin-1 string. */
 export type PageName = string;
 export const PAGE_NAME_BYTES = 12;
+export const PAGE_BYTES_DEFAULT = 2048;
 
 /** A parent's reference to a page. */
 export interface PageRef {

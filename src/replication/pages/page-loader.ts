@@ -2,6 +2,7 @@
 
 import { PLAIN_STRING_PAGES_MAX } from '../../collections/paged-string.ts';
 import type { NamedPage, PageName, PageRef } from '../../collections/tree/page-source.ts';
+import { PAGE_BYTES_DEFAULT } from '../../collections/tree/page-source.ts';
 import { pageName } from '../../collections/tree/refs.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
@@ -16,8 +17,6 @@ import type { PageFetcher } from './fetcher.ts';
 import { type PageReader, PageScope, type PageSupply } from './page-scope.ts';
 import { RemoteTrees } from './remote-trees.ts';
 import { ScopeMemory } from './scope-memory.ts';
-
-const PAGE_BYTES_DEFAULT = 2048;
 
 export interface PageLoaderOptions {
   readonly clock: Clock;

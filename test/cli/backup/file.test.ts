@@ -219,8 +219,8 @@ t.test('invalid content with correct checksums is refused', async (t) => {
   const cases: [at: number, parts: Buffer[], message: RegExp][] = [
     [
       0,
-      [Buffer.concat([PLAIN.bytes.subarray(0, 14), Buffer.of(0, 6)])],
-      /format version 6, .* use a newer kvcli/,
+      [Buffer.concat([PLAIN.bytes.subarray(0, 14), Buffer.of(0, 7)])],
+      /format version 7, .* use a newer kvcli/,
     ],
     [1, [Buffer.alloc(65, 9)], /unknown cipher/],
     [2, header({ takenAtMs: 9e15 }), /not a valid header/],
