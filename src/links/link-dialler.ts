@@ -101,8 +101,9 @@ export class LinkDialler {
 
   #onConnect(dial: Dial, connection: Connection): void {
     dial.channel = new FrameConnection(connection, this.#node.flusher, NULL_CONSUMER);
-    if (!this.#link.needsConnection() || this.#pending !== dial) return connection.destroy();
+    if (this.#pending !== dial) return connection.destroy();
     this.#pending = undefined;
+    if (!this.#link.needsConnection()) return connection.destroy();
     this.#link.onConnected(dial.channel, dial.address);
   }
 
