@@ -21,6 +21,7 @@ export const EVENT_KINDS = [
   'storage',
   'condition',
   'admin',
+  'delete',
   'error',
 ] as const;
 export type EventKind = (typeof EVENT_KINDS)[number];

@@ -5,6 +5,7 @@ import { COLLECTION_BYTES_MAX_DEFAULT } from '../base/limits.ts';
 import type { Feature } from '../features/feature.ts';
 import { NO_REACH } from '../membership/reach.ts';
 import { ConditionWatch } from '../monitoring/conditions/condition-watch.ts';
+import { DeleteWatch } from '../monitoring/events/delete-watch.ts';
 import type { UsageReading } from '../monitoring/traffic-history.ts';
 import { NO_CREDENTIALS } from '../ports/credentials.ts';
 import { Authenticator } from '../service/access/authenticator.ts';
@@ -75,11 +76,14 @@ export function composeService(context: ServiceContext) {
   const memberLookup = new MemberLookup(parts, hasher, options.httpAddress ?? '');
   const transfers = new TransferTable(leasing);
   const links = () => parts.peers.links();
+  const memberCount = () => parts.state.config?.members.length ?? 1;
+  const deletes = new DeleteWatch({ name, clock, log, history: ports.eventHistory, memberCount });
   const clusterEvents = new ClusterEvents({
     name,
     work: coordinator.work,
     peers: links,
     history: ports.eventHistory,
+    deletes,
   });
   const isOptional = options.authOptional;
   const authenticator = new Authenticator({ executor, recordSync, crypto, log, credentials, isOptional });
@@ -139,6 +143,7 @@ export function composeService(context: ServiceContext) {
     functions,
     keyCounts: counts,
     clusterEvents,
+    deletes,
     settings,
     redisBehavior,
     barriers: features.notify.blocking.barriers,
@@ -159,6 +164,7 @@ export function composeService(context: ServiceContext) {
     recordSync.onTick(nowMs);
     replicaReadiness.onTick(nowMs);
     conditions.onTick(nowMs);
+    deletes.onTick(nowMs);
   };
   const components = [
     clusterEvents,
@@ -176,6 +182,7 @@ export function composeService(context: ServiceContext) {
     monitor,
     handlers: components.flatMap(({ handlers }): Feature['handlers'] => handlers),
     startedMs,
+    deletes,
     onTick,
   };
 }

@@ -62,7 +62,7 @@ export class ClusterSession {
   /** Like the slow log, the events name users and their addresses. @throws KvError if access is denied. */
   async events(request: EventsRequest): Promise<EventsReport> {
     this.require(permissions.SLOW_LOG);
-    return this.#backend.clusterEvents.report(request);
+    return this.#backend.clusterEvents.report(request, this.access);
   }
 
   /** Each method checks its own permission, and logs the action if it changes anything. */

@@ -70,6 +70,8 @@ export class Guard implements Responder {
   witness: Witness | undefined;
   onWatermark: Responder['onWatermark'];
   readonly passWatermark = (watermark: number): void => this.responder!.onWatermark!(watermark);
+  /** Called if the write has found a value. */
+  onReplaced: (() => void) | undefined;
   // For {@link OpenWrites}.
   list: OpenWrites | undefined;
   older: Guard | undefined;
@@ -100,6 +102,7 @@ export class Guard implements Responder {
   }
 
   onWritten(token: number, time: number, node: number, existed: boolean): void {
+    if (existed) this.onReplaced?.();
     try {
       this.responder!.onWritten(token, time, node, existed);
     } catch (error) {
@@ -130,6 +133,7 @@ export class Guard implements Responder {
     this.responder = undefined;
     this.faults = undefined;
     this.witness = undefined;
+    this.onReplaced = undefined;
     this.terms = NODE_TERMS;
     this.#pool.push(this);
   }

@@ -8,10 +8,12 @@
 
 import { copyBytes, latin1, latin1Bytes } from '../base/bytes.ts';
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.ts';
+import { type DeletedKeys, oneDeletedKey } from '../base/deleted-keys.ts';
 import { assert, type KvError, overloadedError } from '../base/errors.ts';
 import { FROM_FRAME, FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.ts';
 import { requireMembership } from '../membership/availability.ts';
 import { majority, quorumOf } from '../membership/config/cluster-config.ts';
+import type { DeleteWatch } from '../monitoring/events/delete-watch.ts';
 import type { FoundKey } from '../ops/key-view.ts';
 import { encodedBytesMax } from '../ops/sequence.ts';
 import { accessOf, type Operation, type ResultOf } from '../ops/table.ts';
@@ -34,6 +36,7 @@ import type { OWNERS_RPC } from '../wire/requests/admin.ts';
 import type { ReplyOf } from '../wire/requests/client-rpc.ts';
 import type { ClientLabel } from './access/client-label.ts';
 import { labelOf } from './access/client-label.ts';
+import { hostOf } from './access/denial-log.ts';
 import { READ, WRITE } from './access/key-access.ts';
 import { KeyChecks } from './access/key-checks.ts';
 import * as permissions from './access/permission.ts';
@@ -43,6 +46,7 @@ import type { DatabaseKeyCounts, KeyCount, KeyCounts } from './cluster/key-count
 import type { MemberLookup } from './cluster/member-lookup.ts';
 import { type ClusterBackend, ClusterSession } from './cluster-session.ts';
 import { putAtomically } from './execution/atomic-put.ts';
+import { hasDeleted, mayDelete } from './execution/delete-results.ts';
 import { isUnreadable, mayDeleteExactly } from './execution/exact-delete.ts';
 import type { Executed, Execution } from './execution/executor.ts';
 import type { Forwarding } from './execution/forwarding.ts';
@@ -76,6 +80,7 @@ export interface Backend extends ClusterBackend {
   /** Lists keys for one transaction of the session. */
   readonly listerOf: (session: ClusterSession & { requireDatabase(database: number): void }) => Lister;
   readonly keyCounts: Pick<KeyCounts, 'count' | 'countDatabases'>;
+  readonly deletes: Pick<DeleteWatch, 'add'>;
   readonly guards: ResponderGuards;
   readonly programNode: ProgramNode;
 }
@@ -214,6 +219,7 @@ export class ServiceSession extends ClusterSession {
     const w = this.observer === undefined ? givenW : this.#observe(responder, key, givenW, 'writeQuorum');
     const permission = value === undefined ? permissions.DEL : permissions.SET;
     this.#openWrites.add(responder, key);
+    if (value === undefined) this.#countAsDelete(responder, key);
     const problem = this.checks.problemWith(permission, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) responder.onError(token, problem.code, problem.message, true);
     else if (!this.#claims.holdsWrite(key, length) && !this.gate.holdsWrite(key))
@@ -329,6 +335,7 @@ export class ServiceSession extends ClusterSession {
     const key = this.#storedRef(given, unguarded.database ?? this.database).copy();
     const problem = this.checks.problemWith(permissions.DEL, WRITE, key.bytes, key.start, key.length);
     if (problem !== undefined) return responder.onError(token, problem.code, problem.message, true);
+    this.#countAsDelete(responder, key);
     const { clock } = this.#backend.executor;
     const startMs = clock.monotonicMs();
     const execution = {
@@ -354,6 +361,24 @@ export class ServiceSession extends ClusterSession {
     this.gate.delete(key, timeoutMs, () => written?.then(start) ?? start());
   }
 
+  /** Counts the keys that one request has deleted, for the event history. */
+  onDeleted(deleted: DeletedKeys): void {
+    const { user, address, name } = this.label();
+    this.#backend.deletes.add({ user, host: hostOf(address), address, name }, deleted);
+  }
+
+  #countAsDelete(guard: Guard, key: KeyRef): void {
+    const deleted = oneDeletedKey(key.id());
+    guard.onReplaced = () => this.onDeleted(deleted);
+  }
+
+  #countDelete(name: string, operation: Operation, executing: Promise<Executed<unknown>>): void {
+    executing.then(
+      ({ result }) => hasDeleted(operation, result) && this.onDeleted(oneDeletedKey(name)),
+      () => {}, // The caller gets the error.
+    );
+  }
+
   /** {@link delete} as a promise. @returns whether the key existed. */
   remove(key: Uint8Array, context = this.context()): Promise<boolean> {
     return new Promise((resolve, reject) => {
@@ -376,8 +401,10 @@ export class ServiceSession extends ClusterSession {
       faults: this.faults,
       observer: () => this.observer,
       admit: (command, key, valueBytes, responder) => this.#admitToGroup(command, key, valueBytes, responder),
-      receiverOf: (responder, key) => {
+      countDelete: (name, operation, executing) => this.#countDelete(name, operation, executing),
+      receiverOf: (responder, key, isDelete) => {
         const guard = this.#backend.guards.guard(responder, this.faults);
+        if (isDelete === true) this.#countAsDelete(guard, key);
         if (this.observer !== undefined) guard.responder = observedResponder(this.observer, key, responder);
         return guard;
       },
@@ -425,8 +452,12 @@ export class ServiceSession extends ClusterSession {
     const key = storedKey(options.context?.database ?? this.database, given);
     const problem = this.checks.operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
-    if (this.observer !== undefined) return this.#executeObserved(key, operation, options);
-    return this.#execute(key, operation, options);
+    const executing =
+      this.observer === undefined
+        ? this.#execute(key, operation, options)
+        : this.#executeObserved(key, operation, options);
+    if (mayDelete(operation)) this.#countDelete(latin1(key), operation, executing);
+    return executing;
   }
 
   #executeObserved<O extends Operation>(key: Uint8Array, operation: O, options: ExecuteOptions) {
@@ -505,6 +536,7 @@ export class ServiceSession extends ClusterSession {
         memory,
         lister: () => this.#backend.listerOf(this),
         client: this,
+        deleter: this,
       };
       if (this.observer === undefined) return transactions.run(stored, caller);
       return observedTransaction(this.observer, stored, (observed) => transactions.run(observed, caller));

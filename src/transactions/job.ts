@@ -1,6 +1,7 @@
 /** One transaction across all its runs and attempts. Only its own methods change its state, which `job-state.ts` describes. */
 
 import { latin1, latin1Bytes } from '../base/bytes.ts';
+import type { DeletedKeys } from '../base/deleted-keys.ts';
 import { assert, type KvError } from '../base/errors.ts';
 import type { EventOnKey, PublicationId } from '../ops/key-events.ts';
 import { isUnchanged, type Watch } from '../ops/sequence.ts';
@@ -35,6 +36,8 @@ export interface JobCaller {
   readonly terms: RequestTerms;
   readonly access: ViewAccess;
   readonly client?: TransactionClient;
+  /** Learns what a committed run has deleted, unless another member has forwarded the transaction. */
+  readonly deleter?: { onDeleted(deleted: DeletedKeys): void };
   /** Required if a run lists keys. */
   readonly lister?: () => Lister;
   /** Covers the values that the transaction reads and writes, and its result. */

@@ -1,5 +1,6 @@
 /** What a caller asks of a transaction, and what it gets back. */
 
+import type { DeletedKeys } from '../base/deleted-keys.ts';
 import { assert } from '../base/errors.ts';
 import type { EventOnKey, PublicationId } from '../ops/key-events.ts';
 import type { Watch } from '../ops/sequence.ts';
@@ -122,6 +123,8 @@ export interface Sender {
   readonly publicationId: PublicationId | undefined;
   /** The transaction shares a key with transactions from these members. */
   onMet(sources: ReadonlySet<string | undefined>): void;
+  /** The committed run has deleted these keys. */
+  onDeleted(deleted: DeletedKeys): void;
   /** Whether the sender agrees that this round of this attempt commits the outcome. Never rejects. */
   offer(
     id: TransactionId,

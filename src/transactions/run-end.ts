@@ -1,4 +1,5 @@
 /** Why a run, or a transaction's part in an attempt, has ended. `next-run.ts` decides what follows from each reason. */
+import type { DeletedKeys } from '../base/deleted-keys.ts';
 import type { KvError } from '../base/errors.ts';
 import type { EventOnKey, PublicationId } from '../ops/key-events.ts';
 import { LimitError, type SizeLimits } from './limits.ts';
@@ -12,6 +13,8 @@ export interface Finished<R = unknown> {
   readonly kind: 'finished';
   readonly writes: ViewWrites;
   readonly events?: readonly EventOnKey[] | undefined;
+  /** Of a run on another node, whose `writes` are unknown. */
+  readonly deleted?: DeletedKeys | undefined;
   readonly publication?: Publication | undefined;
   /** Set if the run was forwarded, and its node may have published the events and messages too. */
   readonly repeatId?: PublicationId | undefined;

@@ -4,6 +4,7 @@
  */
 
 import { newCounters, TRANSACTION_COUNTERS } from '../base/counters.ts';
+import { deletedBy } from '../base/deleted-keys.ts';
 import { assert, KEY_HELD, KvError } from '../base/errors.ts';
 import { CLAIMED_KEYS_MAX, REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
 import type { FoundKey } from '../ops/key-view.ts';
@@ -199,6 +200,8 @@ export class Transactions {
       job.runner.end();
     }
     meter.onAtomic(origin, startMs, undefined);
+    const deleted = run.deleted ?? deletedBy(run.writes);
+    if (deleted !== undefined) (job.sender ?? caller.deleter)?.onDeleted(deleted);
     const delivered = job.publish(run);
     if (delivered !== undefined) await delivered;
     if (job.isSplittableDelete) await this.deleteReleases.beforeReply(job);

@@ -9,6 +9,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { TextFile } from '../../ports/text-file.ts';
 import * as s from '../../wire/schema.ts';
+import { DELETE_BURST } from './delete-burst.ts';
 
 export const EVENTS_FILE = 'events.jsonl';
 export const HISTORY_MAX = 500;
@@ -29,6 +30,8 @@ export const RECORDED_EVENT = s.map({
   text: s.where(s.string, ({ length }) => length <= TEXT_LENGTH_MAX),
   /** How often it happened; absent for once. */
   count: s.optional(s.count),
+  /** Of the kind `delete`. It names keys, which `text` does not. */
+  burst: s.optional(DELETE_BURST),
 });
 export type RecordedEvent = s.Infer<typeof RECORDED_EVENT>;
 
@@ -64,17 +67,29 @@ export class EventHistory {
   }
 
   add(event: Omit<RecordedEvent, 'at' | 'count'>): void {
-    const at = Math.min(Math.max(0, Math.round(this.#clock.wallMs())), TIME_MAX);
-    const text =
-      event.text.length > TEXT_LENGTH_MAX ? `${event.text.slice(0, TEXT_LENGTH_MAX - 1)}…` : event.text;
+    const added = withinLimits({ at: this.#clock.wallMs(), ...event });
+    const { at, text } = added;
     const events = this.#events;
     const burstStart = events.findLastIndex(({ kind }) => !COUNTED.has(kind)) + 1;
     const first = events.findLastIndex(
       (each, i) => i >= burstStart && each.text === text && at - each.at < REPEAT_MS,
     );
     if (first >= 0) events[first] = { ...events[first]!, count: (events[first]!.count ?? 1) + 1 };
-    else if (events.push({ at, ...event, text }) > HISTORY_MAX)
-      events.splice(oldestOfCommonestKind(events), 1);
+    else events.push(added);
+    this.#onChanged();
+  }
+
+  /** Adds, replaces or withdraws an event that is still in progress. @returns the `before` of the next call. */
+  revise(before: RecordedEvent | undefined, after: RecordedEvent | undefined): RecordedEvent | undefined {
+    const revised = after && withinLimits(after);
+    const index = before === undefined ? -1 : this.#events.lastIndexOf(before);
+    this.#events.splice(index < 0 ? this.#events.length : index, 1, ...(revised ? [revised] : []));
+    this.#onChanged();
+    return revised;
+  }
+
+  #onChanged(): void {
+    if (this.#events.length > HISTORY_MAX) this.#events.splice(oldestOfCommonestKind(this.#events), 1);
     this.#isSaved = false;
     this.onTick();
   }
@@ -106,6 +121,15 @@ export class EventHistory {
         this.#saving = undefined;
       });
   }
+}
+
+function withinLimits({ at, ...event }: RecordedEvent): RecordedEvent {
+  const { text } = event;
+  return {
+    at: Math.min(Math.max(0, Math.round(at)), TIME_MAX),
+    ...event,
+    text: text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX - 1)}…` : text,
+  };
 }
 
 function parseLine(line: string): RecordedEvent | undefined {

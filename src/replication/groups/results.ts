@@ -16,7 +16,7 @@ import type { GroupItem, GroupPlan } from './group-plan.ts';
 /** The caller of a group. */
 export interface GroupCaller {
   /** The receiver of one item's result. It is taken only for the items of the prefix, just before each result. */
-  receiverOf(responder: Responder, key: KeyRef): Responder;
+  receiverOf(responder: Responder, key: KeyRef, isDelete?: boolean): Responder;
   /** The first `taken` items have had their results. The others have had no effect. */
   onEnd(taken: number): void;
 }
@@ -59,7 +59,7 @@ export class GroupResults {
         this.#answerOperation(item);
         continue;
       }
-      const receiver = this.#caller.receiverOf(item.responder!, key.ref);
+      const receiver = this.#caller.receiverOf(item.responder!, key.ref, kind === 'delete');
       meter.onSuccess(
         meter.operations[kind],
         receiver,

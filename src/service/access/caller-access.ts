@@ -1,10 +1,10 @@
 /** One caller's login state, and the checks on its requests. Every protocol is authorized here. */
 
 import { latin1, latin1Bytes } from '../../base/bytes.ts';
-import { userKey } from '../../base/databases.ts';
+import { databaseOf, userKey } from '../../base/databases.ts';
 import { definite, KvError } from '../../base/errors.ts';
-import type { TopicKind } from '../channels.ts';
 import type { Log, LogFields } from '../../ports/log.ts';
+import type { TopicKind } from '../channels.ts';
 import type { Authenticator } from './authenticator.ts';
 import { type KeyAccess, READ, WRITE } from './key-access.ts';
 import { type KeyDenial, keyDenial } from './key-denial.ts';
@@ -136,6 +136,13 @@ export class CallerAccess {
   /** Whether a listing may show the stored key to this caller. */
   maySee(key: Uint8Array): boolean {
     return this.mayAccess(READ, key);
+  }
+
+  /** Whether the caller may read every stored key with this prefix. It records nothing. */
+  maySeeAllUnder(prefix: Uint8Array): boolean {
+    const { grants } = this.principal;
+    if (grants === undefined || (databaseOf(prefix) !== 0 && !grants.allows(SELECT))) return false;
+    return grants.allowsAllKeys(READ) || grants.allowsPrefix(READ, userKey(prefix));
   }
 
   /** Like {@link keyProblem}, but records nothing. */

@@ -15,6 +15,7 @@ import { GROUP_BYTES_MAX } from '../../replication/groups/limits.ts';
 import type { Responder } from '../../replication/peer.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import type { CallContext, CallResponder } from '../call-context.ts';
+import { mayDelete } from '../execution/delete-results.ts';
 import type { Executed, Execution, Executor } from '../execution/executor.ts';
 import type { FaultBoundary } from '../fault-boundary.ts';
 import { type KeyObserver, observedOperation } from '../observer/observed.ts';
@@ -49,7 +50,9 @@ export interface GroupSession {
   /** The stored key, if the session lets the command run now. Valid until the next call. */
   admit(command: GroupedCommand, key: KeyRef, valueBytes: number, responder: Caller): KeyRef | undefined;
   /** The receiver of exactly one result. */
-  receiverOf(responder: Responder, key: KeyRef): Responder;
+  receiverOf(responder: Responder, key: KeyRef, isDelete?: boolean): Responder;
+  /** Counts the key as deleted once the operation has deleted it. */
+  countDelete(name: string, operation: Operation, executing: Promise<Executed>): void;
 }
 
 export class Group {
@@ -126,7 +129,7 @@ export class Group {
   #addWrite(key: KeyRef, operation: Operation, execution: Execution): Promise<Executed> {
     this.#results ??= new ResultLimit();
     const memory = this.#results;
-    return new Promise((resolve, reject) => {
+    const executing = new Promise<Executed>((resolve, reject) => {
       const write = this.#session.executor.groupedWrite(key, operation, execution, {
         memory,
         resolve,
@@ -134,6 +137,8 @@ export class Group {
       });
       this.#plan!.addOperation(key, write);
     });
+    if (mayDelete(operation)) this.#session.countDelete(key.id(), operation, executing);
+    return executing;
   }
 
   #admit(command: GroupedCommand, given: KeyRef, valueBytes: number, responder: Caller): KeyRef | undefined {

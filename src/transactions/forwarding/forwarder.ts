@@ -101,7 +101,7 @@ export class Forwarder {
     if (reply.step === 'changed') return WATCH_CHANGED;
     // The offer has covered the result of a run that wrote.
     job.memory?.cover(reply.result.length);
-    const run = runOf(program, reply.result);
+    const run = { ...runOf(program, reply.result), deleted: reply.deleted };
     if (!call.repeats) return run;
     // The publisher learns of the messages, which the arbiter has sent.
     return { ...withPublication(run, job.publisher), publication: undefined };

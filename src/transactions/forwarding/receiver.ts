@@ -1,5 +1,7 @@
 /** Runs the transactions that other members forward to this node. */
+
 import { latin1 } from '../../base/bytes.ts';
+import type { DeletedKeys } from '../../base/deleted-keys.ts';
 import { KvError } from '../../base/errors.ts';
 import { type EventOnKey, eventBytes, type PublicationId } from '../../ops/key-events.ts';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
@@ -40,7 +42,12 @@ export class Receiver {
       if (!outcome.isCommitted) return { step: 'changed', contended };
       // A result that is too large was not offered, so its run wrote nothing.
       return fits(outcome.result)
-        ? { step: 'done', result: outcome.result, contended }
+        ? {
+            step: 'done',
+            result: outcome.result,
+            contended,
+            ...(sender.deleted && { deleted: sender.deleted }),
+          }
         : { step: 'returned' };
     } catch (error) {
       // The sender's own run reports the error.
@@ -54,6 +61,7 @@ class RemoteSender implements Sender {
   readonly mayPublish: boolean;
   readonly publicationId: PublicationId | undefined;
   hasMetOthers = false;
+  deleted: DeletedKeys | undefined;
   readonly #receiver: Receiver;
   readonly #call: string;
   /** An unanswered offer may still arrive, and must not replace a later one. */
@@ -70,6 +78,10 @@ class RemoteSender implements Sender {
 
   onMet(sources: ReadonlySet<string | undefined>): void {
     this.hasMetOthers ||= sources.size > Number(sources.has(this.name));
+  }
+
+  onDeleted(deleted: DeletedKeys): void {
+    this.deleted = deleted;
   }
 
   async offer(

@@ -1,5 +1,6 @@
 /** The peer RPCs that take a contended transaction to the arbiter, and its result back, and those of `inquiries.ts`. */
 import { latin1, latin1Bytes } from '../../base/bytes.ts';
+import { DELETED_PREFIX_BYTES_MAX } from '../../base/deleted-keys.ts';
 import { TRANSACTION_KEYS_MAX } from '../../base/limits.ts';
 import { type EventOnKey, isKeyEvent } from '../../ops/key-events.ts';
 import { peerRpc, type ReplyOf } from '../../wire/peer-rpc.ts';
@@ -19,6 +20,11 @@ const event = s.convert(
 export const ticketSchema = s.tuple(s.string, s.integer(1), s.integer(1));
 export type Ticket = s.Infer<typeof ticketSchema>;
 
+const deletedKeys = s.map({
+  count: s.count,
+  prefix: s.where(s.string, ({ length }) => length <= DELETED_PREFIX_BYTES_MAX),
+});
+
 export const FORWARD = peerRpc('FORWARD', 0x7e, {
   mayWait: true,
   request: s.map({
@@ -33,7 +39,7 @@ export const FORWARD = peerRpc('FORWARD', 0x7e, {
     ticket: s.optional(ticketSchema),
   }),
   reply: s.steps({
-    done: { result: bounded, contended: s.flag },
+    done: { result: bounded, contended: s.flag, deleted: s.optional(deletedKeys) },
     changed: { contended: s.flag },
     returned: {},
     unknown: {},

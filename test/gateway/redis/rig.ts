@@ -293,6 +293,7 @@ export class Rig {
   #service(): Service {
     const executor = this.#executor;
     return new Service({
+      deletes: { add: nothing },
       settings: { isLoaded: true, get: () => '' } as never,
       redisBehavior: {} as never,
       executor,
