@@ -2,8 +2,10 @@ import t from 'tap';
 import { categoriesOf } from '../../../src/gateway/redis/catalog/acl-categories.ts';
 import type { Definition, KnownCommand } from '../../../src/gateway/redis/catalog/command.ts';
 import { COMMANDS } from '../../../src/gateway/redis/commands/all.ts';
+import { cacheWeight } from '../../../src/gateway/redis/connection/cache-weight.ts';
 import type { ArgumentDoc } from '../../../src/ops/syntax.ts';
 import { CATEGORIES } from '../../../src/service/access/permission.ts';
+import type { RequestArguments } from '../../../src/wire/resp/request-parser.ts';
 import { Rig } from './rig.ts';
 
 /** As Redis 7.0.15 answers COMMAND INFO; of container commands and their tips we say less. */
@@ -177,3 +179,11 @@ t.test('each entry of the table is complete', async (t) => {
 function hasKeyDoc(args: readonly ArgumentDoc[] = []): boolean {
   return args.some((arg) => arg.type === 'key' || hasKeyDoc(arg.arguments));
 }
+
+t.test('no command that only deletes waits for eviction', async (t) => {
+  const cache = { weigh: () => 1 } as unknown as Parameters<typeof cacheWeight>[0];
+  const args = { count: 2, size: 10, view: () => Buffer.from('k') } as unknown as RequestArguments;
+  const weightOf = (name: string) =>
+    cacheWeight(cache, [{ command: COMMANDS.commands.find((each) => each.name === name)!, args }], 0);
+  t.strictSame(['del', 'unlink', 'getdel', 'delex', 'incr'].map(weightOf), [0, 0, 0, 0, 1]);
+});

@@ -97,7 +97,7 @@ export const READ_MODIFY_WRITE_COMMANDS: readonly Command[] = [
   {
     name: 'getdel',
     syntax: 'key',
-    flags: ['write', 'denyoom', 'fast'],
+    flags: ['write', 'fast'],
     group: 'string',
     fence: 'release',
     summary: 'Returns the value of a key and deletes the key.',
