@@ -15,24 +15,35 @@ import {
   STOP_SECONDS,
 } from './node-setup.ts';
 
-export interface KubernetesOptions {
+export interface WorkloadOptions {
+  /** The name of the cluster's StatefulSet. */
   readonly name: string;
   readonly namespace: string;
-  readonly nodes: number;
   readonly image: string;
   /** The name of the secret with the login to the image's registry. */
   readonly pullSecret?: string;
-  /** Bytes per node. */
-  readonly memory: number;
-  /** Bytes per node. */
+  /** Bytes per pod. */
   readonly disk: number;
   readonly storageClass?: string;
+}
+
+export interface KubernetesOptions extends WorkloadOptions {
+  readonly nodes: number;
+  /** Bytes per node. */
+  readonly memory: number;
   readonly shareHosts?: true;
   readonly tls?: boolean;
 }
 
 /** Not `/run/secrets`, where Kubernetes mounts service account tokens. */
-const CREDENTIALS = '/etc/quoral';
+export const CREDENTIALS = '/etc/quoral';
+
+export const CONTAINER_SECURITY = [
+  'securityContext:',
+  '  allowPrivilegeEscalation: false',
+  '  readOnlyRootFilesystem: true',
+  '  capabilities: { drop: [ALL] }',
+];
 
 /** The host cannot serve as the zone: a node keeps the zone of its first start, and its pod may move. */
 const SHARED_HOSTS_WARNING: readonly Step[] = [
@@ -123,7 +134,7 @@ function growComment(options: KubernetesOptions): string[] {
   ]).split('\n');
 }
 
-function kubectlCommand({ namespace }: KubernetesOptions): string {
+export function kubectlCommand({ namespace }: WorkloadOptions): string {
   return `kubectl -n ${shellWord(namespace)}`;
 }
 
@@ -182,16 +193,10 @@ spec:
 const KVCLI_MIB = 64;
 
 function statefulSet(options: KubernetesOptions): string {
-  const { name, nodes, image, pullSecret, storageClass, tls = false } = options;
+  const { name, nodes, image, tls = false } = options;
   const memory = wholeSize(options.memory + KVCLI_MIB * 1024 * 1024, 'Mi', 'Gi');
   const probe = (path: string) =>
     `httpGet: { path: ${quoted(path)}, port: http, scheme: ${tls ? 'HTTPS' : 'HTTP'} }`;
-  const claim = [
-    'accessModes: [ReadWriteOnce]',
-    ...(storageClass === undefined ? [] : [`storageClassName: ${quoted(storageClass)}`]),
-    `resources: { requests: { storage: ${wholeSize(options.disk, 'Mi', 'Gi')} } }`,
-  ];
-  const login = pullSecret === undefined ? [] : [`imagePullSecrets: [{ name: ${quoted(pullSecret)} }]`];
   return `apiVersion: apps/v1
 kind: StatefulSet
 ${metadata(options)}
@@ -211,15 +216,7 @@ spec:
       labels: ${labels(options)}
     spec:
       terminationGracePeriodSeconds: ${STOP_SECONDS}
-      automountServiceAccountToken: false
-      ${indented(6, ['enableServiceLinks: false', ...login])}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: ${IMAGE_USER_ID}
-        runAsGroup: ${IMAGE_USER_ID}
-        fsGroup: ${IMAGE_USER_ID}
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+      ${indented(6, podSettings(options))}
       affinity:
         podAntiAffinity:
           ${indented(10, antiAffinity(options))}
@@ -257,10 +254,7 @@ spec:
           resources:
             requests: { cpu: ${options.shareHosts ? '250m' : '"1"'}, memory: ${memory} }
             limits: { memory: ${memory} }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+          ${indented(10, CONTAINER_SECURITY)}
           volumeMounts:
             - { name: data, mountPath: ${IMAGE_DATA} }
             - { name: credentials, mountPath: ${CREDENTIALS}, readOnly: true }
@@ -275,7 +269,31 @@ spec:
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
-        ${indented(8, claim)}`;
+        ${indented(8, claimSpec(options))}`;
+}
+
+/** The pod's user, and what it may use of Kubernetes. */
+export function podSettings({ pullSecret }: WorkloadOptions): string[] {
+  return [
+    'automountServiceAccountToken: false',
+    'enableServiceLinks: false',
+    ...(pullSecret === undefined ? [] : [`imagePullSecrets: [{ name: ${quoted(pullSecret)} }]`]),
+    'securityContext:',
+    '  runAsNonRoot: true',
+    `  runAsUser: ${IMAGE_USER_ID}`,
+    `  runAsGroup: ${IMAGE_USER_ID}`,
+    `  fsGroup: ${IMAGE_USER_ID}`,
+    '  fsGroupChangePolicy: OnRootMismatch',
+    '  seccompProfile: { type: RuntimeDefault }',
+  ];
+}
+
+export function claimSpec({ storageClass, disk }: WorkloadOptions): string[] {
+  return [
+    'accessModes: [ReadWriteOnce]',
+    ...(storageClass === undefined ? [] : [`storageClassName: ${quoted(storageClass)}`]),
+    `resources: { requests: { storage: ${wholeSize(disk, 'Mi', 'Gi')} } }`,
+  ];
 }
 
 function environment(options: KubernetesOptions): string[] {

@@ -3,6 +3,7 @@
  * rejected later nor end its place in a file. They throw UsageError.
  */
 import { isIP } from 'node:net';
+import { durationMs } from '../../src/base/duration.ts';
 import { formatBytes, parseBytes } from '../../src/base/quantity.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -25,9 +26,11 @@ function matching(pattern: RegExp, expected: string): (text: string) => string {
 export const parseImage = matching(IMAGE, 'an image name, such as registry.example/quoral:1.2');
 
 /** Kubernetes appends 11 characters to the name of a StatefulSet, for a label of at most 63. */
+export const RESOURCE_NAME_MAX = 52;
+
 export const parseResourceName = matching(
-  /^[a-z](?:[a-z0-9-]{0,50}[a-z0-9])?$/,
-  'up to 52 lower-case letters, digits or "-", starting with a letter and not ending with "-"',
+  new RegExp(`^[a-z](?:[a-z0-9-]{0,${RESOURCE_NAME_MAX - 2}}[a-z0-9])?$`),
+  `up to ${RESOURCE_NAME_MAX} lower-case letters, digits or "-", starting with a letter and not ending with "-"`,
 );
 
 export const parseNamespace = matching(
@@ -53,6 +56,13 @@ export function sizeParser(minBytes: number): (text: string) => number {
     if (bytes !== undefined && bytes >= minBytes && bytes <= SIZE_MAX) return bytes;
     throw new UsageError(`Expected a size of at least ${formatBytes(minBytes)}, such as 2GiB.`);
   };
+}
+
+/** It needs a unit, because a bare 14 is more likely days than seconds. @returns one word. */
+export function parseKeep(given: string): string {
+  const text = given.replace(/\s/g, '');
+  if (/\D$/.test(text) && (durationMs(text, 's') ?? 0) > 0) return text;
+  throw new UsageError('Expected a duration with a unit, such as 14d or 36h.');
 }
 
 export function parseHosts(text: string): string[] {

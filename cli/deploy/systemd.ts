@@ -36,8 +36,29 @@ interface Instance {
   readonly offset: number;
 }
 
-const DIRECTORY = '/etc/quoral';
+export const DIRECTORY = '/etc/quoral';
 const ZONE_LENGTH_MAX = 64;
+
+/** The settings that confine a service. */
+export const SANDBOX = `DynamicUser=yes
+UMask=0077
+CapabilityBoundingSet=
+LockPersonality=yes
+PrivateDevices=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectHome=yes
+ProtectHostname=yes
+ProtectKernelLogs=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+ProtectProc=invisible
+RestrictAddressFamilies=AF_INET AF_INET6 AF_NETLINK AF_UNIX
+RestrictNamespaces=yes
+RestrictRealtime=yes
+SystemCallArchitectures=native
+SystemCallErrorNumber=EPERM
+SystemCallFilter=@system-service`;
 
 /** @throws UsageError for too few or too many nodes. */
 export function systemdUnit({
@@ -130,25 +151,7 @@ RuntimeDirectoryPreserve=yes
 BindPaths=%t/quoral/%i:/dev/shm
 
 # Do not add MemoryDenyWriteExecute, which stops Node.js, or ProcSubset=pid, which hides the boot id.
-DynamicUser=yes
-UMask=0077
-CapabilityBoundingSet=
-LockPersonality=yes
-PrivateDevices=yes
-ProtectClock=yes
-ProtectControlGroups=yes
-ProtectHome=yes
-ProtectHostname=yes
-ProtectKernelLogs=yes
-ProtectKernelModules=yes
-ProtectKernelTunables=yes
-ProtectProc=invisible
-RestrictAddressFamilies=AF_INET AF_INET6 AF_NETLINK AF_UNIX
-RestrictNamespaces=yes
-RestrictRealtime=yes
-SystemCallArchitectures=native
-SystemCallErrorNumber=EPERM
-SystemCallFilter=@system-service
+${SANDBOX}
 
 [Install]
 WantedBy=multi-user.target
@@ -173,7 +176,7 @@ function startStep(host: string, zone: string, instances: readonly Instance[]): 
   return [`On ${host}:`, ...writeSettings, `systemctl enable --now ${units.join(' ')}`];
 }
 
-function addressOf(host: string, port: number): string {
+export function addressOf(host: string, port: number): string {
   return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
 }
 
@@ -183,7 +186,7 @@ function zoneOf(host: string, index: number): string {
 }
 
 /** In a unit file, `%` starts a specifier and a space ends a word. */
-function unitWord(text: string): string {
+export function unitWord(text: string): string {
   const escaped = text.replaceAll('%', '%%');
   return /^[\w%./-]+$/.test(text) ? escaped : `"${escaped}"`;
 }

@@ -2,6 +2,8 @@
 import { argument, type Command, integerParser, Option, packageVersion } from '../command-line.ts';
 import { printFile } from '../commands/deploy.ts';
 import { prometheusRules } from '../deploy/alerts.ts';
+import { backupManifest } from '../deploy/backup-kubernetes.ts';
+import { backupUnit } from '../deploy/backup-systemd.ts';
 import { composeFile } from '../deploy/compose.ts';
 import { grafanaDashboard } from '../deploy/dashboard.ts';
 import { dockerfile } from '../deploy/dockerfile.ts';
@@ -11,6 +13,7 @@ import {
   parseHosts,
   parseImage,
   parseJob,
+  parseKeep,
   parseNamespace,
   parseProgram,
   parseResourceName,
@@ -34,7 +37,7 @@ Example:
 export function addDeployCommand(program: Command, action: ActionMaker): void {
   const deploy = program
     .command('deploy')
-    .description('print a file that deploys or monitors a cluster')
+    .description('print a file that deploys, backs up or monitors a cluster')
     .addHelpText('after', HELP)
     // The parser gives `--tls` to the global option of that name.
     .hook('preAction', (_, command) => void command.setOptionValue('tls', program.opts().tls));
@@ -48,6 +51,18 @@ export function addDeployCommand(program: Command, action: ActionMaker): void {
   const tls = () => new Option('--tls', 'make the cluster require TLS');
   const job = () =>
     option('--job <name>', 'the Prometheus job that scrapes the nodes', parseJob).default('quoral');
+  const hosts = (description: string) =>
+    option('--hosts <a,b,c>', description, parseHosts).makeOptionMandatory();
+  const name = () =>
+    option('--name <name>', "name of the nodes' StatefulSet", parseResourceName).default('quoral');
+  const namespace = () =>
+    option('--namespace <name>', 'an existing namespace', parseNamespace).default('default');
+  const pullSecret = () =>
+    option('--pull-secret <name>', "secret with the login to the image's registry", parseSecretName);
+  const storageClass = () =>
+    option('--storage-class <name>', "class of the volumes (default: the cluster's)", parseStorageClass);
+  const keep = () => option('--keep <time>', 'how far back a restore can go', parseKeep).default('14d');
+  const usesTls = () => new Option('--tls', 'the cluster requires TLS');
 
   deploy
     .command('docker')
@@ -68,9 +83,7 @@ export function addDeployCommand(program: Command, action: ActionMaker): void {
   deploy
     .command('systemd')
     .description('a template unit for a cluster on your own hosts')
-    .addOption(
-      option('--hosts <a,b,c>', 'names or IP addresses of the hosts', parseHosts).makeOptionMandatory(),
-    )
+    .addOption(hosts('names or IP addresses of the hosts'))
     .option(
       '--nodes-per-host <n>',
       'nodes on each host, at most one per core',
@@ -86,23 +99,43 @@ export function addDeployCommand(program: Command, action: ActionMaker): void {
   deploy
     .command('kubernetes')
     .description('a StatefulSet with its services and disruption budget')
-    .addOption(option('--name <name>', 'name of the StatefulSet', parseResourceName).default('quoral'))
-    .addOption(option('--namespace <name>', 'an existing namespace', parseNamespace).default('default'))
+    .addOption(name())
+    .addOption(namespace())
     .addOption(nodes())
     .addOption(image())
-    .addOption(
-      option('--pull-secret <name>', "secret with the login to the image's registry", parseSecretName),
-    )
+    .addOption(pullSecret())
     .addOption(memory().default(GIB, '1GiB'))
     .addOption(
       option('--disk <size>', 'volume size of each node', sizeParser(GIB)).default(10 * GIB, '10GiB'),
     )
-    .addOption(
-      option('--storage-class <name>', "class of the volumes (default: the cluster's)", parseStorageClass),
-    )
+    .addOption(storageClass())
     .option('--share-hosts', 'allow several pods, and so all replicas of a key, on one host; for a trial')
     .addOption(tls())
     .action(action('reads', printFile('quoral.yaml', kubernetesManifests)));
+  deploy
+    .command('backup-systemd')
+    .description('a unit that backs up a cluster continuously')
+    .addOption(hosts("names or IP addresses of the nodes' hosts"))
+    .addOption(keep())
+    .addOption(
+      option('--kvcli <path>', 'path of kvcli, unless it is in /usr/local/bin or /usr/bin', parseProgram),
+    )
+    .addOption(usesTls())
+    .action(action('reads', printFile('quoral-backup.service', backupUnit)));
+  deploy
+    .command('backup-kubernetes')
+    .description('a StatefulSet that backs up a cluster continuously')
+    .addOption(name())
+    .addOption(namespace())
+    .addOption(image())
+    .addOption(pullSecret())
+    .addOption(keep())
+    .addOption(
+      option('--disk <size>', 'volume size for the backups', sizeParser(GIB)).default(50 * GIB, '50GiB'),
+    )
+    .addOption(storageClass())
+    .addOption(usesTls())
+    .action(action('reads', printFile('quoral-backup.yaml', backupManifest)));
   deploy
     .command('prometheus')
     .description('alerting rules')

@@ -36,6 +36,8 @@ t.test(
       ['compose'],
       ['systemd', ...HOSTS],
       ['kubernetes'],
+      ['backup-systemd', ...HOSTS],
+      ['backup-kubernetes'],
       ['prometheus'],
       ['grafana'],
     ]) {
@@ -46,6 +48,26 @@ t.test(
     }
   },
 );
+
+t.test('a backup gets its key and what a client needs, and no secret of the nodes', async (t) => {
+  const unit = await printed('backup-systemd', ...HOSTS, '--tls', '--keep', '1d 12h');
+  const manifest = await printed('backup-kubernetes', '--tls', '--keep', '1d 12h');
+  const files = ['password', 'ca.pem', 'backup.key'];
+  const found = (text: string, pattern: RegExp) => Array.from(text.matchAll(pattern), ([, file]) => file);
+  t.strictSame(found(unit, /^LoadCredential=([^:]+)/gm), files);
+  t.strictSame(found(unit, /\$\{CREDENTIALS_DIRECTORY\}\/(\S+)/g), files);
+  t.strictSame(found(manifest, /path: (\S+)/g), files);
+  t.strictSame(found(manifest, /"\/etc\/quoral\/([^"]+)/g), files);
+  for (const file of [unit, manifest]) t.matchStrict(file, /--keep\W+1d12h/);
+  t.equal(statefulSetOf(manifest).spec.replicas, 1);
+  t.notMatchStrict(
+    manifest,
+    /app.kubernetes.io\/name: quoral,/,
+    'the services of the nodes do not select it',
+  );
+  await t.rejects(printed('backup-kubernetes', '--keep', '14'), /with a unit/);
+  await t.rejects(printed('backup-kubernetes', '--name', 'a'.repeat(46)), /at most 45 characters/);
+});
 
 t.test('the credentials name options of kvd', async (t) => {
   for (const { flag, variable } of credentials(true))

@@ -36,6 +36,7 @@ await testWith(t, ['systemd-analyze'], 'systemd accepts the unit without a warni
   const unit = await printed('systemd', ...args);
   const folder = t.testdir({
     [programs]: { kvd: '' },
+    'backup@.service': await printed('backup-systemd', ...args.with(2, '--kvcli'), '--tls'),
     'plain@.service': unit,
     'full@.service': await printed('systemd', ...args, ...OPTIONS),
     'wrong@.service': unit.replace('DynamicUser', 'DynamicUsers'),
@@ -43,7 +44,7 @@ await testWith(t, ['systemd-analyze'], 'systemd accepts the unit without a warni
   chmodSync(join(folder, programs, 'kvd'), 0o755);
   const verify = (name: string) =>
     runTool(t, 'systemd-analyze', ['verify', join(folder, `${name}@.service`)], BOUND);
-  for (const name of ['plain', 'full']) {
+  for (const name of ['plain', 'full', 'backup']) {
     const { code, stderr } = await verify(name);
     // The machine's own units may cause warnings too.
     t.strictSame([code, stderr.split('\n').filter((line) => line.includes(`${name}@`))], [0, []], stderr);
@@ -62,15 +63,16 @@ await testWith(t, ['kubernetes-validate'], 'the manifests match the schemas of K
     'no',
     ...OPTIONS,
   );
+  const backup = await printed('backup-kubernetes', '--tls', '--pull-secret', 'login');
   const folder = t.testdir({
-    'right.yaml': `${plain}---\n${full}`,
+    'right.yaml': `${plain}---\n${full}---\n${backup}`,
     'wrong.yaml': plain.replace('podManagementPolicy', 'podPolicy'),
   });
   const validate = (version: string, name: string) =>
     runTool(t, 'kubernetes-validate', ['--strict', '-k', version, join(folder, `${name}.yaml`)], BOUND);
   for (const version of ['1.25', '1.37']) {
     const { code, stdout, stderr } = await validate(version, 'right');
-    t.strictSame([code, stdout.match(/^INFO/gm)?.length], [0, 8], stdout + stderr);
+    t.strictSame([code, stdout.match(/^INFO/gm)?.length], [0, 9], stdout + stderr);
   }
   t.matchStrict(
     await validate('1.37', 'wrong'),
