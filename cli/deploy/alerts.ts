@@ -216,6 +216,16 @@ const ALERTS: readonly Alert[] = [
     action: 'Check the job that runs "kvcli backup".',
   },
   {
+    name: 'QuoralContinuousBackupBehind',
+    // The metric is absent until a continuous backup has run. A node that was down reports an older time.
+    expression: 'time() - max by (job) (quoral_backup_last_moment_timestamp_seconds) > 10 * 60',
+    duration: '5m',
+    severity: 'warning',
+    summary: 'The last recoverable moment is more than 10 minutes old.',
+    action:
+      'Check the process that runs "kvcli backup --follow", or delete this rule if you have ended it for good.',
+  },
+  {
     name: 'QuoralBackupMissing',
     // The metric is absent until a backup has completed.
     expression: 'count by (job) (up) unless count by (job) (quoral_backup_last_success_timestamp_seconds)',

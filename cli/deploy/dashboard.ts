@@ -26,6 +26,7 @@ const SUMMARY: readonly Panel[] = [
   ['Nodes not responding', 'none', 'sum(1 - up)'],
   ['Keys (estimate)', 'short', 'avg(quoral_keys_estimate)'],
   ['Age of the last backup', 's', 'time() - max(quoral_backup_last_success_timestamp_seconds)'],
+  ['Age of the last recoverable moment', 's', 'time() - max(quoral_backup_last_moment_timestamp_seconds)'],
   ['Nearest certificate expiry', 's', 'min(quoral_tls_certificate_expiry_time_seconds) - time()'],
 ];
 
@@ -122,10 +123,10 @@ export function grafanaDashboard({ job }: GrafanaOptions): string {
 }
 
 function layOut(): object[] {
-  const summaryWidth = Math.floor(COLUMNS / SUMMARY.length);
+  const xOf = (i: number) => Math.round((i * COLUMNS) / SUMMARY.length);
   const panels: object[] = SUMMARY.map((panel, i) => ({
     ...panelOf('stat', panel),
-    gridPos: { x: i * summaryWidth, y: 0, w: summaryWidth, h: SUMMARY_HEIGHT },
+    gridPos: { x: xOf(i), y: 0, w: xOf(i + 1) - xOf(i), h: SUMMARY_HEIGHT },
     // The default colours turn red above 80, whatever the figure means.
     options: { colorMode: 'none', graphMode: 'none' },
   }));

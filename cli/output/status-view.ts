@@ -19,6 +19,7 @@ import {
   count,
   duration,
   isNumber,
+  lastMomentOf,
   type NodeReport,
   numberOf,
   releaseOf,
@@ -161,11 +162,19 @@ function factsOf(view: StatusView): Fact[] {
     ...levelFacts(status.featureLevel),
     upFact(status),
     ...tlsFacts(status.tls),
+    ...backupFacts(view),
     ...repairFacts(view),
     ...(verbose ? loadFacts(status) : []),
     ...memoryFacts(status.memory ?? {}, verbose),
     ...evictionFacts(status),
   ];
+}
+
+function backupFacts({ status, others, nowMs }: StatusView): Fact[] {
+  const atMs = lastMomentOf([{ name: '', address: '', status }, ...others]);
+  if (atMs === undefined) return [];
+  const age = formatDuration(Math.max(0, nowMs - atMs));
+  return [['backup', `last recoverable moment ${age} ago, at ${new Date(atMs).toISOString()}`]];
 }
 
 function evictionFacts(status: ReportedStatus): Fact[] {

@@ -19,6 +19,8 @@ export interface Overview {
   readonly tolerates: number;
   /** The slots that lack such a quorum now. */
   readonly slotsUnavailable: number;
+  /** The latest time to which a continuous backup can restore the cluster, in ms since 1970. Absent until one has run. */
+  readonly lastMomentAtMs?: number;
   /** The body of `/v1/cluster`. */
   readonly cluster: OverviewCluster;
   /** The body of `/v1/cluster/moves`. */

@@ -18,7 +18,7 @@ import { conditionsOf } from './conditions/conditions.ts';
 import { availabilityOf, type Tolerance } from './failure-tolerance.ts';
 import { outageOf } from './member-condition.ts';
 import { reportedFields } from './overview-member.ts';
-import { byName, isNumber, type NodeReport, numberOf } from './status-fields.ts';
+import { byName, isNumber, lastMomentOf, type NodeReport, numberOf } from './status-fields.ts';
 
 /** The gateway adds `cluster`. */
 export type OverviewCore = Omit<Overview, 'cluster'>;
@@ -85,6 +85,7 @@ export function overviewOf({
   });
   // The other members' statuses may be older than the end of a move.
   const moving = own.status?.move ? reports : [];
+  const lastMomentAtMs = lastMomentOf(reports);
   return {
     node,
     atMs,
@@ -93,6 +94,7 @@ export function overviewOf({
     conditions,
     tolerates: worst.tolerates,
     slotsUnavailable: tolerance.slotsUnavailable,
+    ...(lastMomentAtMs !== undefined && { lastMomentAtMs }),
     moves: {
       moves: moveProgress(moving.map(({ name, status }) => ({ name, move: status?.move }))) ?? null,
       wishes: describePendingChanges(config.members),

@@ -52,6 +52,12 @@ export function isNumber(value: unknown): value is number {
   return typeof value === 'number' && Number.isFinite(value);
 }
 
+/** The latest time to which a continuous backup can restore. A member that was down knows an older one, and a node of 0.8.0 none. */
+export function lastMomentOf(reports: readonly NodeReport[]): number | undefined {
+  const times = reports.map(({ status }) => status?.backups?.lastMomentAtMs).filter(isNumber);
+  return times.length === 0 ? undefined : Math.max(...times);
+}
+
 /** Such as `0.9.0`. Undefined if the status has no version. */
 export function releaseOf({ software }: ReportedStatus): string | undefined {
   return software?.replace(/^.*\//, '');

@@ -92,6 +92,18 @@ n3    10.0.0.3:7400  up     1m 30s   0 ms  33.3 %      0  100.0 %
   );
 });
 
+test('the last recoverable moment is the newest that any member knows', async (t) => {
+  const knowing = (name: string, lastMomentAtMs: number | null) =>
+    healthy(name, { backups: { lastMomentAtMs } });
+  const lineOf = (own: ReportedStatus, ...rest: ReportedStatus[]) =>
+    /^backup +(.*)/m.exec(shown(own, rest.map(report)))?.[1];
+  t.equal(
+    lineOf(knowing('n1', NOW - 600_000), healthy('n2'), knowing('n3', NOW - 4000)),
+    `last recoverable moment 4.0 s ago, at ${new Date(NOW - 4000).toISOString()}`,
+  );
+  t.equal(lineOf(knowing('n1', null), healthy('n2')), undefined);
+});
+
 test('each problem adds one line to the status', async (t) => {
   const dead = [
     member('n1', 'self'),

@@ -68,6 +68,9 @@ const BACKUPS: readonly [takenAt: number[], ...alerts: string[]][] = [
   [[0, 7200]],
 ];
 
+/** The same for the last recoverable moment, while the last backup is recent. */
+const MOMENTS: typeof BACKUPS = [[[0, 25 * 3600], 'QuoralContinuousBackupBehind'], [[0, 27 * 3600 - 60]]];
+
 /** The links that are down among three running nodes, the reason, and the peer of each alert that fires. */
 const LINKS: readonly [down: string[], reason: string, alerts: Record<string, string[]>][] = [
   [['bc', 'cb'], 'network', { QuoralLinkBroken: ['b', 'c'] }],
@@ -126,11 +129,13 @@ function otherJobTest(): object {
   return test;
 }
 
-function backupTest(takenAt: readonly number[], alerts: readonly string[]): object {
-  const backups = takenAt.map((seconds, i) => ({
-    series: `quoral_backup_last_success_timestamp_seconds{job="shop",instance="n${i}"}`,
-    values: `${seconds}x54`,
-  }));
+function backupTest(takenAt: readonly number[], alerts: readonly string[], kinds = ['success']): object {
+  const backups = kinds.flatMap((kind) =>
+    takenAt.map((seconds, i) => ({
+      series: `quoral_backup_last_${kind}_timestamp_seconds{job="shop",instance="n${i}"}`,
+      values: `${seconds}x54`,
+    })),
+  );
   return {
     interval: '30m',
     input_series: [{ series: 'up{job="shop",instance="n0"}', values: '1x54' }, ...backups],
@@ -170,7 +175,7 @@ await testWith(
   async (t) => {
     t.strictSame(
       new Set([
-        ...[...FAULTS, ...BACKUPS].flatMap(([, ...alerts]) => alerts),
+        ...[...FAULTS, ...BACKUPS, ...MOMENTS].flatMap(([, ...alerts]) => alerts),
         ...LINKS.flatMap(([, , alerts]) => Object.keys(alerts)),
       ]),
       new Set(rules.map(({ alert }) => alert)),
@@ -188,7 +193,10 @@ await testWith(
       'backups.yml': JSON.stringify({
         rule_files: ['rules.yml'],
         evaluation_interval: '30m',
-        tests: BACKUPS.map(([takenAt, ...alerts]) => backupTest(takenAt, alerts)),
+        tests: [
+          ...BACKUPS.map(([takenAt, ...alerts]) => backupTest(takenAt, alerts)),
+          ...MOMENTS.map(([at, ...alerts]) => backupTest(at, alerts, ['success', 'moment'])),
+        ],
       }),
     });
     await promtool(t, 'test', 'rules', join(folder, 'cases.yml'), join(folder, 'backups.yml'));

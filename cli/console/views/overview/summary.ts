@@ -1,5 +1,6 @@
 /** The words and figures that summarize an overview. */
 import type { Condition } from '../../../../src/base/condition.ts';
+import { formatDuration } from '../../../../src/base/duration.ts';
 import type { Overview, OverviewMember, Verdict } from '../../../../src/base/overview.ts';
 import { formatBytes, formatCount, plural } from '../../../../src/base/quantity.ts';
 import { formatLatency, formatRate, NO_VALUE } from '../../live/figures.ts';
@@ -49,7 +50,14 @@ export interface Figure {
   readonly note: string;
 }
 
-export function keyFigures({ tolerates, cluster, members, traffic }: Overview): Figure[] {
+export function keyFigures({
+  tolerates,
+  cluster,
+  members,
+  traffic,
+  atMs,
+  lastMomentAtMs,
+}: Overview): Figure[] {
   const { requestsPerSecond, errorsPerSecond, p50Ms, p99Ms } = traffic.series.all;
   const window = `last ${traffic.stepMs / 1000} s`;
   const sizes = members.flatMap(({ dataBytes }) => dataBytes ?? []);
@@ -74,6 +82,11 @@ export function keyFigures({ tolerates, cluster, members, traffic }: Overview): 
       label: 'Data on disk',
       value: sizes.length === 0 ? NO_VALUE : formatBytes(sizes.reduce((sum, size) => sum + size)),
       note: sizes.length === 0 ? 'not reported' : `all replicas on ${plural(sizes.length, 'member')}`,
+    },
+    {
+      label: 'Backup age',
+      value: lastMomentAtMs === undefined ? NO_VALUE : formatDuration(Math.max(0, atMs - lastMomentAtMs)),
+      note: lastMomentAtMs === undefined ? 'no continuous backup' : 'last recoverable moment',
     },
   ];
 }

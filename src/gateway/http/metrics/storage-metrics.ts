@@ -64,6 +64,12 @@ export const STORAGE_METRICS: readonly Metric[] = [
     read: ({ status }) => seconds(status.backups.lastTakenAtMs),
   },
   {
+    name: 'backup_last_moment_timestamp_seconds',
+    type: 'gauge',
+    help: 'Unix time of the last moment that a continuous backup can restore, as far as this node knows.',
+    read: ({ status }) => seconds(status.backups.lastMomentAtMs),
+  },
+  {
     name: 'backups_running',
     type: 'gauge',
     help: 'Backups for which this node keeps a view of its data.',
