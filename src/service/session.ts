@@ -361,10 +361,10 @@ export class ServiceSession extends ClusterSession {
     this.gate.delete(key, timeoutMs, () => written?.then(start) ?? start());
   }
 
-  /** Counts the keys that one request has deleted, for the event history. */
-  onDeleted(deleted: DeletedKeys): void {
+  /** Counts the keys that one request has deleted, for the event history. @param elapsedMs since the request began. */
+  onDeleted(deleted: DeletedKeys, elapsedMs = 0): void {
     const { user, address, name } = this.label();
-    this.#backend.deletes.add({ user, host: hostOf(address), address, name }, deleted);
+    this.#backend.deletes.add({ user, host: hostOf(address), address, name }, deleted, elapsedMs);
   }
 
   #countAsDelete(guard: Guard, key: KeyRef): void {

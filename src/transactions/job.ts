@@ -37,7 +37,7 @@ export interface JobCaller {
   readonly access: ViewAccess;
   readonly client?: TransactionClient;
   /** Learns what a committed run has deleted, unless another member has forwarded the transaction. */
-  readonly deleter?: { onDeleted(deleted: DeletedKeys): void };
+  readonly deleter?: { onDeleted(deleted: DeletedKeys, elapsedMs: number): void };
   /** Required if a run lists keys. */
   readonly lister?: () => Lister;
   /** Covers the values that the transaction reads and writes, and its result. */

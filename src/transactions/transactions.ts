@@ -201,7 +201,7 @@ export class Transactions {
     }
     meter.onAtomic(origin, startMs, undefined);
     const deleted = run.deleted ?? deletedBy(run.writes);
-    if (deleted !== undefined) (job.sender ?? caller.deleter)?.onDeleted(deleted);
+    if (deleted !== undefined) (job.sender ?? caller.deleter)?.onDeleted(deleted, meter.nowMs() - startMs);
     const delivered = job.publish(run);
     if (delivered !== undefined) await delivered;
     if (job.isSplittableDelete) await this.deleteReleases.beforeReply(job);

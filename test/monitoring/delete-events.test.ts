@@ -32,10 +32,11 @@ function watched(nodeCount = 1) {
     };
   });
   let requests = 0;
-  const remove = (prefix: string, count = 1, host = 'h') =>
+  const remove = (prefix: string, count = 1, host = 'h', elapsedMs = 0) =>
     nodes[requests++ % nodeCount]!.watch.add(
       { user: 'app', host, address: `${host}:1`, name: '' },
       { count, prefix },
+      elapsedMs,
     );
   return {
     remove,
@@ -71,6 +72,11 @@ const STORIES: readonly Story[] = [
   ['99 keys are no event', ({ removeEach }) => removeEach(keysOf('a:', 99))],
   ['a trickle is no event', ({ run, remove }) => run(60 * MINUTE, (i) => i % 2 || remove(`a:${i}`))],
   ['one large request', ({ remove }) => remove('shop:order:', 391), `0 ${ALL_ORDERS}`],
+  [
+    'a long transaction has the time of its start',
+    ({ run, remove }) => run(200, (i) => i === 100 && remove('shop:order:', 391, 'h', 90_000)),
+    `10 ${ALL_ORDERS} in 1m 30s`,
+  ],
   [
     'a slow loop is one event',
     ({ run, removeEach }) => run(196, (i) => removeEach(ORDERS.slice(2 * i, 2 * i + 2))),

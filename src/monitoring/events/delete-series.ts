@@ -32,10 +32,10 @@ export class DeleteTally {
   #hasOtherConnections = false;
   #hasOtherHosts = false;
 
-  add(client: Deleter, { count, prefix }: DeletedKeys, nowMs: number): void {
+  add(client: Deleter, { count, prefix }: DeletedKeys, startMs: number, nowMs: number): void {
     this.#prefix = this.count === 0 ? prefix : commonPrefix(this.#prefix, prefix);
     this.count += count;
-    this.startMs = Math.min(this.startMs, nowMs);
+    this.startMs = Math.min(this.startMs, startMs);
     this.lastMs = nowMs;
     this.#vote(client, count);
   }

@@ -41,14 +41,15 @@ export class DeleteWatch {
     this.#options = options;
   }
 
-  /** One request has deleted these keys. */
-  add(client: Deleter, deleted: DeletedKeys): void {
+  /** One request has deleted these keys. Its event has the time of its start, because a restore needs a moment before the commit. */
+  add(client: Deleter, deleted: DeletedKeys, elapsedMs = 0): void {
     let user = this.#users.get(client.user);
     if (user === undefined) {
       user = new UserDeletes(() => new DeleteSeries(() => this.#newEvent()));
       this.#users.set(client.user, user);
     }
-    user.add(client, deleted, this.#options.clock.monotonicMs());
+    const nowMs = this.#options.clock.monotonicMs();
+    user.tallyFor(deleted).add(client, deleted, nowMs - elapsedMs, nowMs);
   }
 
   onTick(nowMs: number): void {
@@ -123,11 +124,11 @@ class UserDeletes {
     return this.#large.size + this.#small.size + this.#candidates.size === 0 && this.#mixed.isIdle;
   }
 
-  add(client: Deleter, deleted: DeletedKeys, nowMs: number): void {
+  tallyFor(deleted: DeletedKeys): DeleteTally {
     const name = familyOf(deleted.prefix);
     const family = deleted.count >= BURST_KEYS_MIN ? this.#largeFamily(name) : this.#small.get(name);
     if (family !== undefined) family.tally ??= new DeleteTally();
-    (family?.tally ?? this.#candidate(name)).add(client, deleted, nowMs);
+    return family?.tally ?? this.#candidate(name);
   }
 
   #largeFamily(name: string): Family {
