@@ -7,6 +7,7 @@ import { formatDuration } from '../../src/base/duration.ts';
 import { type ErrorCode, KvError } from '../../src/base/errors.ts';
 import { readKeyFile } from '../backup/encryption.ts';
 import { NodeBackup } from '../backup/node-backup.ts';
+import { requireReplaceable } from '../backup/replacement.ts';
 import { summaryFields, summaryText } from '../backup/summary.ts';
 import { BackupWriter } from '../backup/writer.ts';
 import { errorLine, viewError, writeError } from '../output/error-view.ts';
@@ -21,6 +22,8 @@ import { UsageError } from '../usage-error.ts';
 export interface BackupOptions {
   readonly keyFile: string | undefined;
   readonly quiet: boolean;
+  /** Replaces a file that has far more keys. */
+  readonly force?: boolean;
 }
 
 type Destination = Pick<AtomicFile, 'write' | 'commit' | 'discard'>;
@@ -54,7 +57,8 @@ export async function takeBackup(session: Session, path: string, options: Backup
   const destination = path === '-' ? standardOutput(session) : await AtomicFile.create(path);
   let taken: Taken;
   try {
-    taken = await writeBackup(session, destination, key, options.quiet);
+    const replaced = path === '-' || options.force ? undefined : path;
+    taken = await writeBackup(session, destination, { key, quiet: options.quiet, replaced });
   } catch (error) {
     if (signal.aborted) output.note('kvcli: backup interrupted');
     else reportFailure(session, error);
@@ -74,11 +78,11 @@ export async function takeBackup(session: Session, path: string, options: Backup
   return DONE;
 }
 
+/** `replaced` is the path of a file that must stay if it has far more keys. */
 async function writeBackup(
   session: Session,
   destination: Destination,
-  key: string | undefined,
-  quiet: boolean,
+  { key, quiet, replaced }: { key: string | undefined; quiet: boolean; replaced: string | undefined },
 ): Promise<Taken> {
   const { output, clock, settings, signal } = session;
   const client = await session.client();
@@ -94,6 +98,7 @@ async function writeBackup(
     }
     signal.throwIfAborted();
     await file.finish();
+    if (replaced !== undefined) await requireReplaceable(replaced, key, file);
     await destination.commit();
     return { file, pauseMs: backup.cut.pauseMs, isRecorded: await backup.end(true) };
   } finally {

@@ -15,6 +15,7 @@ import { givenOption } from './migration-options.ts';
 interface Flags {
   readonly keyFile?: string;
   readonly quiet?: true;
+  readonly force?: true;
   readonly follow?: true;
   readonly every?: number;
   readonly keep?: number;
@@ -46,6 +47,7 @@ export function addBackupCommand(program: Command, action: ActionMaker): void {
       argument((text) => parseDurationMs(text, 's', 'The interval')),
     )
     .option('--keep <time>', 'how far back --follow keeps moments (default: 14d)', argument(parseKeep))
+    .option('--force', 'replace the file even if it has over ten times as many keys as the cluster')
     .option('--quiet', 'do not show progress')
     // Otherwise `backup help` would write a backup named "help".
     .helpCommand(true)
@@ -106,7 +108,7 @@ function optionsOf(
   const flags = backup.opts<Flags>();
   const given = givenOption(flags, foreign);
   if (given !== undefined) throw new UsageError(`${given} applies only to "kvcli backup --follow DIRECTORY"`);
-  return { keyFile: flags.keyFile, quiet: flags.quiet === true };
+  return { keyFile: flags.keyFile, quiet: flags.quiet === true, force: flags.force === true };
 }
 
 /** `14` or `6m` may mean days or months. Read as seconds or minutes, they would delete nearly all moments. */

@@ -1,4 +1,5 @@
 /** `kvcli backup` and `kvcli backup verify`, against a scripted node. */
+import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
@@ -225,4 +226,26 @@ t.test('a complete backup succeeds with a warning if the node does not confirm i
   t.equal(exitCode, 0);
   t.matchStrict(output.notes, [/warning: the backup is complete, but/]);
   t.strictSame(await recordsIn(path), PAGES.flat());
+});
+
+t.test('a file with over ten times as many keys is replaced only with --force', async (t) => {
+  const withKeys = (count: number, key?: string) =>
+    backupBytes([Array.from({ length: count }, (_, i) => record(`k${i}`, randomUUID().repeat(i)))], key);
+  const files = {
+    shrunk: await withKeys(20),
+    emptied: await withKeys(21),
+    encrypted: await withKeys(200, KEY),
+  };
+  const folder = t.testdir(files);
+  const backUp = (name: string, ...args: string[]) =>
+    kvcli(['backup', join(folder, name), ...args], { client: new BackupClient() });
+  t.equal((await backUp('shrunk')).exitCode, 0);
+  for (const name of ['emptied', 'encrypted'] as const) {
+    const { exitCode, output } = await backUp(name);
+    t.equal(exitCode, 2);
+    t.matchStrict(output.notes.join(), /and the cluster now has 2 keys, so the file was kept.*--force/s);
+    t.strictSame(readFileSync(join(folder, name)), files[name]);
+    t.equal((await backUp(name, '--force')).exitCode, 0);
+  }
+  t.strictSame(readdirSync(folder).sort(), Object.keys(files).sort());
 });
