@@ -46,6 +46,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   QUORUM_UNAVAILABLE: `${SEE_STATUS}; start them, or lower -r or -w`,
   QUORUM_TIMEOUT: `${SEE_STATUS} or slow, or increase --timeout`,
   BUSY: 'retry shortly, or send fewer concurrent requests',
+  LOADING: 'if the restore has stopped, run it again to resume, or end it with "kvcli restore --abandon"',
   CLOCK_NOT_READY: `retry in a few seconds, or ${OTHER_NODE}`,
   STORAGE_FAILED: `check that node's log and disk; meanwhile ${OTHER_NODE}`,
   NO_SPACE: 'reads and deletes still work, and writes resume when there is room; see "kvcli status"',

@@ -16,6 +16,7 @@ import { REASONS, type Reason, reasonOf } from './error-reasons.ts';
  * - `QUORUM_TIMEOUT`: too few replicas responded before the deadline.
  * - `QUORUM_CONTESTED`: concurrent writes left the outcome of this write indeterminate.
  * - `BUSY`: the node is overloaded, starting or shutting down. Retry after a pause.
+ * - `LOADING`: a backup is being restored into the cluster. Retry after a pause.
  * - `CLOCK_NOT_READY`: the node cannot issue versions yet. Retry, or use another node.
  * - `STORAGE_FAILED`: the node's storage engine failed. The node is excluded from quorums until it reopens the engine.
  * - `NO_SPACE`: too few replicas have the disk space or memory for this write. Reads and deletes still work.
@@ -44,6 +45,7 @@ export type ErrorCode =
   | 'QUORUM_TIMEOUT'
   | 'QUORUM_CONTESTED'
   | 'BUSY'
+  | 'LOADING'
   | 'CLOCK_NOT_READY'
   | 'STORAGE_FAILED'
   | 'NO_SPACE'
@@ -113,6 +115,12 @@ export const OVERLOADED = 'this node is overloaded; try again after a pause';
 
 export function overloadedError(): KvError {
   return definite('BUSY', OVERLOADED);
+}
+
+export const LOADING = 'a backup is being restored into this cluster; try again when that has finished';
+
+export function loadingError(): KvError {
+  return definite('LOADING', LOADING);
 }
 
 export const KEY_HELD = REASONS.keyHeld.text();

@@ -65,6 +65,8 @@ const CLUSTER = {
   underReplicated: false,
   /** This node reaches a read and a write quorum of every slot. */
   hasQuorums: false,
+  /** Present while a restore has closed the cluster to clients. */
+  ...optional({ isLoading: false }),
   featureLevel: { current: 0, supported: 0, stored: 0, hold: false, heldBackBy: [{ name: '', reason: '' }] },
   acceptors: { names: [''], criticalZones: [''] as readonly string[] },
   /** Null unless the cluster is rebalancing. */

@@ -2,7 +2,7 @@
  * Whether this node can serve a request for data. A node outside its cluster does not know the feature level, so
  * membership is always checked first: clients retry `NOT_A_MEMBER` elsewhere, but never a missing feature.
  */
-import { definite, type KvError } from '../base/errors.ts';
+import { definite, type KvError, loadingError } from '../base/errors.ts';
 
 /** The part of a node's placement that tells whether it is a member. Epoch 0 means that it is not. */
 export interface Membership {
@@ -24,6 +24,11 @@ export function membershipProblem({ epoch }: Membership): KvError | undefined {
 export function requireMembership(node: Membership): void {
   const problem = membershipProblem(node);
   if (problem !== undefined) throw problem;
+}
+
+/** For the requests that name no key. The coordinator refuses all others. @throws KvError `LOADING` */
+export function requireLoaded({ isLoading }: { readonly isLoading: boolean }): void {
+  if (isLoading) throw loadingError();
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Builds the coordinator's view of slot ownership from the configuration and the peer links. */
-import type { ClusterConfig } from '../membership/config/cluster-config.ts';
+import { type ClusterConfig, isLoading } from '../membership/config/cluster-config.ts';
 import { BASE_LEVEL, featureLevelOf } from '../membership/config/feature-level.ts';
 import { firstSlotOf, PARTS, partOf } from '../membership/config/move.ts';
 import type { SlotOwners } from '../membership/config/slot-owners.ts';
@@ -21,6 +21,8 @@ export const EMPTY_PLACEMENT: Placement = {
   featureLevel: BASE_LEVEL,
   readQuorum: 1,
   writeQuorum: 1,
+  isLoading: false,
+  loadEpoch: 0,
   owners: () => NO_REPLICAS,
   since: () => 0,
   previousOwners: () => undefined,
@@ -59,6 +61,8 @@ class MemberPlacement implements Placement {
   readonly featureLevel: number;
   readonly readQuorum: number;
   readonly writeQuorum: number;
+  readonly isLoading: boolean;
+  readonly loadEpoch: number;
   readonly lossAccepted: ReadonlySet<ReplicaPeer>;
   readonly absences: Placement['absences'];
   /** By part, and then by slot. */
@@ -77,6 +81,8 @@ class MemberPlacement implements Placement {
     this.featureLevel = featureLevelOf(config);
     this.readQuorum = config.readQuorum;
     this.writeQuorum = config.writeQuorum;
+    this.isLoading = isLoading(config);
+    this.loadEpoch = config.load?.since ?? 0;
     this.lossAccepted = new Set(members.filter((_, index) => config.members[index]!.lossAccepted === true));
     this.absences = new Map(
       config.members.flatMap(({ name, absence }) => (absence ? [[name, absence]] : [])),

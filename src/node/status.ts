@@ -67,6 +67,7 @@ export function statusOf(input: StatusInput): NodeStatus {
           effectiveReplicas: effectiveReplicas(config),
           underReplicated: effectiveReplicas(config) < config.replicas,
           hasQuorums: hasAllQuorums(parts.coordinator.placement),
+          ...(parts.coordinator.placement.isLoading && { isLoading: true }),
           featureLevel: background.levelUpgrade.status(config),
           acceptors: {
             names: acceptorsOf(config).map(({ name }) => name),

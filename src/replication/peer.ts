@@ -103,6 +103,10 @@ export interface Placement {
   /** The default R and W; 0 means a majority of the key's replicas. */
   readonly readQuorum: number;
   readonly writeQuorum: number;
+  /** A restore has closed the cluster, so only requests whose terms pass a load may use keys (`src/docs/backup.md`). */
+  readonly isLoading: boolean;
+  /** The epoch in which the latest load began, even if it has ended; 0 if there was none. */
+  readonly loadEpoch: number;
   /** The replicas of a slot, in preference order. */
   owners(slot: number): readonly ReplicaPeer[];
   /** The epoch since which a slot has had these owners. Requests for the slot are fenced by it. */

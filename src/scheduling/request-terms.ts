@@ -53,6 +53,7 @@ interface Fields<Account extends AnyAccount> {
   readonly stage: Stage;
   readonly replyIndex: number;
   readonly waitedMs: number;
+  readonly passesLoad: boolean;
 }
 
 export class RequestTerms<Account extends AnyAccount = AnyAccount> implements Fields<Account> {
@@ -68,6 +69,8 @@ export class RequestTerms<Account extends AnyAccount = AnyAccount> implements Fi
   replyIndex: number;
   /** How long a native request has waited in its gateway. The coordinator and a transaction take this from the timeout that they are given. */
   readonly waitedMs: number;
+  /** The request runs while clients get `LOADING`. It must be the restore's own, or give no key a new value. */
+  readonly passesLoad: boolean;
 
   constructor(
     origin: Origin,
@@ -76,6 +79,7 @@ export class RequestTerms<Account extends AnyAccount = AnyAccount> implements Fi
     stage: Stage,
     replyIndex = 0,
     waitedMs = FLOAT_ZERO,
+    passesLoad = false,
   ) {
     this.origin = origin;
     this.account = account;
@@ -83,6 +87,7 @@ export class RequestTerms<Account extends AnyAccount = AnyAccount> implements Fi
     this.stage = stage;
     this.replyIndex = replyIndex;
     this.waitedMs = waitedMs;
+    this.passesLoad = passesLoad;
   }
 
   /** Whether this wait counts against the request's timeout. */
@@ -97,8 +102,17 @@ export class RequestTerms<Account extends AnyAccount = AnyAccount> implements Fi
     stage = this.stage,
     replyIndex = this.replyIndex,
     waitedMs = this.waitedMs,
+    passesLoad = this.passesLoad,
   }: Partial<Fields<Other>>): RequestTerms<Other> {
-    return new RequestTerms(origin, (account ?? this.account) as Other, timeout, stage, replyIndex, waitedMs);
+    return new RequestTerms(
+      origin,
+      (account ?? this.account) as Other,
+      timeout,
+      stage,
+      replyIndex,
+      waitedMs,
+      passesLoad,
+    );
   }
 
   /** The same terms, with this account if they have none. */
@@ -119,7 +133,15 @@ export class RequestTerms<Account extends AnyAccount = AnyAccount> implements Fi
   /** The metrics count a step as the node's own request, and the transaction as its client's. */
   forTransactionStep(): RequestTerms<Account> {
     if (this.stage === 'transaction step') return this;
-    return new RequestTerms(FROM_NODE, this.account, this.timeout, 'transaction step');
+    return new RequestTerms(
+      FROM_NODE,
+      this.account,
+      this.timeout,
+      'transaction step',
+      0,
+      FLOAT_ZERO,
+      this.passesLoad,
+    );
   }
 }
 
@@ -128,3 +150,6 @@ export type Payer = RequestTerms<MemoryAccount>;
 
 /** For the node's own requests. */
 export const NODE_TERMS = new RequestTerms(FROM_NODE, undefined, 'chosen', 'admitted');
+
+/** For the node's requests that only repair or clean up keys, and so must go on during a load. */
+export const MAINTENANCE_TERMS = NODE_TERMS.with({ passesLoad: true });

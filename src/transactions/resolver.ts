@@ -9,6 +9,7 @@ import { RecencyMap } from '../base/recency-map.ts';
 import { provisionalBytes } from '../ops/key-view.ts';
 import type { Clock } from '../ports/clock.ts';
 import { crashOnAssertion } from '../ports/fatal-assertion.ts';
+import { MAINTENANCE_TERMS } from '../scheduling/request-terms.ts';
 import type { Running } from './contention/running.ts';
 import { heldBytesOf } from './pages/sizes.ts';
 import type { CommittedWrites } from './protocol/committed-writes.ts';
@@ -81,8 +82,11 @@ export class Resolver {
   async sweep(key: Uint8Array): Promise<'busy' | undefined> {
     const isRecord = isRecordKey(key);
     const id = await this.#inWindow(latin1(key), () =>
-      this.steps.registers.read(key, (found) =>
-        isRecord ? found.value && copyOfRange(provisionalBytes(found), 0, ID_BYTES) : holderOf(found)?.id,
+      this.steps.registers.read(
+        key,
+        (found) =>
+          isRecord ? found.value && copyOfRange(provisionalBytes(found), 0, ID_BYTES) : holderOf(found)?.id,
+        { terms: MAINTENANCE_TERMS },
       ),
     );
     if (id === undefined) return undefined;

@@ -17,7 +17,7 @@ import type { Coordinator } from '../replication/coordinator.ts';
 import type { RemotePeer } from '../replication/peer.ts';
 import type { LeaseContext } from '../replication/transfers/leased-tree.ts';
 import type { KeyHasher } from '../ring/hash.ts';
-import type { RequestTerms } from '../scheduling/request-terms.ts';
+import { MAINTENANCE_TERMS, type RequestTerms } from '../scheduling/request-terms.ts';
 import type { RpcHandler } from '../wire/peer-rpc.ts';
 import { LargeAdmission } from './admission.ts';
 import type { Claims } from './contention/claims.ts';
@@ -208,9 +208,9 @@ export class Transactions {
     return run.outcome();
   }
 
-  /** Reads one key from at least a majority, after any transaction that holds it. See {@link Registers.read}. */
+  /** Reads one key from at least a majority, after any transaction that holds it, and also during a load. See {@link Registers.read}. */
   read<T>(key: Uint8Array, pick: (found: FoundKey) => T): Promise<T> {
-    return this.#parts.registers.read(key, pick, { waitsForIntents: true });
+    return this.#parts.registers.read(key, pick, { waitsForIntents: true, terms: MAINTENANCE_TERMS });
   }
 
   /** A snapshot for a caller that needs no view, and so has none of its limits. See {@link Snapshot.atOneInstant}. @throws KvError */

@@ -29,6 +29,7 @@ const TABLE: Readonly<Record<ErrorCode, 'never' | 'elsewhere' | 'soon'>> = {
   PROTOCOL: 'elsewhere',
   INTERNAL: 'elsewhere',
   BUSY: 'soon',
+  LOADING: 'soon',
   CLOCK_NOT_READY: 'soon',
   CONFIG_CHANGING: 'soon',
   EPOCH_MISMATCH: 'soon',

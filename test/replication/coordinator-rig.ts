@@ -61,6 +61,8 @@ export function coordinating(replicas: number, isCatchingUp = false): Coordinato
       since: () => 1,
       incomingOwners: () => [],
       absences: new Map(),
+      isLoading: false,
+      loadEpoch: 0,
       lossAccepted: new Set(),
     },
     featureLevel: FEATURE_LEVEL_MAX,

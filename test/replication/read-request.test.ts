@@ -23,6 +23,8 @@ function recovering({ isGivenUp = false } = {}) {
     previousOwners: () => [self, before],
     featureLevel: FEATURE_LEVEL_MAX,
     absences: new Map(),
+    isLoading: false,
+    loadEpoch: 0,
     lossAccepted: new Set(isGivenUp ? [before] : []),
   });
   let answer = '';

@@ -40,6 +40,8 @@ t.test('a part counts as voted once that is stored, and its last key is resolved
     owners: () => [self],
     incomingOwners: () => [],
     absences: new Map(),
+    isLoading: false,
+    loadEpoch: 0,
     lossAccepted: new Set(),
     featureLevel: FEATURE_LEVEL_MAX,
   } as unknown as Placement;

@@ -42,6 +42,7 @@ const RETRY_CLASS: Readonly<Record<ErrorCode, RetryClass>> = {
   PROTOCOL: 'elsewhere',
   INTERNAL: 'elsewhere',
   BUSY: 'soon',
+  LOADING: 'soon',
   CLOCK_NOT_READY: 'soon',
   CONFIG_CHANGING: 'soon',
   EPOCH_MISMATCH: 'soon',

@@ -48,7 +48,7 @@ export class ListingSession {
     session.requireDatabase(databaseOf(prefix));
     const scanPage = () => scanVisible({ ...request, prefix }, this.#backend, session.access);
     const read = request.values ? () => this.#backend.pages.scan(context.terms, scanPage) : scanPage;
-    const page = await repeatWhileHeld(context.terms, read);
+    const page = await this.#readPage(context.terms, read);
     return database === 0 ? page : withUserKeys(page);
   }
 
@@ -60,9 +60,17 @@ export class ListingSession {
   /** One page of a range, in key order. The caller must be allowed to read all of the range. */
   async list(request: ListRequest, context = this.#session.context()): Promise<ListPage> {
     this.#session.require(SCAN);
-    return await repeatWhileHeld(context.terms, () =>
+    return await this.#readPage(context.terms, () =>
       listPage(this.#session, this.#backend, { request, context }),
     );
+  }
+
+  /** A node may learn of a load only from the replies to this read. */
+  async #readPage<Read>(terms: Payer, read: () => Promise<Read>): Promise<Read> {
+    this.#session.requireLoaded();
+    const page = await repeatWhileHeld(terms, read);
+    this.#session.requireLoaded();
+    return page;
   }
 
   /** The pages of {@link list}, one after another. */

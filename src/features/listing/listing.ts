@@ -1,5 +1,6 @@
 /** The entry point of scans, listings in key order and space reports (`src/docs/listing.md`). */
 
+import { requireLoaded } from '../../membership/availability.ts';
 import { COUNT_KEYS, SCAN } from '../../service/access/permission.ts';
 import type { Executor } from '../../service/execution/executor.ts';
 import type { ScanHandles } from '../../service/execution/scan-handles.ts';
@@ -49,6 +50,7 @@ export class Listing implements Feature {
     const authorize = ({ kind, database }: ListingQuery): void => {
       session.require(kind === 'size' ? COUNT_KEYS : SCAN);
       session.requireDatabase(database);
+      requireLoaded(this.#backend.executor.coordinator.placement);
     };
     return new KeyLister({ ...this.#backend, access: session.access, authorize });
   };

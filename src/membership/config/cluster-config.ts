@@ -81,6 +81,11 @@ export interface ClusterConfig {
   readonly acceptors?: readonly string[];
   /** Absent for 7.0. It is here, and not among the settings, so that a node knows it before its first request. */
   readonly redisBehavior?: '7.4';
+  /**
+   * The latest load: the epoch in which a restore closed the cluster to clients. It stays after its end, for the nodes that
+   * skip all configurations in between.
+   */
+  readonly load?: { readonly since: number; readonly hasEnded: boolean };
 }
 
 /** Member numbers stay far below the name hashes that members without one use instead. */
@@ -107,6 +112,11 @@ export function holdersOf({ members, move }: ClusterConfig): readonly Member[] {
 /** A member whose absence mark suspends all moves, if any. */
 export function markedHolder(config: ClusterConfig): Member | undefined {
   return holdersOf(config).find(({ absence, leaving }) => absence !== undefined && leaving !== 'dead');
+}
+
+/** Whether clients get `LOADING`. */
+export function isLoading({ load }: ClusterConfig): boolean {
+  return load?.hasEnded === false;
 }
 
 export function majority(replicas: number): number {
@@ -186,6 +196,7 @@ export const configSchema = s.where(
     numbers: s.lenient(s.integer(0, NUMBER_MAX)),
     isPaused: trueOrAbsent,
     redisBehavior: s.lenient(s.oneOf('7.4')),
+    load: s.optional(s.map({ since: epoch, hasEnded: s.boolean })),
     copyRate: s.lenient(s.integer(COPY_RATE_MIN, COPY_RATE_MAX)),
     since: s.optional(s.where(s.array(epoch), ({ length }) => length === PARTS)),
     move: s.optional(moveSchema),

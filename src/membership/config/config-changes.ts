@@ -9,7 +9,7 @@ import { definite, errorFor } from '../../base/errors.ts';
 import { REPLICAS_MAX } from '../../base/limits.ts';
 import { plural } from '../../base/quantity.ts';
 import { REDIS_BEHAVIOR } from '../../base/redis-version.ts';
-import { type ClusterConfig, type Member, memberNamed } from './cluster-config.ts';
+import { type ClusterConfig, isLoading, type Member, memberNamed } from './cluster-config.ts';
 import { storedLevelOf } from './feature-level.ts';
 import { isSameLayout, isSameShare, type Layout, type NamedShare, type Share } from './layout.ts';
 import { PARTS } from './move.ts';
@@ -142,6 +142,17 @@ export function pause(config: ClusterConfig, isPaused: boolean): ClusterConfig {
 /** @param copyRate the limit in bytes per second for each member that copies; undefined for no limit. */
 export function throttle(config: ClusterConfig, copyRate: number | undefined): ClusterConfig {
   return config.copyRate === copyRate ? config : successor(config, { copyRate });
+}
+
+/**
+ * Begins or ends a load. The beginning fences every part, so that a node that does not know of it reaches no quorum. There is
+ * always a new epoch, which invalidates the requests for this change that are still in flight.
+ */
+export function setLoading(config: ClusterConfig, shouldLoad: boolean): ClusterConfig {
+  if (shouldLoad === isLoading(config)) return successor(config, {});
+  if (!shouldLoad) return successor(config, { load: { since: config.load!.since, hasEnded: true } });
+  const since = config.epoch + 1;
+  return successor(config, { load: { since, hasEnded: false }, since: new Array<number>(PARTS).fill(since) });
 }
 
 /**

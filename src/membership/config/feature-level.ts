@@ -23,6 +23,8 @@ export const STRICT_PIPELINES_LEVEL = 12;
 export const LOOKUP_WATERMARKS_LEVEL = 12;
 /** Pipelined commands may run as groups. An older release would refuse their messages. */
 export const GROUPS_LEVEL = 12;
+/** A restore may close the cluster to clients, and add only absent keys. An older release would ignore both. */
+export const LOADING_LEVEL = 12;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = FULL_VOTE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

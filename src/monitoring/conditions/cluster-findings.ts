@@ -29,6 +29,7 @@ export function clusterFindings(status: ReportedStatus, reports: readonly NodeRe
     ),
     ...flappingFindings(status),
     ...clockFindings(status),
+    ...loadingFindings(status),
     ...pauseFindings(status),
     ...replicationFindings(status),
     ...zoneFindings(status),
@@ -96,6 +97,12 @@ function clockFindings({ clock, members = [] }: ReportedStatus): Finding[] {
     const problem = `the clock of ${text(name)} is ${duration(Math.abs(clockOffsetMs))} ${clockOffsetMs > 0 ? 'ahead' : 'behind'}`;
     return { ...finding('clock-offset', problem, 'correct its system time'), member: text(name) };
   });
+}
+
+function loadingFindings({ isLoading }: ReportedStatus): Finding[] {
+  if (isLoading !== true) return [];
+  const advice = 'wait for it; if it has stopped, run it again to resume, or run "kvcli restore --abandon"';
+  return [{ ...finding('loading', 'a restore is unfinished', advice), member: null }];
 }
 
 /** A pause matters only while a change is pending. */

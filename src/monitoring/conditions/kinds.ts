@@ -122,6 +122,7 @@ const TABLE = {
   'no-authentication': { severity: 'warning', effect: NO_EFFECT, event: 'options' },
   'wildcard-address': { severity: 'warning', effect: NO_EFFECT, event: 'options' },
   'bootstrap-enabled': { severity: 'warning', effect: NOT_YET },
+  loading: { severity: 'warning', effect: 'requests for keys get LOADING', failsRequests: true },
   'rebalance-paused': {
     severity: 'warning',
     effect: 'new members get no data, and members that leave or are removed are not replaced',

@@ -6,7 +6,7 @@
 import { expireFields, NO_PURGE } from '../../ops/field-expiry.ts';
 import type { KeyEvent } from '../../ops/key-events.ts';
 import type { KeyState } from '../../ops/key-view.ts';
-import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { MAINTENANCE_TERMS } from '../../scheduling/request-terms.ts';
 import type { AtomicOperation } from './operation.ts';
 
 /** A few fields are purged at once, which spares their hash a second version. The sweep purges the rest. */
@@ -14,7 +14,7 @@ const PURGE = { fields: 32, bytes: 64 * 1024 };
 
 /** Runs like an operation, but has no client. */
 export class FieldExpiry implements AtomicOperation {
-  readonly terms = NODE_TERMS;
+  readonly terms = MAINTENANCE_TERMS;
   readonly isPaced = true;
   readonly skipsRoomCheck = true;
   /** Those of the last call of {@link apply}. */

@@ -27,7 +27,7 @@
  * The batch deduplicates requests by the record's receipts.
  */
 import { latin1 } from '../../base/bytes.ts';
-import type { ErrorCode } from '../../base/errors.ts';
+import { type ErrorCode, LOADING } from '../../base/errors.ts';
 import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
 import { onKey } from '../../ops/key-events.ts';
 import type { KeyState } from '../../ops/key-view.ts';
@@ -35,7 +35,7 @@ import type { KeyRef } from '../../ring/key-ref.ts';
 import type { Version } from '../../version/version.ts';
 import { AcceptRound, type FirstRound } from '../coordinator/accept-round.ts';
 import { Objections } from '../coordinator/objections.ts';
-import { Request, type RequestContext } from '../coordinator/request.ts';
+import { passesLoad, Request, type RequestContext } from '../coordinator/request.ts';
 import { DONE, FAILED, RESEND, WAIT } from '../coordinator/write-quorum.ts';
 import type { Reply } from '../reply.ts';
 import { Attempts } from './attempts.ts';
@@ -83,6 +83,7 @@ export class Proposer extends Request {
     this.#objections.reset();
     this.#committedAtMs = undefined;
     this.#phase = 'new';
+    if (this.context.placement.isLoading) this.#refuseClients();
     // The key may have become contended while the operations were queued.
     this.#attempts.reroute(batch);
     if (batch.isEmpty) return this.#abandon();
@@ -274,6 +275,20 @@ export class Proposer extends Request {
     else if (!this.#attempts.backOff()) this.#begin();
   }
 
+  // Loads.
+
+  /** The load has begun while the operations were queued. */
+  #refuseClients(): void {
+    for (const { operation } of this.#batch.waiting)
+      if (!passesLoad(this.key, operation.terms) && this.#batch.remove(operation))
+        operation.onError('LOADING', LOADING, true);
+  }
+
+  protected override onLoad(): void {
+    this.#releaseUnderNewEpoch();
+    this.fail('LOADING', LOADING, this.#isDefinite());
+  }
+
   // Slot moves.
 
   /** Promises from the previous replica set do not count in the new one. A proposal already sent may have been accepted. */
@@ -300,12 +315,15 @@ export class Proposer extends Request {
     }
   }
 
+  /** Nodes that are still replicas accept the release only under the new epoch. */
+  #releaseUnderNewEpoch(): void {
+    if (this.#phase !== 'prepare') return;
+    this.epoch = this.context.placement.since(this.slot);
+    this.#prepare.release();
+  }
+
   #restartOnNewReplicas(): void {
-    if (this.#phase === 'prepare') {
-      // Nodes that are still replicas accept the release only under the new epoch.
-      this.epoch = this.context.placement.since(this.slot);
-      this.#prepare.release();
-    }
+    this.#releaseUnderNewEpoch();
     this.#accept.close();
     this.context.renew(this);
     this.lookUpReplicas();

@@ -2,7 +2,7 @@
  * Admits the coordinator's reads and starts them: in a batch ({@link BatchedReads}) if possible, otherwise as a pooled
  * {@link ReadRequest}. A large read that has waited for memory starts again here.
  */
-import type { KvError } from '../../base/errors.ts';
+import { type KvError, loadingError } from '../../base/errors.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import { type MemoryBudget, overdueError } from '../../scheduling/memory/budget.ts';
 import type { Responder } from '../peer.ts';
@@ -11,7 +11,7 @@ import type { LoadLimit } from './admission/load-limit.ts';
 import { BatchedReads, type BatchedReadsOptions } from './batched-reads.ts';
 import type { WaitingRead } from './large-reads.ts';
 import { type ReadPurpose, ReadRequest } from './read-request.ts';
-import { POOL_MAX, type RequestContext, refuse } from './request.ts';
+import { POOL_MAX, passesLoad, type RequestContext, refuse } from './request.ts';
 
 interface ReadsOptions extends Omit<BatchedReadsOptions, 'onSuccess' | 'readIndividually'> {
   readonly admission: AdmissionControl;
@@ -37,6 +37,10 @@ export class Reads {
       ...options,
       onSuccess: (elapsedMs) => this.load.onEnd(elapsedMs, true),
       readIndividually: (key, startMs, timeoutMs, responder, token) => {
+        if (this.#context.placement.isLoading && !passesLoad(key, responder.terms)) {
+          this.load.onEnd(0, false);
+          return refuse(responder, token, loadingError());
+        }
         const waitedMs = this.#context.clock.monotonicMs() - startMs;
         this.#startIndividually(key, 0, timeoutMs, responder, token, 'read', waitedMs);
       },

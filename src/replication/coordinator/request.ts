@@ -7,7 +7,7 @@
 
 import type { RequestCounters } from '../../base/counters.ts';
 import { showStoredKey } from '../../base/databases.ts';
-import type { ErrorCode, KvError } from '../../base/errors.ts';
+import { type ErrorCode, type KvError, LOADING } from '../../base/errors.ts';
 import { FLOAT_ZERO } from '../../base/float-zero.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
 import { FROM_NODE } from '../../base/origin.ts';
@@ -18,6 +18,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
 import { KeyRef } from '../../ring/key-ref.ts';
 import { type Slot, slotOf } from '../../ring/slot.ts';
+import type { RequestTerms } from '../../scheduling/request-terms.ts';
 import type { WorkBudget } from '../../scheduling/work-budget.ts';
 import type { HybridClock } from '../../version/hybrid-clock.ts';
 import { checkRecord, holdsRoot } from '../../version/record.ts';
@@ -219,6 +220,8 @@ export abstract class Request implements InFlight {
   onPlacement(): void {
     const { placement } = this.context;
     if (!this.isActive || this.epoch === placement.since(this.slot)) return;
+    // What it has read or sent so far may be from before the restore, even if that has ended by now.
+    if (placement.loadEpoch > this.epoch && !isSystemKey(this.key.key())) return this.onLoad();
     if (placement.epoch !== 0) return this.onMoved();
     // An empty replica set would make every quorum trivially complete.
     this.fail('NOT_A_MEMBER', 'this node is no longer a cluster member', this.hasNoEffectYet);
@@ -227,6 +230,11 @@ export abstract class Request implements InFlight {
   /** Whether the request has definitely changed nothing so far. */
   protected get hasNoEffectYet(): boolean {
     return false;
+  }
+
+  /** A load has begun since the request started. */
+  protected onLoad(): void {
+    this.fail('LOADING', LOADING, this.hasNoEffectYet);
   }
 
   /** The key's replica set has changed. */
@@ -368,6 +376,11 @@ export abstract class Request implements InFlight {
   protected keyText(): string {
     return formatKey(this.key.key());
   }
+}
+
+/** Whether a request may run during a load. Logins and the restore itself need the system keys. */
+export function passesLoad({ bytes, start, length }: KeyRef, terms: RequestTerms): boolean {
+  return terms.passesLoad || isSystemKey(bytes, start, length);
 }
 
 /** Whether a replica has refused this record because it must first copy pages, which makes the refusal transient. */

@@ -124,7 +124,8 @@ export class Groups {
     const { context, admission, memory, enter, leave } = this.#options;
     const { hybridClock, clock, counters } = context;
     const { size } = plan;
-    const isSealed = !admission.isDraining && plan.seal(hybridClock, context.versionNode, operations);
+    const isOpen = !admission.isDraining && !context.placement.isLoading;
+    const isSealed = isOpen && plan.seal(hybridClock, context.versionNode, operations);
     const group = isSealed ? hybridClock.issue(0) : 0;
     if (group === 0) {
       counters.groupsCut++;

@@ -24,7 +24,7 @@ import type { StatusPart } from '../../base/node-status.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import { KeyRef } from '../../ring/key-ref.ts';
-import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { MAINTENANCE_TERMS } from '../../scheduling/request-terms.ts';
 import type { ReadPurpose } from '../coordinator/read-request.ts';
 import type { Coordinator } from '../coordinator.ts';
 import { keyFields } from '../key-fields.ts';
@@ -65,7 +65,7 @@ interface Fetched {
 
 export class CorruptRecovery implements Responder {
   /** Its reads pass no admission line, so the load limit may shed them. */
-  readonly terms = NODE_TERMS.with({ stage: 'new' });
+  readonly terms = MAINTENANCE_TERMS.with({ stage: 'new' });
   readonly #clock: Clock;
   readonly #log: Log;
   #coordinator: Coordinator | undefined;

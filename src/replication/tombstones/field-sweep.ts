@@ -10,7 +10,7 @@ import { messageOrCrash } from '../../ports/fatal-assertion.ts';
 import type { Log } from '../../ports/log.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import { type Slot, slotOf } from '../../ring/slot.ts';
-import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { MAINTENANCE_TERMS } from '../../scheduling/request-terms.ts';
 import { type DueKey, isDueByFields } from '../../storage/due/due-queue.ts';
 import { CORRUPT, MISSING } from '../../storage/records/record-store.ts';
 import { needsExpiry } from '../../version/record.ts';
@@ -169,7 +169,7 @@ function runStep(coordinator: Coordinator, key: KeyRef, purges: boolean): Promis
   return new Promise((resolve) => {
     let result = NO_EFFECT;
     const operation: AtomicOperation = {
-      terms: NODE_TERMS,
+      terms: MAINTENANCE_TERMS,
       isPaced: true,
       isBackground: true,
       skipsRoomCheck: true,

@@ -59,6 +59,8 @@ export class ReplicaScan {
     if (request.backup !== undefined) return this.#views().read(request.backup, request, deadline);
     const settled = this.#parts.holds.whenSettled();
     if (settled !== undefined) await settled;
+    // A restore must find each write that this replica accepted before the load began, even if it is not acknowledged yet.
+    if (placement.isLoading) await this.#parts.committer.whenCommitted();
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.
     const nonVoting = this.#parts.votes.nonVotingSlots();
     const result = await scanRange(store, request, isSound, deadline);

@@ -1,9 +1,11 @@
 /** The atomic steps of the transaction protocol (`src/docs/transactions.md`). Each reads or updates one key. */
+
 import { latin1 } from '../../base/bytes.ts';
 import { requireKvError } from '../../base/errors.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
 import { copyValue, type Value } from '../../collections/collection.ts';
 import { ABSENT, type FoundKey, provisionalBytes } from '../../ops/key-view.ts';
+import { MAINTENANCE_TERMS } from '../../scheduling/request-terms.ts';
 import { lastingMark } from '../../version/record.ts';
 import { isSameVersion, type Version } from '../../version/version.ts';
 import { heldBytesOf } from '../pages/sizes.ts';
@@ -49,7 +51,7 @@ export interface CommitOptions {
 /** A release that times out is repeated by other nodes, which only adds to the load if its value is large. */
 export const SLOW_BYTES = 1024 * 1024;
 /** A large attempt can make its slowest replica lag, and would then add a prepare round for each key to that replica's work. */
-const RELEASE: StepOptions = { ignoresLag: true };
+const RELEASE: StepOptions = { ignoresLag: true, terms: MAINTENANCE_TERMS };
 const SLOW_RELEASE: StepOptions = { ...RELEASE, timeoutMs: REQUEST_TIMEOUT_MS_MAX };
 
 const ignore = (): void => {};
@@ -89,7 +91,7 @@ export class Steps {
   isLocked(
     key: Uint8Array,
     id: TransactionId,
-    options?: StepOptions,
+    options: StepOptions = { terms: MAINTENANCE_TERMS },
     unlessFlushed = false,
   ): Promise<boolean> {
     const { registers } = this;

@@ -6,7 +6,7 @@ import { ABSENT, type FoundKey } from '../../../ops/key-view.ts';
 import type { AtomicOperation } from '../../../replication/atomic/operation.ts';
 import { isBehind, isMoving, type RemotePeer, type ReplicaPeer } from '../../../replication/peer.ts';
 import { slotOf } from '../../../ring/slot.ts';
-import { NODE_TERMS } from '../../../scheduling/request-terms.ts';
+import { MAINTENANCE_TERMS } from '../../../scheduling/request-terms.ts';
 import type { ClusterParts } from '../../../service/cluster/parts.ts';
 import { isSameVersion } from '../../../version/version.ts';
 import { EarlyExpiry, type EarlyExpiryParts, EVICT_KEYS, EVICTED_KEYS_MAX, VERDICT } from './early-expiry.ts';
@@ -132,7 +132,7 @@ export class Deletes {
     return new Promise((resolve) => {
       let isDeleted = false;
       const operation: AtomicOperation = {
-        terms: NODE_TERMS,
+        terms: MAINTENANCE_TERMS,
         isBackground: true,
         seesIntents: true,
         apply: (found) => {

@@ -65,7 +65,7 @@ export class Returns {
       return true;
     } catch (error) {
       const { code, definite } = asKvError(error);
-      if (this.#isStopped || !(isTransient(error) || code === 'NO_SPACE')) throw error;
+      if (this.#isStopped || !(isTransient(error) || code === 'NO_SPACE' || code === 'LOADING')) throw error;
       if (!definite) counts.inDoubt++;
       return false;
     }

@@ -17,6 +17,7 @@ const ERROR_CODES: readonly ErrorCode[] = [
   'QUORUM_TIMEOUT',
   'QUORUM_CONTESTED',
   'BUSY',
+  'LOADING',
   'CLOCK_NOT_READY',
   'NO_SPACE',
   'STORAGE_FAILED',

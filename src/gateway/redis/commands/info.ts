@@ -188,15 +188,15 @@ function memoryFields({ host, database, status }: InfoInput): Field[] {
 }
 
 /**
- * A node that has not joined a cluster cannot serve requests, so it reports `loading`, which makes clients wait and
- * retry. The storage engine's log is reported as Redis's append-only file, and a merge as its rewrite.
+ * A node cannot serve requests before it has joined a cluster, or during a restore, so it reports `loading`, which makes clients
+ * wait and retry. The storage engine's log is reported as Redis's append-only file, and a merge as its rewrite.
  */
 function persistenceFields({ host, status }: InfoInput): Field[] {
   const storage = status.storage ?? {};
-  const isJoining = status.state === 'joining';
+  const isLoading = status.state === 'joining' || status.isLoading === true;
   return [
-    ['loading', isJoining ? 1 : 0],
-    ...(isJoining ? ([['loading_eta_seconds', 1]] satisfies Field[]) : []),
+    ['loading', isLoading ? 1 : 0],
+    ...(isLoading ? ([['loading_eta_seconds', 1]] satisfies Field[]) : []),
     ['async_loading', 0],
     ['rdb_bgsave_in_progress', 0],
     ['aof_enabled', isOnDisk(host) ? 1 : 0],

@@ -6,7 +6,7 @@
  * `src/docs/waits.md` shows what else a request may wait for.
  */
 
-import { definite, type KvError, OVERLOADED, stoppingError } from '../../../base/errors.ts';
+import { definite, type KvError, loadingError, OVERLOADED, stoppingError } from '../../../base/errors.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../../base/limits.ts';
 import { FROM_FRAME, FROM_HTTP, type Origin, type RequestKind } from '../../../base/origin.ts';
 import { isSystemKey } from '../../../base/system-keys.ts';
@@ -15,7 +15,7 @@ import type { KeyRef } from '../../../ring/key-ref.ts';
 import { slotOf } from '../../../ring/slot.ts';
 import type { RequestTerms } from '../../../scheduling/request-terms.ts';
 import type { Responder } from '../../peer.ts';
-import { type RequestContext, refuse } from '../request.ts';
+import { passesLoad, type RequestContext, refuse } from '../request.ts';
 import type { OperationCounts } from '../request-meter.ts';
 import { CacheLane } from './cache-lane.ts';
 import { AdmissionLine, type Lane, type Room, type Waiter } from './line.ts';
@@ -125,19 +125,20 @@ export class AdmissionControl {
   }
 
   /** The reason why a request cannot start, if any. */
-  problemWith(key: KeyRef, quorum: number, { stage }: RequestTerms): KvError | undefined {
+  problemWith(key: KeyRef, quorum: number, terms: RequestTerms): KvError | undefined {
     const { placement } = this.#context;
     const problem = membershipProblem(placement);
     if (problem !== undefined) return problem;
     if (this.#node.isRetired)
       return definite('NOT_A_MEMBER', 'this node is leaving the cluster; use another node');
     if (this.isDraining) return stoppingError();
+    if (placement.isLoading && !passesLoad(key, terms)) return loadingError();
     const replicas = placement.owners(slotOf(key.hashHi)).length;
     if (quorum > replicas) {
       const message = `a quorum of ${quorum} cannot be reached: keys have ${replicas} replicas in this cluster`;
       return definite('QUORUM_UNAVAILABLE', message);
     }
-    if (!this.#node.isFull || stage === 'transaction step' || isNeverShed(key)) return undefined;
+    if (!this.#node.isFull || terms.stage === 'transaction step' || isNeverShed(key)) return undefined;
     return this.#fullError();
   }
 
