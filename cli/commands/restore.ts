@@ -1,23 +1,26 @@
 /** `kvcli restore FILE|-`: verifies the whole backup, runs a {@link RestoreRun} on it, and reports the outcome. */
 
 import { randomUUID } from 'node:crypto';
-import { hasPrefix } from '../../src/base/bytes.ts';
 import { storedKey } from '../../src/base/databases.ts';
 import { formatDuration } from '../../src/base/duration.ts';
 import { KvError } from '../../src/base/errors.ts';
 import { formatCount, plural } from '../../src/base/quantity.ts';
 import { REDIS_BEHAVIOR_CHECKS } from '../../src/base/redis-version.ts';
-import { FIELD_ORDER_LEVEL } from '../../src/membership/config/feature-level.ts';
-import { isOrderedHash } from '../../src/wire/backup-records.ts';
+import { FIELD_ORDER_LEVEL, LOADING_LEVEL } from '../../src/membership/config/feature-level.ts';
 import { readKeyFile } from '../backup/encryption.ts';
 import type { BackupHeader, RecordBlock } from '../backup/layout.ts';
 import { openBackup, verifyBackup } from '../backup/reader.ts';
 import { errorLine, viewError } from '../output/error-view.ts';
 import { writeJson, writeLine } from '../output/output.ts';
 import { type Progress, startProgress } from '../output/progress.ts';
+import { abandonRestore } from '../restore/abandon.ts';
 import type { BackupSource } from '../restore/backup-source.ts';
+import { ABANDON } from '../restore/begin.ts';
+import { DryRun } from '../restore/dry-run.ts';
 import { openFileOrMoment } from '../restore/moment-source.ts';
-import { RestoreRun, SYSTEM_PARTS } from '../restore/restore-run.ts';
+import { RestoreRun, type RunOptions, SYSTEM_PARTS } from '../restore/restore-run.ts';
+import { isWhole, type Selection, SelectionSurvey } from '../restore/selection.ts';
+import { StepSender } from '../restore/step-sender.ts';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.ts';
 import { decodeArgument } from '../text/byte-encoding.ts';
 import type { GivenTime } from '../transfer/given-time.ts';
@@ -26,6 +29,11 @@ import { UsageError } from '../usage-error.ts';
 export interface RestoreOptions {
   /** Encoded like a key. */
   readonly prefix?: string;
+  /** Encoded like a key. */
+  readonly into?: string;
+  readonly missingOnly?: true;
+  readonly dryRun?: true;
+  readonly abandon?: true;
   readonly keyFile?: string;
   readonly at?: GivenTime;
   readonly overwrite?: true;
@@ -45,13 +53,15 @@ export async function restoreBackup(
   path: string,
   options: RestoreOptions,
 ): Promise<ExitCode> {
-  const prefix = storedPrefix(session, options);
+  const selection = selectionOf(session, options);
   const key = await readKeyFile(options.keyFile);
-  const source = await openFileOrMoment(session, path, { ...options, key, prefix });
+  const source = await openFileOrMoment(session, path, { ...options, key, prefix: selection.prefix });
   try {
-    const { header, needsFieldOrder } = await verify(session, source, { key, prefix }, options);
+    const survey = new SelectionSurvey(selection);
+    const header = await verify(session, source, { key, survey }, options);
+    survey.requireMatch();
     const client = await session.client();
-    if (needsFieldOrder && (await client.storeLimits()).fieldOrder !== true)
+    if (survey.needsFieldOrder && (await client.storeLimits()).fieldOrder !== true)
       throw new UsageError(
         `the backup has hashes in the order of insertion, which need cluster feature level ${FIELD_ORDER_LEVEL}`,
         { advice: 'upgrade all nodes; "kvcli status" shows which nodes hold the level back' },
@@ -63,12 +73,13 @@ export async function restoreBackup(
     const blocks = new VerifiedBlocks(source, key, header.id);
     const { clock, signal } = session;
     let progress: Progress | undefined;
-    const run: RestoreRun = new RestoreRun({
+    const plan = {
       client,
       clock,
       signal,
       header,
-      prefix,
+      ...selection,
+      databases: [...survey.databases],
       run: randomUUID(),
       overwrite: options.overwrite === true,
       withUsers: options.users,
@@ -76,14 +87,25 @@ export async function restoreBackup(
       versionTime: Math.max(options.resetTokens ? 0 : header.versionTime, options.minToken ?? 0),
       concurrency: options.concurrency,
       retryForMs: options.retryFor,
+    };
+    if (options.dryRun)
+      return await dryRun(session, plan, { blocks, progress: progressOf(session, 'check', source, options) });
+    const run: RestoreRun = new RestoreRun({
+      ...plan,
       onProgress: () => progress?.update(blocks.doneBytes, run.stored),
     });
     const startedMs = clock.monotonicMs();
-    const { earlier, unreached } = await run.begin();
+    const { earlier, unreached, isLoading, isUnguarded } = await run.begin();
+    if (isUnguarded && !options.overwrite)
+      session.output.note(
+        `kvcli: below cluster feature level ${LOADING_LEVEL}, a restore can overwrite concurrent writes; keep applications away until it has finished`,
+      );
     progress = progressOf(session, 'restore', source, options);
     const stopped = await run.restore(blocks).then(
       () => undefined,
-      (error: unknown) => stopReason(error, options),
+      (error: unknown) =>
+        stopReason(error, options) +
+        (isLoading ? `; clients get LOADING until it finishes, or until you ${ABANDON}` : ''),
     );
     progress.stop();
     const elapsedMs = Math.round(clock.monotonicMs() - startedMs);
@@ -98,6 +120,43 @@ export async function restoreBackup(
   } finally {
     await source.close();
   }
+}
+
+/** `kvcli restore --abandon`. Like `rm -f`, it also succeeds if there is nothing to do. */
+export async function abandon(session: Session, { retryFor }: RestoreOptions): Promise<ExitCode> {
+  const { output, clock, signal, settings } = session;
+  const sender = new StepSender({ client: await session.client(), clock, signal, retryForMs: retryFor });
+  const abandoned = await abandonRestore(sender, randomUUID());
+  if (settings.json) await writeJson(output, { abandoned });
+  else
+    await writeLine(
+      output,
+      abandoned ? 'abandoned the restore; the keys that it wrote stay' : 'no restore is unfinished',
+    );
+  return DONE;
+}
+
+async function dryRun(
+  { output, settings }: Session,
+  plan: Omit<RunOptions, 'onProgress'>,
+  { blocks, progress }: { blocks: VerifiedBlocks; progress: Progress },
+): Promise<ExitCode> {
+  const run: DryRun = new DryRun({ ...plan, onProgress: () => progress.update(blocks.doneBytes, run.keys) });
+  await run.run(blocks).finally(() => progress.stop());
+  if (settings.json) {
+    await writeJson(output, { backup: plan.header.id, dryRun: true, ...run.counts, loading: run.loads });
+    return DONE;
+  }
+  const parts = [
+    ...(plan.withUsers ? ['users'] : []),
+    ...SYSTEM_PARTS.filter((part) => !plan.omitted?.includes(part)),
+  ];
+  const lines = run.lines();
+  if (isWhole(plan) && parts.length > 0)
+    lines.push(`would also restore any ${parts.join(', ')} of the backup`);
+  if (run.loads) lines.push('other clients would get LOADING meanwhile');
+  for (const line of [...lines, 'nothing was changed']) await writeLine(output, line);
+  return DONE;
 }
 
 /** The blocks of the file that was verified. Each iteration starts at the first. */
@@ -124,6 +183,16 @@ class VerifiedBlocks {
   }
 }
 
+function selectionOf(session: Session, options: RestoreOptions): Selection {
+  const { into, missingOnly } = options;
+  if (into === '') throw new UsageError('--into is empty; omit it to restore the keys under their own names');
+  return {
+    prefix: storedPrefix(session, options),
+    into: into === undefined ? undefined : decodeArgument(into, session.settings.keys, 'prefix'),
+    isMissingOnly: missingOnly,
+  };
+}
+
 /** Empty for the whole backup. */
 function storedPrefix({ settings, db }: Session, { prefix }: RestoreOptions): Uint8Array {
   // An unset shell variable must not turn a partial restore into a full one.
@@ -135,22 +204,20 @@ function storedPrefix({ settings, db }: Session, { prefix }: RestoreOptions): Ui
   return storedKey(db ?? 0, decodeArgument(prefix ?? '', settings.keys, 'prefix'));
 }
 
-/** `needsFieldOrder` tells whether a record with the prefix is a hash with the order of its fields. */
 async function verify(
   session: Session,
   source: BackupSource,
-  { key, prefix }: { key: string | undefined; prefix: Uint8Array },
+  { key, survey }: { key: string | undefined; survey: SelectionSurvey },
   options: RestoreOptions,
-): Promise<{ header: BackupHeader; needsFieldOrder: boolean }> {
-  let needsFieldOrder = false;
+): Promise<BackupHeader> {
   const progress = progressOf(session, 'verify', source, options);
   try {
     const { header } = await verifyBackup(source, key, ({ doneBytes, totals }, { records }) => {
       if (session.signal.aborted) throw new UsageError('interrupted before anything was restored');
-      needsFieldOrder ||= records.some((record) => isOrderedHash(record) && hasPrefix(record.key, prefix));
+      survey.add(records);
       progress.update(doneBytes, totals.keys);
     });
-    return { header, needsFieldOrder };
+    return header;
   } finally {
     progress.stop();
   }
@@ -186,13 +253,14 @@ interface Outcome {
 }
 
 function report({ output, settings }: Session, run: RestoreRun, outcome: Outcome): Promise<void> {
-  const { stored, expired, alreadyRestored, resent, users, addedUsers } = run;
+  const { stored, expired, present, alreadyRestored, resent, users, addedUsers } = run;
   const { unreached, elapsedMs, stopped } = outcome;
   if (settings.json)
     return writeJson(output, {
       ...outcome,
       stored,
       expired,
+      skipped: present,
       alreadyRestored,
       resent,
       users,
@@ -224,6 +292,7 @@ function report({ output, settings }: Session, run: RestoreRun, outcome: Outcome
   const rate = elapsedMs > 0 ? `, ${formatCount((stored * 1000) / elapsedMs)}/s` : '';
   const parts = [`restored ${plural(stored, 'key')}${withUsers} in ${formatDuration(elapsedMs)}${rate}`];
   if (outcome.resumed) parts.push(`resumed after ${plural(alreadyRestored, 'key')}`);
+  if (present > 0) parts.push(`skipped ${plural(present, 'key')} that the cluster has`);
   if (expired > 0) parts.push(`${formatCount(expired)} already expired`);
   if (resent > 0) parts.push(`${plural(resent, 'request')} retried`);
   return writeLine(output, parts.join('; '));

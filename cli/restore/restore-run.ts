@@ -8,18 +8,17 @@
 
 import { setMaxListeners } from 'node:events';
 import { copyBytes, equalBytes } from '../../src/base/bytes.ts';
-import { isUnderPrefix } from '../../src/base/databases.ts';
 import { definite, KvError } from '../../src/base/errors.ts';
 import { REDIS_BEHAVIOR_SETTING } from '../../src/base/redis-version.ts';
-import { FUNCTIONS_KEY, isSystemKey, SETTINGS_KEY, USERS_KEY } from '../../src/base/system-keys.ts';
+import { FUNCTIONS_KEY, SETTINGS_KEY, USERS_KEY } from '../../src/base/system-keys.ts';
 import { encodeValue } from '../../src/collections/collection.ts';
 import { type BackupRecord, packRecords } from '../../src/wire/backup-records.ts';
-import { RESTORE_SETTLE_MS, restoreTimeMax } from '../../src/wire/restore-timing.ts';
-import { pause } from '../session.ts';
 import { InFlight } from '../transfer/in-flight.ts';
+import { type Batch, batchesOf } from './batches.ts';
 import { type Begun, beginRestore, type RestorePlan } from './begin.ts';
 import { BlockCursor, type Blocks } from './block-cursor.ts';
-import { malformedReply, type SenderOptions, StepSender } from './step-sender.ts';
+import { isWhole, selectRecords } from './selection.ts';
+import { type Fence, malformedReply, type SenderOptions, StepSender } from './step-sender.ts';
 
 /** The system records besides the users. The settings come last, because they may start eviction or notifications. */
 export const SYSTEM_PARTS = ['functions', 'settings'] as const;
@@ -39,14 +38,13 @@ export interface RunOptions extends SenderOptions, RestorePlan {
 /** The names of the backup's users, by what became of them. */
 export type UserOutcomes = Readonly<Record<'restored' | 'kept' | 'skipped', readonly string[]>>;
 
-/** A batch is small, because a node that is overloaded stores only its beginning, and the rest is sent again. */
-const BATCH_RECORDS_MAX = 2048;
-const BATCH_BYTES_MAX = 256 * 1024;
 const BYTES_IN_FLIGHT_MAX = 32 * 1024 * 1024;
 
 export class RestoreRun {
   stored = 0;
   expired = 0;
+  /** The records that were left out, because their keys exist. A request that is sent again may count its own earlier writes. */
+  present = 0;
   /** The records that an earlier run has restored. */
   alreadyRestored = 0;
   users: UserOutcomes = { restored: [], kept: [], skipped: [] };
@@ -72,6 +70,7 @@ export class RestoreRun {
   /** For the writes of an earlier run. */
   #earlierFence: Fence | undefined;
   #earlier: Begun['earlier'] = 'none';
+  #ifAbsent = false;
   #failure: { readonly error: unknown } | undefined;
 
   constructor(options: RunOptions) {
@@ -91,7 +90,8 @@ export class RestoreRun {
     const begun = await beginRestore(this.#sender, this.#options);
     this.#savedBlocks = begun.blocks;
     this.#earlier = begun.earlier;
-    if (begun.earlier !== 'none') this.#earlierFence = await this.#newFence();
+    this.#ifAbsent = begun.ifAbsent;
+    if (begun.earlier !== 'none') this.#earlierFence = await this.#sender.newFence();
     return begun;
   }
 
@@ -99,13 +99,13 @@ export class RestoreRun {
   async restore(blocks: Blocks): Promise<void> {
     const { run } = this.#options;
     // A late write from another backup must not replace a record of this one.
-    if (this.#earlier === 'other') await this.#pass(this.#earlierFence);
+    if (this.#earlier === 'other') await this.#sender.pass(this.#earlierFence);
     await this.#sendAll(blocks).catch((error: unknown) => this.#fail(error));
     await this.#inFlight.idle();
     await this.#saving;
     if (this.#failure !== undefined) throw this.#failure.error;
     await this.#sender.send({ step: 'progress', run, blocks: this.#startedBlocks });
-    await this.#pass(this.#sender.hasDoubt ? await this.#newFence() : this.#earlierFence);
+    await this.#sender.pass(this.#sender.hasDoubt ? await this.#sender.newFence() : this.#earlierFence);
     if (this.#usersRecord !== undefined) await this.#restoreUsers(this.#usersRecord);
     for (const part of SYSTEM_PARTS) await this.#restorePart(part);
     await this.#restoreBehavior();
@@ -121,9 +121,9 @@ export class RestoreRun {
 
   /** A cluster of 0.8.0 may still be on `7.0`, and would then miss the numbers that scripts have written under `7.4`. */
   async #restoreBehavior(): Promise<void> {
-    const { run, header, prefix, omitted } = this.#options;
+    const { run, header, omitted } = this.#options;
     const behavior = header.redisBehavior;
-    if (behavior === undefined || prefix.length > 0 || omitted?.includes('settings')) return;
+    if (behavior === undefined || !isWhole(this.#options) || omitted?.includes('settings')) return;
     const { redisBehavior: present } = await this.#sender.send({ step: 'inspect' });
     if (behavior === present) return;
     await withAdvice('settings', this.#sender.send({ step: 'behavior', run, behavior }));
@@ -140,20 +140,6 @@ export class RestoreRun {
     if (this.resent === resent && this.#earlier === 'none') this.addedUsers = added;
   }
 
-  async #newFence(): Promise<Fence> {
-    const { version } = await this.#sender.send({ step: 'inspect' });
-    return { time: restoreTimeMax(version[0]), atMs: this.#options.clock.monotonicMs() + RESTORE_SETTLE_MS };
-  }
-
-  /** The wait keeps versions from running ahead of the wall clocks. */
-  async #pass(fence: Fence | undefined): Promise<void> {
-    if (fence === undefined) return;
-    const { time, atMs } = fence;
-    const { clock } = this.#options;
-    if (atMs > clock.monotonicMs()) await pause(clock, atMs - clock.monotonicMs(), this.#signal);
-    await this.#sender.send({ step: 'clock', time });
-  }
-
   async #sendAll(blocks: Blocks): Promise<void> {
     const resumeAt = this.#savedBlocks;
     const cursor = new BlockCursor(blocks, this.#signal);
@@ -161,7 +147,8 @@ export class RestoreRun {
       const block = this.#startedBlocks;
       const records = await cursor.recordsAt(block);
       if (records === undefined) return;
-      const wanted = this.#select(records);
+      if (isWhole(this.#options)) this.#keepSystemRecords(records);
+      const wanted = selectRecords(records, this.#options);
       if (block < resumeAt) this.alreadyRestored += wanted.length;
       else if (wanted[0]?.part !== undefined) await this.#upload(cursor, wanted[0]);
       else for (const batch of batchesOf(wanted)) await this.#start(block, batch);
@@ -174,27 +161,26 @@ export class RestoreRun {
   async #upload(cursor: BlockCursor, first: BackupRecord): Promise<void> {
     const { run, onProgress } = this.#options;
     const block = cursor.index;
-    if (await this.#sender.upload(first, { run, block }, () => cursor.partsFrom(block, onProgress)))
+    const ifAbsent = this.#ifAbsent;
+    const parts = () => cursor.partsFrom(block, onProgress);
+    // This only saves the upload: the write has its own check.
+    const [state] = ifAbsent ? await this.#sender.preview([first]) : ['absent'];
+    if (state === 'absent' && (await this.#sender.upload(first, { run, block, ifAbsent }, parts)))
       this.stored++;
+    else if (ifAbsent && state !== 'expired') this.present++;
     else this.expired++;
     this.#startedBlocks = cursor.index + 1;
     this.#saveIfAdvanced();
   }
 
   /** Sets the users, functions and settings aside. Other system keys, such as a restore marker, describe the old cluster and are dropped. */
-  #select(records: readonly BackupRecord[]): BackupRecord[] {
-    const { prefix, withUsers } = this.#options;
-    return records.filter(({ key, value, part }) => {
-      // The first part stands for its collection.
-      if (part?.isFirst === false) return false;
-      if (!isSystemKey(key)) return prefix.length === 0 || isUnderPrefix(key, prefix);
-      if (withUsers && prefix.length === 0 && equalBytes(key, USERS_KEY))
+  #keepSystemRecords(records: readonly BackupRecord[]): void {
+    for (const { key, value } of records) {
+      if (this.#options.withUsers && equalBytes(key, USERS_KEY))
         this.#usersRecord = copyBytes(encodeValue(value));
       for (const name of SYSTEM_PARTS)
-        if (prefix.length === 0 && equalBytes(key, PART_KEYS[name]))
-          this.#partRecords.set(name, copyBytes(encodeValue(value)));
-      return false;
-    });
+        if (equalBytes(key, PART_KEYS[name])) this.#partRecords.set(name, copyBytes(encodeValue(value)));
+    }
   }
 
   async #start(block: number, { records, bytes }: Batch): Promise<void> {
@@ -212,12 +198,13 @@ export class RestoreRun {
   async #write(block: number, records: readonly BackupRecord[]): Promise<void> {
     const { run, onProgress } = this.#options;
     for (let rest = records; rest.length > 0;) {
-      const { done, expired } = await this.#sender.send(
-        { step: 'write', run, block, records: packRecords(rest) },
+      const { done, expired, present } = await this.#sender.send(
+        { step: 'write', run, block, records: packRecords(rest), ifAbsent: this.#ifAbsent },
         rest,
       );
-      if (done < 1 || done > rest.length || expired > done) throw malformedReply();
-      this.stored += done - expired;
+      if (done < 1 || done > rest.length || expired + present > done) throw malformedReply();
+      this.stored += done - expired - present;
+      this.present += present;
       this.expired += expired;
       rest = rest.slice(done);
       onProgress();
@@ -265,31 +252,4 @@ async function withAdvice<T>(part: SystemPart, sending: Promise<T>): Promise<T> 
     const advice = `to restore the rest, run the command again with --no-${part}`;
     throw definite('BAD_REQUEST', `the ${part} were refused: ${error.message}; ${advice}`, error);
   }
-}
-
-/** Covers the writes that the marker has stopped allowing. */
-interface Fence {
-  /** Their highest version time. */
-  readonly time: number;
-  /** When they have normally ended (monotonic). */
-  readonly atMs: number;
-}
-
-interface Batch {
-  readonly records: readonly BackupRecord[];
-  readonly bytes: number;
-}
-
-/** A record above the size limit is a batch by itself. */
-function* batchesOf(records: readonly BackupRecord[]): Generator<Batch> {
-  let [from, bytes] = [0, 0];
-  for (let i = 0; i < records.length; i++) {
-    const size = records[i]!.key.length + records[i]!.value.length;
-    if (i > from && (i - from === BATCH_RECORDS_MAX || bytes + size > BATCH_BYTES_MAX)) {
-      yield { records: records.slice(from, i), bytes };
-      [from, bytes] = [i, 0];
-    }
-    bytes += size;
-  }
-  if (from < records.length) yield { records: records.slice(from), bytes };
 }

@@ -2,13 +2,14 @@
 
 import { definite, type ErrorCode, KvError } from '../../src/base/errors.ts';
 import type { Parts } from '../../src/client/parts.ts';
-import { encodeValue } from '../../src/collections/collection.ts';
+import { encodeValue, isCollection } from '../../src/collections/collection.ts';
 import { decodePart } from '../../src/collections/parts.ts';
 import type { Clock } from '../../src/ports/clock.ts';
-import type { BackupRecord } from '../../src/wire/backup-records.ts';
-import { RESTORE_RPC } from '../../src/wire/requests/backup.ts';
+import { type BackupRecord, packRecords } from '../../src/wire/backup-records.ts';
+import { RECORD_STATES, RESTORE_RPC, type RecordState } from '../../src/wire/requests/backup.ts';
 import { type RequestOf, type StepReply, stepOf } from '../../src/wire/requests/client-rpc.ts';
 import type { RestorePosition } from '../../src/wire/requests/parts.ts';
+import { RESTORE_SETTLE_MS, restoreTimeMax } from '../../src/wire/restore-timing.ts';
 import { parse } from '../../src/wire/schema.ts';
 import type { CliClient } from '../client.ts';
 import { pause } from '../session.ts';
@@ -22,7 +23,17 @@ export interface SenderOptions {
   readonly retryForMs: number;
 }
 
+/** Covers the writes that the marker has stopped allowing. */
+export interface Fence {
+  /** Their highest version time. */
+  readonly time: number;
+  /** When they have normally ended (monotonic). */
+  readonly atMs: number;
+}
+
 type RestoreBody = RequestOf<typeof RESTORE_RPC>;
+
+const NO_VALUE = new Uint8Array(0);
 
 /** Only an operator can remove these causes. */
 const NEEDS_OPERATOR: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -59,13 +70,26 @@ export class StepSender {
     return reply;
   }
 
+  /** What a restore would find for each record. Only a hash with field TTLs needs its value for that. */
+  async preview(records: readonly BackupRecord[]): Promise<RecordState[]> {
+    const bare = records.map(({ key, value, expiryMs }) => ({
+      key,
+      value: isCollection(value) && value.fieldState !== undefined ? value : NO_VALUE,
+      expiryMs,
+    }));
+    const { states } = await this.send({ step: 'preview', records: packRecords(bare) }, records);
+    if (states.length !== records.length || states.some((state) => state >= RECORD_STATES.length))
+      throw malformedReply();
+    return Array.from(states, (state) => RECORD_STATES[state]!);
+  }
+
   /**
-   * Uploads the collection whose first part this is. Resolves with false if it has expired.
+   * Uploads the collection whose first part this is. Resolves with false if it has expired, or if `ifAbsent` is set and the key exists.
    * @param parts is called again for each attempt.
    */
   async upload(
     { key, value, expiryMs }: BackupRecord,
-    restore: RestorePosition,
+    { ifAbsent, ...restore }: RestorePosition & { readonly ifAbsent: boolean },
     parts: () => Parts,
   ): Promise<boolean> {
     const { client, signal } = this.#options;
@@ -73,10 +97,25 @@ export class StepSender {
     const options = {
       restore,
       signal,
+      ...(ifAbsent && { if: 'absent' as const }),
       ...(hasTtls && { fieldTtls: true }),
       ...(expiryMs !== 0 && { expiresAtMs: expiryMs }),
     };
     return (await this.#repeat(() => client.writeParts(key, type, parts(), options))) !== null;
+  }
+
+  async newFence(): Promise<Fence> {
+    const { version } = await this.send({ step: 'inspect' });
+    return { time: restoreTimeMax(version[0]), atMs: this.#options.clock.monotonicMs() + RESTORE_SETTLE_MS };
+  }
+
+  /** Makes every later write win over those that the fence covers. The wait keeps versions from running ahead of the wall clocks. */
+  async pass(fence: Fence | undefined): Promise<void> {
+    if (fence === undefined) return;
+    const { time, atMs } = fence;
+    const { clock, signal } = this.#options;
+    if (atMs > clock.monotonicMs()) await pause(clock, atMs - clock.monotonicMs(), signal);
+    await this.send({ step: 'clock', time });
   }
 
   async #repeat<T>(send: (attempt: number) => Promise<T>): Promise<T> {

@@ -43,7 +43,7 @@ export function composeFeatures(
   const { clock, engine, flusher, hasher, log, random } = ports;
   const { storage, store, committer, pages, trees, dueIndex, orderedKeys, gcWatermarks, isSound } = parts;
   const { hints, replica, votes, holds, promises, accepted, space, memory, diskWatch, scheduler } = parts;
-  const { coordinator, transactions, fetcher, hybridClock, self, peers, state, history } = parts;
+  const { coordinator, transactions, fetcher, hybridClock, self, peers, state, history, agreement } = parts;
   const { executor, collections, authenticator, functions, settings, redisBehavior } = service;
   const { scanHandles, replicaScan, memberLookup, isAlive, sourceOf } = service;
   const common = {
@@ -137,6 +137,7 @@ export function composeFeatures(
       redisBehavior,
       memberLookup,
       reads,
+      agreement,
       holdsStore: isInMemory(options),
     }),
     load: new Load({ ...common, name, sourceOf }),

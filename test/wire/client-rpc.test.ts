@@ -83,10 +83,16 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
   ],
   RESTORE_RPC: [
     [{ step: 'inspect' }, { marker, version }, 'inspect'],
-    [{ step: 'probe', prefix: k, cursor: v }, { found: false, cursor: v }, 'probe'],
+    [{ step: 'preview', records: v }, { states: Uint8Array.of(0, 2) }, 'preview'],
+    [{ step: 'probe', prefix: k, cursor: v, epoch: 4 }, { found: false, cursor: v }, 'probe'],
     [{ step: 'clock', time: 7 }, { unreached: ['c'] }, 'clock'],
-    [{ step: 'begin', ...marker, version }, { begun: true }, 'begin'],
-    [{ step: 'write', run: 'r', block: 1, records: v }, { done: 2, expired: 1 }, 'write'],
+    [{ step: 'begin', ...marker, version, loads: true }, { begun: true, load: 'checking' }, 'begin'],
+    [{ step: 'load', run: 'r' }, { epoch: 4 }, 'load'],
+    [
+      { step: 'write', run: 'r', block: 1, records: v, ifAbsent: true },
+      { done: 2, expired: 1, present: 1 },
+      'write',
+    ],
     [{ step: 'progress', run: 'r', blocks: 1 }, {}, 'progress'],
     [
       { step: 'users', run: 'r', record: v },

@@ -1,10 +1,12 @@
 /** The entry point of backups and restores (`src/docs/backup.md`). */
 
 import type { NodeStatus } from '../../base/node-status.ts';
+import { requireLoaded } from '../../membership/availability.ts';
 import type { CallerAccess } from '../../service/access/caller-access.ts';
 import { READ } from '../../service/access/key-access.ts';
 import { BACKUP } from '../../service/access/permission.ts';
 import { advanceClocks } from '../../service/cluster/clock-advance.ts';
+import { changeLoading, type LoadingParts } from '../../service/cluster/loading.ts';
 import type { Feature } from '../feature.ts';
 import type { ClusterReads } from '../listing/cluster-reads.ts';
 import type { RestoreBackend } from './restore/restore-steps.ts';
@@ -17,7 +19,8 @@ import { BackupViews } from './views/views.ts';
 export interface BackupParts
   extends BackupsParts,
     Omit<BackupViewsOptions, 'roundTrips' | 'epoch'>,
-    Omit<RestoreBackend, 'clusterReads' | 'advanceClocks'> {
+    LoadingParts,
+    Omit<RestoreBackend, 'clusterReads' | 'advanceClocks' | 'changeLoading'> {
   readonly reads: ClusterReads;
 }
 
@@ -32,7 +35,12 @@ export class Backup implements Feature {
     const { coordinator, state, reads } = parts;
     this.views = new BackupViews({ ...parts, roundTrips: coordinator.roundTrips, epoch: () => state.epoch });
     this.#backups = new Backups(parts, this.views);
-    this.#restores = { ...parts, clusterReads: reads, advanceClocks: (time) => advanceClocks(parts, time) };
+    this.#restores = {
+      ...parts,
+      clusterReads: reads,
+      advanceClocks: (time) => advanceClocks(parts, time),
+      changeLoading: (isLoading, epoch) => changeLoading(parts, isLoading, epoch),
+    };
     this.handlers = this.views.handlers;
     this.tasks = [this.#backups, this.views];
   }
@@ -49,6 +57,8 @@ export class Backup implements Feature {
     const backups = this.#backups;
     const problem = access.commandProblem(BACKUP) ?? access.allKeysProblem(READ);
     if (problem !== undefined) throw problem;
+    // A half-restored cluster must not pass for a good backup.
+    requireLoaded(this.#restores.executor.coordinator.placement);
     return {
       begin: (takes) => {
         access.audit(BACKUP.name, {});

@@ -96,24 +96,42 @@ const markerFields = {
   takenAtMs: s.count,
   /** Only keys with this prefix are restored. */
   prefix,
+  /** The restore puts this before each key. */
+  into: s.optional(prefix),
+  /** The restore is `--missing-only`. */
+  isMissingOnly: s.flag,
+  /** Its writes leave existing keys alone. A run that resumes it does the same. */
+  ifAbsent: s.flag,
   /** Identifies the client run that may write. A run that resumes the restore replaces it. */
   run: id,
   /** The number of blocks, from the start of the backup, that are restored completely. */
   blocks: s.count,
 };
 
+/**
+ * How far a restore that closes the cluster to clients has come. It is `checking` until it has closed the cluster and then found it
+ * empty, and `ending` once it must not close it again.
+ */
+const load = s.optional(s.oneOf('checking', 'writing', 'ending'));
+
 /** The restore marker, which is also stored in this form. */
-export const MARKER = s.map(markerFields);
+export const MARKER = s.map({ ...markerFields, load });
 export type Marker = s.Infer<typeof MARKER>;
+
+/** What a restore finds for a record. The reply to `preview` has one index into this list for each record. */
+export const RECORD_STATES = ['absent', 'present', 'expired'] as const;
+export type RecordState = (typeof RECORD_STATES)[number];
 
 export const RESTORE_RPC = {
   type: RESTORE,
   request: s.steps({
     inspect: {},
-    probe: { prefix, cursor: s.lenient(s.bytes) },
+    probe: { prefix, cursor: s.lenient(s.bytes), epoch: s.optional(s.count) },
+    preview: { records: s.bytes },
     clock: { time: s.count },
-    begin: { ...markerFields, version },
-    write: { run, block: s.count, records: s.bytes },
+    begin: { ...markerFields, version, loads: s.flag },
+    load: { run },
+    write: { run, block: s.count, records: s.bytes, ifAbsent: s.flag },
     progress: { run, blocks: s.count },
     users: { run, record: s.bytes },
     functions: { run, record: s.bytes, overwrite: s.flag },
@@ -122,11 +140,20 @@ export const RESTORE_RPC = {
     finish: { run },
   }),
   replies: {
-    inspect: s.map({ marker: s.optional(MARKER), version, redisBehavior }),
+    /** `canLoad` also stands for `ifAbsent`, `preview` and the marker's optional fields. */
+    inspect: s.map({
+      marker: s.optional(MARKER),
+      version,
+      redisBehavior,
+      canLoad: s.flag,
+      isLoading: s.flag,
+    }),
+    preview: s.map({ states: s.bytes }),
     probe: s.map({ found: s.flag, cursor: s.lenient(s.bytes) }),
     clock: s.map({ unreached: names }),
-    begin: s.map({ begun: s.flag }),
-    write: s.map({ done: s.count, expired: s.count }),
+    begin: s.map({ begun: s.flag, load }),
+    load: s.map({ epoch: s.count }),
+    write: s.map({ done: s.count, expired: s.count, present: s.fallback(s.count, 0) }),
     progress: s.empty,
     users: s.map({ restored: names, kept: names, skipped: names, added: names }),
     functions: s.map({ restored: names, skipped: names }),

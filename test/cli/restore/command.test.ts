@@ -1,14 +1,17 @@
 /** The `restore` command against a client that answers every step by itself: input, options and messages. */
+
 import t from 'tap';
 import { BackupWriter } from '../../../cli/backup/writer.ts';
 import { toBytes } from '../../../src/base/bytes.ts';
+import { storedKey } from '../../../src/base/databases.ts';
 import { definite, KvError } from '../../../src/base/errors.ts';
+import { KEY_BYTES_MAX } from '../../../src/base/limits.ts';
 import { USERS_KEY } from '../../../src/base/system-keys.ts';
 import { packRecords, unpackRecords } from '../../../src/wire/backup-records.ts';
 import type { Body } from '../../../src/wire/body.ts';
 import { RESTORE_SETTLE_MS } from '../../../src/wire/restore-timing.ts';
 import { AutoClock } from '../auto-clock.ts';
-import { backupBytes, record } from '../backup/backup-files.ts';
+import { backupBytes, ORIGIN, record } from '../backup/backup-files.ts';
 import { FakeClient } from '../fake-client.ts';
 import { kvcli } from '../kvcli-run.ts';
 
@@ -34,6 +37,7 @@ async function restore(
     return {
       version: [0, 0],
       redisBehavior: '7.4',
+      canLoad: true,
       ...(answer(body) ?? { begun: true, done, expired: 0, restored: ['app'] }),
     };
   };
@@ -92,6 +96,25 @@ t.test('a file that is damaged at its end is refused before any request', async 
 t.test('an empty prefix is refused', async (t) => {
   const { exitCode, steps } = await restore(['--prefix', '']);
   t.strictSame([exitCode, steps.length], [2, 0]);
+});
+
+t.test('options that cannot work fail before any request', async (t) => {
+  const anyType = { ...ORIGIN, anyType: true };
+  const inThree = await backupBytes([[record(storedKey(3, toBytes('shop:1')), 'v')]], undefined, anyType);
+  const cases: [string[], RegExp, Buffer?][] = [
+    [['--prefix', 'c'], /the backup has no key with the prefix "c"/],
+    [['--prefix', 'a*'], /a prefix is no pattern/],
+    [['--prefix', 'shop:'], /database 3 has such keys: add --db 3/, inThree],
+    [['--into', ''], /--into is empty/],
+    [['--into', 'x'.repeat(KEY_BYTES_MAX)], /--into cannot be put before "a"/],
+    [['--missing-only', '--overwrite'], /cannot be used with/],
+    [['--abandon'], /--abandon takes no file/],
+  ];
+  for (const [args, message, input] of cases) {
+    const { exitCode, notes, steps } = await restore(args, undefined, input);
+    t.strictSame([exitCode, steps.length], [2, 0]);
+    t.matchStrict(notes, message);
+  }
 });
 
 t.test('the token options choose the version time', async (t) => {

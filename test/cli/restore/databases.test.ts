@@ -3,7 +3,7 @@ import t from 'tap';
 import { toBytes } from '../../../src/base/bytes.ts';
 import { storedKey } from '../../../src/base/databases.ts';
 import { Cluster } from '../../support/cluster.ts';
-import { clientOf, contentOf, record, restore } from './rig.ts';
+import { abandon, clientOf, contentOf, record, restore } from './rig.ts';
 
 const inOne = (key: string) => storedKey(1, toBytes(key));
 const BLOCKS = [[record('a', 'zero'), record(inOne('a'), 'one'), record(inOne('b'), 'one')]];
@@ -24,5 +24,6 @@ t.test('a node restores no empty key, which no client could delete', async (t) =
   const cluster = await Cluster.formed({ nodes: ['a'] });
   const one = await clientOf(cluster, { db: 1 });
   await t.rejects(restore(cluster, one, [[record(inOne(''), 'v')]]), /must be 1 to 8183 bytes long, got 0/);
+  await cluster.until(abandon(cluster, one));
   t.strictSame(await contentOf(cluster, one), {});
 });

@@ -197,3 +197,24 @@ t.test('a full node does not keep a deleted collection for a backup', async (t) 
   await t.resolves(rig.freed());
   t.strictSame(await viewsOf(cluster), [0]);
 });
+
+t.test('--missing-only checks the key again when it stores an upload, and --into renames it', async (t) => {
+  const rig = await Rig.start({ nodes: ['a'] });
+  const { cluster, kv } = rig;
+  await cluster.until(kv.set('hash', 'new'));
+  const uploaded: string[] = [];
+  const client: RunOptions['client'] = {
+    restoreStep: (body, options) => kv.restoreStep(body, options),
+    async writeParts(key, ...rest) {
+      uploaded.push(latin1(toBytes(key)));
+      if (uploaded.at(-1) === 'zset') await kv.set('zset', 'new');
+      return kv.writeParts(key, ...rest);
+    },
+  };
+  const { run } = await restore(cluster, client, blocks, { isMissingOnly: true });
+  t.strictSame([run.stored, run.present, uploaded.sort()], [2, 2, ['list', 'zset']]);
+  t.strictSame(await cluster.until(Promise.all([kv.get('hash'), kv.get('zset')])), ['new', 'new']);
+  await restore(cluster, kv, blocks, { prefix: toBytes('list'), into: toBytes('old:'), databases: [0] });
+  t.ok(await cluster.until(kv.exists('old:list')));
+  t.strictSame(await rig.read('old:list'), await rig.read('list'));
+});

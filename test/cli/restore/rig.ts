@@ -1,6 +1,10 @@
 /** Runs restores of backups in memory against a virtual cluster. */
 
+import { abandonRestore } from '../../../cli/restore/abandon.ts';
+import type { Blocks } from '../../../cli/restore/block-cursor.ts';
 import { RestoreRun, type RunOptions } from '../../../cli/restore/restore-run.ts';
+import { StepSender } from '../../../cli/restore/step-sender.ts';
+import { pause } from '../../../cli/session.ts';
 import { toBytes } from '../../../src/base/bytes.ts';
 import { SeededRandom } from '../../../src/base/seeded-random.ts';
 import { type KvClient, openClient } from '../../../src/client/kv-client.ts';
@@ -8,6 +12,7 @@ import type { ConnectOptions } from '../../../src/client/options/options.ts';
 import { encodeValue } from '../../../src/collections/collection.ts';
 import { loadKeyHasher } from '../../../src/ring/hash.ts';
 import type { BackupRecord } from '../../../src/wire/backup-records.ts';
+import type { Body } from '../../../src/wire/body.ts';
 import { addressOf, type Cluster } from '../../support/cluster.ts';
 
 const hasher = await loadKeyHasher();
@@ -49,14 +54,30 @@ export function contentOf(cluster: Cluster, client: KvClient): Promise<Record<st
   return cluster.until(read());
 }
 
-/** Resolves with the finished run. */
-export function restore(
+/** The blocks, and an error once they are restored. */
+export async function* interrupted(cluster: Cluster, blocks: readonly BackupRecord[][]) {
+  yield* blocks;
+  await pause(cluster.clock, 500);
+  throw new Error('the machine died');
+}
+
+/** A client that shows each step to `onStep` first, which may throw or delay it. */
+export function watched(client: KvClient, onStep: (body: Body) => unknown): RunOptions['client'] {
+  return {
+    writeParts: client.writeParts.bind(client),
+    async restoreStep(body, options) {
+      await onStep(body);
+      return client.restoreStep(body, options);
+    },
+  };
+}
+
+export function optionsOf(
   cluster: Cluster,
   client: RunOptions['client'],
-  blocks: Iterable<BackupRecord[]> | AsyncIterable<BackupRecord[]>,
   options: Partial<RunOptions> = {},
-) {
-  const run = new RestoreRun({
+): RunOptions {
+  return {
     client,
     clock: cluster.clock,
     signal: new AbortController().signal,
@@ -70,14 +91,36 @@ export function restore(
     retryForMs: 30_000,
     onProgress() {},
     ...options,
-  });
-  async function* source() {
-    for await (const records of blocks) yield { records };
-  }
+  };
+}
+
+type GivenBlocks = Iterable<BackupRecord[]> | AsyncIterable<BackupRecord[]>;
+
+export function blocksFrom(blocks: GivenBlocks): Blocks {
+  return {
+    async *[Symbol.asyncIterator]() {
+      for await (const records of blocks) yield { records };
+    },
+  };
+}
+
+/** Resolves with the finished run. */
+export function restore(
+  cluster: Cluster,
+  client: RunOptions['client'],
+  blocks: GivenBlocks,
+  options: Partial<RunOptions> = {},
+) {
+  const run = new RestoreRun(optionsOf(cluster, client, options));
   const running = async () => {
     const begun = await run.begin();
-    await run.restore({ [Symbol.asyncIterator]: source });
+    await run.restore(blocksFrom(blocks));
     return { run, begun };
   };
   return cluster.until(running(), 300_000);
+}
+
+/** Resolves with false if no restore is unfinished. */
+export function abandon(cluster: Cluster, client: KvClient): Promise<boolean> {
+  return abandonRestore(new StepSender(optionsOf(cluster, client)), `run${runs++}`);
 }

@@ -1,13 +1,11 @@
 /** The decisions of a restore, against real nodes on a virtual network. */
 
 import t from 'tap';
-import type { RunOptions } from '../../../cli/restore/restore-run.ts';
 import { pause } from '../../../cli/session.ts';
 import { toBytes } from '../../../src/base/bytes.ts';
 import { definite, indefinite } from '../../../src/base/errors.ts';
 import { FROM_NODE } from '../../../src/base/origin.ts';
 import { RESTORE_KEY, USERS_KEY } from '../../../src/base/system-keys.ts';
-import type { KvClient } from '../../../src/client/kv-client.ts';
 import { collectionOf } from '../../../src/client/requests/given-collection.ts';
 import { Coordinator } from '../../../src/replication/coordinator.ts';
 import type { KeyRef } from '../../../src/ring/key-ref.ts';
@@ -20,7 +18,17 @@ import type { Body } from '../../../src/wire/body.ts';
 import { AccessRig, PASSWORD } from '../../service/access/rig.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { openSession, restoreStep } from '../../support/sessions.ts';
-import { clientOf, contentOf, numbered, record, restore, textsOf } from './rig.ts';
+import {
+  abandon,
+  clientOf,
+  contentOf,
+  interrupted,
+  numbered,
+  record,
+  restore,
+  textsOf,
+  watched,
+} from './rig.ts';
 
 const BLOCKS = numbered(4, 10);
 
@@ -29,23 +37,7 @@ async function oneNode() {
   return { cluster, client: await clientOf(cluster) };
 }
 
-/** The first blocks, and an error once they are restored. */
-async function* breaking(cluster: Cluster, count: number) {
-  yield* BLOCKS.slice(0, count);
-  await pause(cluster.clock, 500);
-  throw new Error('the machine died');
-}
-
-/** A client that shows each step to `onStep` first, which may throw. */
-function watched(client: KvClient, onStep: (body: Body) => void): RunOptions['client'] {
-  return {
-    writeParts: client.writeParts.bind(client),
-    async restoreStep(body, options) {
-      onStep(body);
-      return client.restoreStep(body, options);
-    },
-  };
-}
+const breaking = (cluster: Cluster, count: number) => interrupted(cluster, BLOCKS.slice(0, count));
 
 async function countKeys(cluster: Cluster): Promise<number> {
   const { service } = cluster.machine('a').node!.host!;
@@ -88,7 +80,8 @@ t.test('a prefix needs only its own keys to be absent, and --overwrite keeps oth
 
 t.test('only the same backup and prefix resume an unfinished restore', async (t) => {
   const { cluster, client } = await oneNode();
-  await t.rejects(restore(cluster, client, breaking(cluster, 3)), /the machine died/);
+  await cluster.until(client.set('k0', 'old'));
+  await t.rejects(restore(cluster, client, breaking(cluster, 3), { overwrite: true }), /the machine died/);
   t.equal(await countKeys(cluster), 30, 'the marker is not counted');
   const unfinished = /backup first, taken at 2023-11-14T22:13:20.000Z, without --prefix is unfinished/;
   await t.rejects(restore(cluster, client, BLOCKS, { header: { id: 'second', takenAtMs: 0 } }), unfinished);
@@ -110,7 +103,8 @@ t.test(
   '--overwrite also replaces keys that changed after an unfinished restore of the same backup',
   async (t) => {
     const { cluster, client } = await oneNode();
-    await t.rejects(restore(cluster, client, breaking(cluster, 3)), /the machine died/);
+    await cluster.until(client.set('k0', 'old'));
+    await t.rejects(restore(cluster, client, breaking(cluster, 3), { overwrite: true }), /the machine died/);
     await cluster.until(client.set('k0', 'changed'));
     await restore(cluster, client, BLOCKS, { overwrite: true });
     t.strictSame(await contentOf(cluster, client), textsOf(BLOCKS));
@@ -243,12 +237,15 @@ t.test('malformed steps are refused', async (t) => {
     { ...write, run: 'other', records: packRecords(BLOCKS[0]!) },
     { step: 'users', run: 'r', record: toBytes('x') },
     { step: 'finish', run: 'other' },
+    { step: 'load', run: 'r' },
+    { step: 'preview', records: packRecords([record(USERS_KEY, '')]) },
   ])
     await t.rejects(
       cluster.until(client.restoreStep(body)),
       { code: 'BAD_REQUEST' },
       JSON.stringify(body.step),
     );
+  await cluster.until(abandon(cluster, client));
   t.strictSame(await contentOf(cluster, client), {});
 });
 

@@ -5,7 +5,7 @@
 
 import { type ErrorCode, KvError } from '../../../base/errors.ts';
 import { FROM_FRAME } from '../../../base/origin.ts';
-import { type Collection, isCollection, type Value } from '../../../collections/collection.ts';
+import { encodeValue, isCollection } from '../../../collections/collection.ts';
 import { HashEditor } from '../../../collections/editors.ts';
 import type { Responder } from '../../../replication/peer.ts';
 import { RequestTerms } from '../../../scheduling/request-terms.ts';
@@ -23,15 +23,24 @@ export interface WriteLease {
   readonly timeMax: number;
 }
 
+export interface WriteTerms extends WriteLease {
+  /** Each write is an atomic operation that leaves an existing key alone. */
+  readonly ifAbsent: boolean;
+}
+
 export type WriteCounts = {
-  /** The number of records, from the first on, that are stored or had expired. */
+  /** The number of records, from the first on, that need no further write. */
   readonly done: number;
   /** The expired ones among them. */
   readonly expired: number;
+  /** Those among them that were left out, because their keys exist. */
+  readonly present: number;
 };
 
 /** A restore's frames pass no admission line, and its writes go on if the client leaves. */
-export const RESTORE_TERMS = new RequestTerms(FROM_FRAME, undefined, 'chosen', 'new');
+export const RESTORE_TERMS = new RequestTerms(FROM_FRAME, undefined, 'chosen', 'new').with({
+  passesLoad: true,
+});
 
 /**
  * Resolves when no write is in flight any more.
@@ -40,7 +49,7 @@ export const RESTORE_TERMS = new RequestTerms(FROM_FRAME, undefined, 'chosen', '
 export function writeRecords(
   executor: Executor,
   records: readonly BackupRecord[],
-  lease: WriteLease,
+  lease: WriteTerms,
 ): Promise<WriteCounts> {
   return new Promise((resolve, reject) =>
     new RecordWriter(executor, records, lease, resolve, reject).proceed(),
@@ -51,10 +60,11 @@ class RecordWriter implements Responder {
   readonly terms = RESTORE_TERMS;
   readonly #executor: Executor;
   readonly #records: readonly BackupRecord[];
-  readonly #lease: WriteLease;
+  readonly #lease: WriteTerms;
   readonly #resolve: (counts: WriteCounts) => void;
   readonly #reject: (error: KvError) => void;
   readonly #expiredIndexes: number[] = [];
+  readonly #presentIndexes: number[] = [];
   #next = 0;
   #inFlight = 0;
   #isStarting = false;
@@ -65,7 +75,7 @@ class RecordWriter implements Responder {
   constructor(
     executor: Executor,
     records: readonly BackupRecord[],
-    lease: WriteLease,
+    lease: WriteTerms,
     resolve: (counts: WriteCounts) => void,
     reject: (error: KvError) => void,
   ) {
@@ -97,13 +107,14 @@ class RecordWriter implements Responder {
       // Waiting for a reply costs less than being refused as BUSY.
       if (this.#inFlight > 0 && (coordinator.isFull || coordinator.isOverloaded)) return;
       const index = this.#next++;
-      const { key, value, expiryMs } = this.#records[index]!;
-      if ((expiryMs !== 0 && expiryMs <= nowMs) || haveAllFieldsExpired(value, nowMs)) {
+      const record = this.#records[index]!;
+      const { key, value, expiryMs } = record;
+      if (hasExpired(record, nowMs)) {
         this.#expiredIndexes.push(index);
         continue;
       }
       this.#inFlight++;
-      if (isCollection(value)) this.#writeCollection(key, value, expiryMs, index);
+      if (isCollection(value) || this.#lease.ifAbsent) this.#writeAtomically(record, index);
       else
         coordinator.put(
           executor.keyRef(key),
@@ -120,16 +131,24 @@ class RecordWriter implements Responder {
     }
   }
 
-  /** Only an atomic operation can write a collection. */
-  #writeCollection(key: Uint8Array, value: Collection, expiryMs: number, index: number): void {
-    const operation = { op: 'setCollection', value: value.encode(), expiry: expiryMs } as const;
+  /** Only an atomic operation can write a collection, or have a condition. */
+  #writeAtomically({ key, value, expiryMs }: BackupRecord, index: number): void {
+    const operation = {
+      op: isCollection(value) ? 'setCollection' : 'set',
+      value: encodeValue(value),
+      expiry: expiryMs,
+      if: this.#lease.ifAbsent ? 'absent' : undefined,
+    } as const;
     const execution = {
       terms: this.terms,
       timeoutMs: RESTORE_WRITE_MS,
       timeMax: this.#lease.timeMax,
     } as const;
     this.#executor.write(key, operation, execution).then(
-      () => this.onWritten(),
+      ({ result }) => {
+        if (!result.done) this.#presentIndexes.push(index);
+        this.onWritten();
+      },
       (error: KvError) => this.onError(index, error.code, error.message, error.definite),
     );
   }
@@ -139,7 +158,8 @@ class RecordWriter implements Responder {
     if (failure?.index === 0)
       return this.#reject(new KvError(failure.code, failure.message, { definite: !this.#mayHaveWritten }));
     const done = failure?.index ?? this.#next;
-    this.#resolve({ done, expired: this.#expiredIndexes.filter((index) => index < done).length });
+    const count = (indexes: readonly number[]) => indexes.filter((index) => index < done).length;
+    this.#resolve({ done, expired: count(this.#expiredIndexes), present: count(this.#presentIndexes) });
   }
 
   onRead(): void {}
@@ -158,7 +178,9 @@ class RecordWriter implements Responder {
   }
 }
 
-function haveAllFieldsExpired(value: Value, nowMs: number): boolean {
+/** Whether the key has expired, or all fields of its hash. */
+export function hasExpired({ value, expiryMs }: BackupRecord, nowMs: number): boolean {
+  if (expiryMs !== 0 && expiryMs <= nowMs) return true;
   if (!isCollection(value) || value.fieldState === undefined || value.fieldState.nextMs > nowMs) return false;
   return new HashEditor(value).rows().every(([, , deadlineMs]) => deadlineMs !== 0 && deadlineMs <= nowMs);
 }

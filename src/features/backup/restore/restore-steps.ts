@@ -8,8 +8,10 @@ import { definite, type KvError, requireKvError } from '../../../base/errors.ts'
 import { REDIS_BEHAVIOR } from '../../../base/redis-version.ts';
 import { isSystemKey } from '../../../base/system-keys.ts';
 import { isCollection } from '../../../collections/collection.ts';
-import { membershipProblem } from '../../../membership/availability.ts';
+import { membershipProblem, requireFeature } from '../../../membership/availability.ts';
+import { LOADING_LEVEL } from '../../../membership/config/feature-level.ts';
 import { pairOf, type SetArgs } from '../../../ops/keys.ts';
+import { AT_LEAST_MAJORITY } from '../../../replication/coordinator/blocked-requests.ts';
 import type { Authenticator } from '../../../service/access/authenticator.ts';
 import type { CallerAccess } from '../../../service/access/caller-access.ts';
 import { READ, WRITE } from '../../../service/access/key-access.ts';
@@ -21,8 +23,9 @@ import type { BehaviorSetting } from '../../../service/system/behavior-setting.t
 import type { ClusterSettings } from '../../../service/system/cluster-settings.ts';
 import type { RestoreUploads } from '../../../service/transfers/transfer-steps.ts';
 import { COUNTER_LIMIT, type Version } from '../../../version/version.ts';
-import { unpackRecords } from '../../../wire/backup-records.ts';
+import { type BackupRecord, unpackRecords } from '../../../wire/backup-records.ts';
 import type { Body } from '../../../wire/body.ts';
+import { epochMismatch } from '../../../wire/epoch.ts';
 import { type Marker, RESTORE_RPC } from '../../../wire/requests/backup.ts';
 import { type RequestOf, readClientRequest, type StepReply } from '../../../wire/requests/client-rpc.ts';
 import type { RestorePosition } from '../../../wire/requests/parts.ts';
@@ -30,11 +33,13 @@ import { RESTORE_LEASE_MS, RESTORE_WRITE_MS, restoreTimeMax } from '../../../wir
 import { isCursor } from '../../listing/scan/cursor.ts';
 import { type ScanBackend, scanInAnyOrder } from '../../listing/scan/scan-order.ts';
 import { type FoundMarker, readMarker, replaceMarker } from './marker.ts';
+import { previewRecords } from './preview.ts';
 import { RESTORE_TERMS, type WriteLease, writeRecords } from './record-writer.ts';
 
 export interface RestoreBackend extends ScanBackend {
   readonly collections: Collections;
   readonly advanceClocks: (time: number) => Promise<string[]>;
+  readonly changeLoading: (isLoading: boolean, epoch: number) => Promise<number>;
   readonly authenticator: Authenticator;
   readonly functions: FunctionLibraries;
   readonly settings: ClusterSettings;
@@ -71,6 +76,10 @@ export class RestoreSteps implements RestoreUploads {
         return this.#inspect();
       case 'probe':
         return this.#probe(request);
+      case 'preview':
+        return { states: await previewRecords(this.#backend.executor, this.#recordsIn(request.records)) };
+      case 'load':
+        return this.#load(request);
       case 'clock':
         return this.#clock(request);
       case 'begin':
@@ -95,10 +104,10 @@ export class RestoreSteps implements RestoreUploads {
     return this.#access.commandProblem(RESTORE) ?? this.#access.allKeysProblem(WRITE);
   }
 
-  /** Stores the root of an uploaded collection under the rules of `write`. Resolves with null if it has expired. */
+  /** Stores the root of an uploaded collection under the rules of `write`. Resolves with null if it has expired, or the condition fails. */
   async install(
     key: Uint8Array,
-    { value, expiry = 0 }: SetArgs,
+    { value, expiry = 0, if: condition }: SetArgs,
     position: RestorePosition,
   ): Promise<Version | null> {
     const { executor } = this.#backend;
@@ -106,20 +115,35 @@ export class RestoreSteps implements RestoreUploads {
     if (executor.clock.monotonicMs() >= endMs) throw tooSlow();
     if (expiry !== 0 && expiry <= executor.clock.wallMs()) return null;
     const execution = { terms: RESTORE_TERMS, timeoutMs: RESTORE_WRITE_MS, timeMax } as const;
-    return (await executor.write(key, { op: 'setCollection', value, expiry }, execution)).version;
+    const operation = { op: 'setCollection', value, expiry, if: condition } as const;
+    const { result, version } = await executor.write(key, operation, execution);
+    return result.done ? version : null;
   }
 
   async #inspect(): Promise<Reply<'inspect'>> {
     const { marker, version } = await readMarker(this.#backend.executor);
-    return { marker, version: pairOf(version), redisBehavior: REDIS_BEHAVIOR };
+    const { featureLevel, isLoading } = this.#placement;
+    const canLoad = featureLevel >= LOADING_LEVEL;
+    return { marker, version: pairOf(version), redisBehavior: REDIS_BEHAVIOR, canLoad, isLoading };
   }
 
-  /** Looks for a key in one page of a scan. */
-  async #probe({ prefix, cursor }: Step<'probe'>): Promise<Reply<'probe'>> {
+  /**
+   * Looks for a key in one page of a scan. With the `epoch` of a load, the replicas that reply have refused clients since, and
+   * only a scan by slot waits for the writes that they had accepted before.
+   */
+  async #probe({ prefix, cursor, epoch }: Step<'probe'>): Promise<Reply<'probe'>> {
     if (cursor !== undefined && !isCursor(cursor)) throw malformed('cursor');
-    const request = { prefix, cursor, limit: PROBE_KEYS, values: false, r: 0, takesUnreadable: true };
+    if (this.#placement.epoch < (epoch ?? 0)) throw epochMismatch(this.#placement.epoch);
+    const request = {
+      prefix,
+      cursor,
+      limit: PROBE_KEYS,
+      values: false,
+      r: AT_LEAST_MAJORITY,
+      takesUnreadable: true,
+    };
     const page = await scanInAnyOrder(request, this.#backend, {
-      mayList: () => true,
+      mayList: () => epoch === undefined,
       scanSlots: (each) => this.#backend.clusterReads.scan(each),
     });
     const keys = [...page.entries.map(({ key }) => key), ...page.unreadable];
@@ -136,21 +160,46 @@ export class RestoreSteps implements RestoreUploads {
   }
 
   /** Stores the marker only if it is as the client saw it, so that a late copy of this request cannot revive a restore. */
-  async #begin({ step: _step, version: [time, node], ...marker }: Step<'begin'>): Promise<Reply<'begin'>> {
+  async #begin({
+    step: _step,
+    version: [time, node],
+    loads,
+    ...marker
+  }: Step<'begin'>): Promise<Reply<'begin'>> {
     const found = await readMarker(this.#backend.executor);
-    if (found.marker?.run === marker.run) return { begun: true };
+    if (found.marker?.run === marker.run) return { begun: true, load: found.marker.load };
     if (found.version.time !== time || found.version.node !== node) return { begun: false };
+    if (loads) requireFeature('restores that close the cluster', LOADING_LEVEL, this.#placement);
     this.#audit('begin', {
       backup: marker.backup,
       fromBlock: marker.blocks,
       prefixBytes: marker.prefix.length,
     });
-    await replaceMarker(this.#backend.executor, found, marker);
-    return { begun: true };
+    // A run that takes over inherits the duty to end the load.
+    const load = loads ? 'checking' : found.marker?.load;
+    await replaceMarker(this.#backend.executor, found, { ...marker, load });
+    return { begun: true, load };
   }
 
-  async #write({ run, block, records: packed }: Step<'write'>): Promise<Reply<'write'>> {
-    const { executor } = this.#backend;
+  /** The epoch is read before the marker, so a late copy of this request cannot close the cluster once its run has ended. */
+  async #load({ run }: Step<'load'>): Promise<Reply<'load'>> {
+    const { epoch } = this.#placement;
+    const { marker } = await this.#ownMarker(run);
+    if (marker.load !== 'checking') throw definite('BAD_REQUEST', 'this restore may not close the cluster');
+    this.#audit('load', { backup: marker.backup });
+    return { epoch: await this.#backend.changeLoading(true, epoch) };
+  }
+
+  async #write({ run, block, records: packed, ifAbsent = false }: Step<'write'>): Promise<Reply<'write'>> {
+    const records = this.#recordsIn(packed);
+    const lease = await this.#writeLease(run, block);
+    const counts = await writeRecords(this.#backend.executor, records, { ...lease, ifAbsent });
+    if (counts.done > 0 || records.length === 0) return counts;
+    throw tooSlow();
+  }
+
+  /** @throws KvError if one of them cannot be stored. */
+  #recordsIn(packed: Uint8Array): readonly BackupRecord[] {
     const records = unpackRecords(packed);
     if (records.some(({ part }) => part !== undefined)) throw malformed('records');
     if (records.some(({ key }) => isSystemKey(key)))
@@ -161,9 +210,7 @@ export class RestoreSteps implements RestoreUploads {
       // The size limit does not apply: the backup may come from a cluster with a higher one.
       if (isCollection(value)) this.#backend.collections.requireStorable(value.encode());
     }
-    const counts = await writeRecords(executor, records, await this.#writeLease(run, block));
-    if (counts.done > 0 || records.length === 0) return counts;
-    throw tooSlow();
+    return records;
   }
 
   /** The marker's version bounds those of the block's writes, so an old marker is first written again. */
@@ -184,8 +231,14 @@ export class RestoreSteps implements RestoreUploads {
 
   async #progress({ run, blocks }: Step<'progress'>): Promise<Reply<'progress'>> {
     const found = await this.#ownMarker(run);
-    if (blocks > found.marker.blocks)
-      await replaceMarker(this.#backend.executor, found, { ...found.marker, blocks });
+    const { marker } = found;
+    const load = marker.load === 'checking' ? 'writing' : marker.load;
+    if (blocks > marker.blocks || load !== marker.load)
+      await replaceMarker(this.#backend.executor, found, {
+        ...marker,
+        blocks: Math.max(blocks, marker.blocks),
+        load,
+      });
     return {};
   }
 
@@ -223,9 +276,25 @@ export class RestoreSteps implements RestoreUploads {
     // An earlier attempt has deleted it.
     if (found.marker === undefined) return {};
     requireRun(found.marker, run);
+    const isLoad = found.marker.load !== undefined || this.#placement.isLoading;
+    const last = isLoad ? await this.#endLoad(found, found.marker) : found;
     this.#audit('finish', { backup: found.marker.backup });
-    await replaceMarker(this.#backend.executor, found, undefined);
+    await replaceMarker(this.#backend.executor, last, undefined);
     return {};
+  }
+
+  /** The marker outlasts the load, so a run that is killed here can be resumed. Resolves with the marker as it is then. */
+  async #endLoad(found: FoundMarker, marker: Marker): Promise<FoundMarker> {
+    if (marker.load !== 'ending')
+      await replaceMarker(this.#backend.executor, found, { ...marker, load: 'ending' });
+    const { epoch } = this.#placement;
+    const ending = await this.#ownMarker(marker.run);
+    await this.#backend.changeLoading(false, epoch);
+    return ending;
+  }
+
+  get #placement() {
+    return this.#backend.executor.coordinator.placement;
   }
 
   async #ownMarker(run: string | undefined): Promise<FoundMarker & { readonly marker: Marker }> {
