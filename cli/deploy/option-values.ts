@@ -3,8 +3,8 @@
  * rejected later nor end its place in a file. They throw UsageError.
  */
 import { isIP } from 'node:net';
-import { durationMs } from '../../src/base/duration.ts';
 import { formatBytes, parseBytes } from '../../src/base/quantity.ts';
+import { parseKeepMs } from '../text/duration.ts';
 import { UsageError } from '../usage-error.ts';
 
 const LABEL = '[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?';
@@ -58,11 +58,10 @@ export function sizeParser(minBytes: number): (text: string) => number {
   };
 }
 
-/** It needs a unit, because a bare 14 is more likely days than seconds. @returns one word. */
-export function parseKeep(given: string): string {
-  const text = given.replace(/\s/g, '');
-  if (/\D$/.test(text) && (durationMs(text, 's') ?? 0) > 0) return text;
-  throw new UsageError('Expected a duration with a unit, such as 14d or 36h.');
+/** Accepts what `kvcli backup --keep` does. @returns one word. */
+export function parseKeep(text: string): string {
+  parseKeepMs(text);
+  return text.replace(/\s/g, '');
 }
 
 export function parseHosts(text: string): string[] {

@@ -5,7 +5,7 @@ import { type ChangesOptions, parseTimeOrPosition, printChanges } from '../comma
 import { listBackups, verifyDirectory } from '../commands/backup-directory.ts';
 import { followBackup } from '../commands/backup-follow.ts';
 import { verifyBackupFile } from '../commands/backup-verify.ts';
-import { parseDurationMs } from '../text/duration.ts';
+import { parseDurationMs, parseKeepMs } from '../text/duration.ts';
 import { isDirectory } from '../transfer/files.ts';
 import { UsageError } from '../usage-error.ts';
 import type { ActionMaker } from './action.ts';
@@ -46,7 +46,7 @@ export function addBackupCommand(program: Command, action: ActionMaker): void {
       'the time between the increments of --follow (default: 10s)',
       argument((text) => parseDurationMs(text, 's', 'The interval')),
     )
-    .option('--keep <time>', 'how far back --follow keeps moments (default: 14d)', argument(parseKeep))
+    .option('--keep <time>', 'how far back --follow keeps moments (default: 14d)', argument(parseKeepMs))
     .option('--force', 'replace the file even if it has over ten times as many keys as the cluster')
     .option('--quiet', 'do not show progress')
     // Otherwise `backup help` would write a backup named "help".
@@ -109,11 +109,4 @@ function optionsOf(
   const given = givenOption(flags, foreign);
   if (given !== undefined) throw new UsageError(`${given} applies only to "kvcli backup --follow DIRECTORY"`);
   return { keyFile: flags.keyFile, quiet: flags.quiet === true, force: flags.force === true };
-}
-
-/** `14` or `6m` may mean days or months. Read as seconds or minutes, they would delete nearly all moments. */
-function parseKeep(text: string): number {
-  if (/^\s*[\d.]+\s*m?\s*$/.test(text))
-    throw new UsageError('The period needs the unit d, h or s, such as 14d; write months as days.');
-  return parseDurationMs(text, 's', 'The period');
 }

@@ -15,3 +15,10 @@ export function parseDurationMs(text: string, bareUnit: 'ms' | 's', what: string
     `${what} must be a positive number of ${bare}, or have a unit (500ms, 10s, 5m, 2h, 1d)`,
   );
 }
+
+/** `14` or `6m` may mean days or months. Read as seconds or minutes, they would delete nearly all moments. */
+export function parseKeepMs(text: string): number {
+  if (/^\s*[\d.]+\s*m?\s*$/.test(text))
+    throw new UsageError('The period needs the unit d, h or s, such as 14d; write months as days.');
+  return parseDurationMs(text, 's', 'The period');
+}

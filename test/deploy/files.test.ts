@@ -65,7 +65,7 @@ t.test('a backup gets its key and what a client needs, and no secret of the node
     /app.kubernetes.io\/name: quoral,/,
     'the services of the nodes do not select it',
   );
-  await t.rejects(printed('backup-kubernetes', '--keep', '14'), /with a unit/);
+  await t.rejects(printed('backup-kubernetes', '--keep', '6m'), /needs the unit/);
   await t.rejects(printed('backup-kubernetes', '--name', 'a'.repeat(46)), /at most 45 characters/);
 });
 
