@@ -19,7 +19,7 @@ import type { KeyHasher } from '../../../ring/hash.ts';
 import type { Deadline } from '../../../scheduling/deadline.ts';
 import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.ts';
 import { CORRUPT, MISSING } from '../../../storage/records/record-store.ts';
-import type { SystemSnapshot } from '../../../storage/records/system-snapshot.ts';
+import type { SystemSnapshot } from '../../../storage/records/key-snapshot.ts';
 import { headerOf } from '../../../version/record.ts';
 
 export class View {

@@ -22,7 +22,7 @@ import type { Generation } from '../../../storage/generation.ts';
 import { LAST_BACKUP_KEY, SLOT_BYTES } from '../../../storage/keyspace.ts';
 import type { PageStore } from '../../../storage/pages/page-store.ts';
 import { readMetadata } from '../../../storage/read-metadata.ts';
-import { SystemSnapshot } from '../../../storage/records/system-snapshot.ts';
+import { SystemSnapshot } from '../../../storage/records/key-snapshot.ts';
 import type { Resource, SpaceLevel } from '../../../storage/space/space.ts';
 import type { Storage } from '../../../storage/storage.ts';
 import { epochMismatch, requireEpoch } from '../../../wire/epoch.ts';
