@@ -138,6 +138,8 @@ export function composeFeatures(
       memberLookup,
       reads,
       agreement,
+      trees,
+      memoryLimit: () => memory.limitBytes,
       holdsStore: isInMemory(options),
     }),
     load: new Load({ ...common, name, sourceOf }),

@@ -2,7 +2,15 @@
  * The messages that FORMAT.md shows, made with the writers that the programs use. The document has one block for each,
  * under the same title; its first word is the type's name.
  */
+
 import { pageName } from '../../src/collections/tree/refs.ts';
+import {
+  BACKUP_KEYS,
+  BACKUP_NOTE,
+  BACKUP_POLL,
+  BACKUP_READ,
+  BACKUP_SLOTS,
+} from '../../src/features/backup/notes/rpcs.ts';
 import {
   BACKUP_HOLD,
   BACKUP_KEEP,
@@ -436,6 +444,11 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   BACKUP_RESUME: map(BACKUP_RESUME.type, { backup: 'c4e1' }),
   BACKUP_KEEP: map(BACKUP_KEEP.type, { backup: 'c4e1' }),
   BACKUP_RELEASE: map(BACKUP_RELEASE.type, { backup: 'c4e1' }),
+  BACKUP_POLL: map(BACKUP_POLL.type, { follower: 'f1', since: 'm1', epoch: EPOCH }),
+  BACKUP_SLOTS: map(BACKUP_SLOTS.type, { backup: 'c4e1' }),
+  BACKUP_KEYS: map(BACKUP_KEYS.type, { backup: 'c4e1', noted: [1], whole: [2] }),
+  BACKUP_READ: map(BACKUP_READ.type, { backup: 'c4e1', keys: [KEY], values: true }),
+  BACKUP_NOTE: map(BACKUP_NOTE.type, { backup: 'c4e1', keys: [KEY] }),
   EXPIRE_SLOTS: map(EXPIRE_SLOTS.type, { epoch: EPOCH, slots: [615], untilMs: [1_793_836_800_000] }),
   'RESULT (to EXPIRE_SLOTS)': map(type.RESULT, { count: 1 }),
   SURVEY_SPACE: map(SURVEY_SPACE.type, {

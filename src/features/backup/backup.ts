@@ -60,13 +60,16 @@ export class Backup implements Feature {
     // A half-restored cluster must not pass for a good backup.
     requireLoaded(this.#restores.executor.coordinator.placement);
     return {
-      begin: (takes) => {
+      begin: (takesOrder, follower) => {
         access.audit(BACKUP.name, {});
-        return backups.begin(takes);
+        return backups.begin(takesOrder, follower);
       },
-      page: (id, payer, cursor) => backups.page(id, payer, cursor),
+      increment: (...request) => backups.increment(...request),
+      page: (...request) => backups.page(...request),
+      changes: (...request) => backups.changes(...request),
+      treePages: (...request) => backups.treePages(...request),
       keep: (id) => backups.keep(id),
-      end: (id, isComplete) => backups.end(id, isComplete),
+      end: (...request) => backups.end(...request),
     };
   }
 

@@ -1,6 +1,6 @@
 /** The handlers of the client RPCs, which `wire/requests/` declares. Each calls the service and returns the reply. */
 
-import { copyBytes } from '../../base/bytes.ts';
+import { copyBytes, latin1 } from '../../base/bytes.ts';
 import { definite } from '../../base/errors.ts';
 import { isPartCursor } from '../../features/backup/take/backup-trees.ts';
 import { isCursor } from '../../features/listing/scan/cursor.ts';
@@ -194,7 +194,7 @@ async function backup({ host, store, context, frame }: NativeRequest): Promise<B
   const [backups, request] = [host.backup.backupsOf(store.access), requestIn(frame, BACKUP_RPC)];
   switch (request.op) {
     case 'begin':
-      return backups.begin(request.fieldOrder === true);
+      return backups.begin(request.fieldOrder === true, request.follower);
     case 'page': {
       const { cursor } = request;
       if (cursor !== undefined && !isPartCursor(cursor) && !isCursor(cursor))
@@ -202,12 +202,16 @@ async function backup({ host, store, context, frame }: NativeRequest): Promise<B
       return backups.page(request.backup, context.terms, cursor);
     }
     case 'increment':
+      return backups.increment(request.follower, request.since, request.isDue === true);
     case 'changes':
-    case 'treePages':
-      throw definite('BAD_REQUEST', 'this node takes no increments');
+      return backups.changes(request.backup, context.terms);
+    case 'treePages': {
+      const refs = request.refs.map((ref) => ({ ...ref, name: latin1(ref.name) }));
+      return backups.treePages(request.backup, copyBytes(request.key), refs);
+    }
     case 'keep':
       return backups.keep(request.backup);
     case 'end':
-      return backups.end(request.backup, request.isComplete === true);
+      return backups.end(request.backup, request.isComplete === true, request.moment);
   }
 }

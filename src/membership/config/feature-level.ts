@@ -25,6 +25,8 @@ export const LOOKUP_WATERMARKS_LEVEL = 12;
 export const GROUPS_LEVEL = 12;
 /** A restore may close the cluster to clients, and add only absent keys. An older release would ignore both. */
 export const LOADING_LEVEL = 12;
+/** Members note their changes for continuous backups. An older release would refuse those messages. */
+export const INCREMENTS_LEVEL = 12;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = FULL_VOTE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

@@ -1,61 +1,98 @@
 /**
- * The system keyspace as of one batch, readable by key. A backup needs it for transaction records, because the engine's
+ * The records as of one batch, readable by key. A backup needs it for transaction records and for increments, because the engine's
  * snapshots can be read only in order.
  *
  * It copies a key's record just before the first later change, and reads unchanged keys from the store. So opening it
- * costs nothing, and it holds one entry per system key that has changed since.
+ * costs nothing, and it holds one entry per key that has changed since.
  */
 import { latin1 } from '../../base/bytes.ts';
-import {
-  CORRUPT,
-  MISSING,
-  type RecordStore,
-  type StoredKey,
-  type SystemKeyObserver,
-} from './record-store.ts';
+import { assert } from '../../base/errors.ts';
+import { isSystemKey } from '../../base/system-keys.ts';
+import { type Slot, slotOf } from '../../ring/slot.ts';
+import { headerOf } from '../../version/record.ts';
+import { CORRUPT, MISSING, type RecordObserver, type RecordStore, type StoredKey } from './record-store.ts';
 
 export type SnapshotRecord = Uint8Array | typeof MISSING | typeof CORRUPT;
 
-/** About what an entry takes without its record. */
+/** About what an entry takes without its key and its record. */
 const ENTRY_BYTES = 150;
 
-export class SystemSnapshot implements SystemKeyObserver {
-  /** An estimate of the memory that the copies take. */
+/** Copies of records, by slot and then by key in Latin-1. */
+class Copies {
   bytes = 0;
+  readonly bySlot = new Map<number, Map<string, SnapshotRecord>>();
+}
+
+export class KeySnapshot implements RecordObserver {
   readonly #store: RecordStore;
   readonly #seq: number;
-  readonly #replaced = new Map<string, SnapshotRecord>();
+  readonly #system = new Copies();
+  /** Undefined if the snapshot covers only the system keys. */
+  #others: Copies | undefined;
 
   /** @param seq the newest batch. Writes that still join it are part of the snapshot. */
-  constructor(store: RecordStore, seq: number) {
+  constructor(store: RecordStore, seq: number, covers: 'system keys' | 'all keys') {
     this.#store = store;
     this.#seq = seq;
-    store.systemKeyObservers.add(this);
+    this.#others = covers === 'all keys' ? new Copies() : undefined;
+    store.observers.add(this);
+  }
+
+  /** An estimate of the memory that the copies take. */
+  get bytes(): number {
+    return this.#system.bytes + (this.#others?.bytes ?? 0);
+  }
+
+  get coversAllKeys(): boolean {
+    return this.#others !== undefined;
   }
 
   beforeChange(key: StoredKey, seq: number): void {
-    const id = idOf(key);
-    if (seq <= this.#seq || this.#replaced.has(id)) return;
-    const record = this.read(key);
-    this.#replaced.set(id, record);
-    this.bytes += ENTRY_BYTES + (record instanceof Uint8Array ? record.length : 0);
+    const copies = this.#copiesOf(key);
+    if (seq <= this.#seq || copies === undefined) return;
+    const [id, inSlot] = [
+      latin1(key.key),
+      copies.bySlot.getOrInsertComputed(slotOf(key.hashHi), () => new Map()),
+    ];
+    if (inSlot.has(id)) return;
+    const record = this.#readStore(key, false);
+    inSlot.set(id, record);
+    copies.bytes += ENTRY_BYTES + id.length + (record instanceof Uint8Array ? record.length : 0);
   }
 
-  /** Call it only once the snapshot's batch has committed. */
-  read(stored: StoredKey): SnapshotRecord {
-    const replaced = this.#replaced.get(idOf(stored));
-    if (replaced !== undefined) return replaced;
-    const store = this.#store;
-    const state = store.find(stored.hashHi, stored.hashLo, stored.key, 0, stored.key.length);
-    if (state === MISSING || state === CORRUPT) return state;
-    return new Uint8Array(store.bytes.subarray(store.start, store.start + store.length));
+  /** Call it only once the snapshot's batch has committed. @param isHeaderEnough the result may then be only the record's header. */
+  read(key: StoredKey, isHeaderEnough = false): SnapshotRecord {
+    const copies = this.#copiesOf(key);
+    assert(copies !== undefined, 'a snapshot is read only for the keys that it covers');
+    return (
+      copies.bySlot.get(slotOf(key.hashHi))?.get(latin1(key.key)) ?? this.#readStore(key, isHeaderEnough)
+    );
+  }
+
+  /** The keys of a slot that have changed since, in Latin-1, with the records that they had. */
+  *replacedIn(slot: Slot): Iterable<[string, SnapshotRecord]> {
+    yield* this.#system.bySlot.get(slot) ?? [];
+    yield* this.#others?.bySlot.get(slot) ?? [];
+  }
+
+  /** From now on, it covers only the system keys. */
+  narrow(): void {
+    this.#others = undefined;
   }
 
   close(): void {
-    this.#store.systemKeyObservers.delete(this);
+    this.#store.observers.delete(this);
   }
-}
 
-function idOf({ key }: StoredKey): string {
-  return latin1(key, 0, key.length);
+  #copiesOf({ key }: StoredKey): Copies | undefined {
+    return isSystemKey(key) ? this.#system : this.#others;
+  }
+
+  #readStore({ key, hashHi, hashLo }: StoredKey, isHeaderEnough: boolean): SnapshotRecord {
+    const store = this.#store;
+    const state = store[isHeaderEnough ? 'findVersion' : 'find'](hashHi, hashLo, key, 0, key.length);
+    if (state === MISSING || state === CORRUPT) return state;
+    if (isHeaderEnough) return headerOf(store.bytes, store.start);
+    return new Uint8Array(store.bytes.subarray(store.start, store.start + store.length));
+  }
 }

@@ -9,7 +9,6 @@
 import { type ByteSlice, latin1, latin1Bytes, viewOf } from '../../base/bytes.ts';
 import { assert, messageOf } from '../../base/errors.ts';
 import { recycleMemory, takeMemory } from '../../base/spare-memory.ts';
-import { isSystemKey } from '../../base/system-keys.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log, LogFields } from '../../ports/log.ts';
 import type {
@@ -79,9 +78,11 @@ export interface StoredKey {
 
 export type NamelessBySlot = ReadonlyMap<Slot, readonly NamelessEntry[]>;
 
-export interface SystemKeyObserver {
+export interface RecordObserver {
   /** The key changes in batch `seq`, but `find` still returns its previous record. `key` is valid only during the call. */
-  beforeChange(key: StoredKey, seq: number): void;
+  beforeChange(key: StoredKey, seq: number, isRemoval: boolean): void;
+  /** Records of the slot whose keys are unreadable are removed. */
+  beforeNamelessRemoval?(slot: Slot): void;
 }
 
 /** Log fields for an unreadable record. */
@@ -126,7 +127,7 @@ export class RecordStore {
   readonly #onTurnEnd = () => {
     this.#turnBytes = 0;
   };
-  readonly systemKeyObservers = new Set<SystemKeyObserver>();
+  readonly observers = new Set<RecordObserver>();
   /** Key lookups, and those that had to read the engine. */
   lookUps = 0;
   misses = 0;
@@ -449,7 +450,7 @@ export class RecordStore {
     const where = this.#engineKey.of(hashHi, key, keyStart, keyLength);
     const seq = this.#committer.putRecord(where, record);
     if (seq === 0) return 0;
-    if (this.systemKeyObservers.size > 0) this.#notify(hashHi, hashLo, key, keyStart, keyLength, seq);
+    if (this.observers.size > 0) this.#notify(hashHi, hashLo, key, keyStart, keyLength, seq, false);
     this.#hasPut = true;
     this.#versions.delete(hashHi, hashLo);
     if (this.#warming.size > 0) this.#warming.delete(latin1(key, keyStart, keyLength));
@@ -472,7 +473,7 @@ export class RecordStore {
     const where = this.#engineKey.of(hashHi, key, keyStart, keyLength);
     const seq = this.#committer.deleteRecord(where);
     if (seq === 0) return 0;
-    if (this.systemKeyObservers.size > 0) this.#notify(hashHi, hashLo, key, keyStart, keyLength, seq);
+    if (this.observers.size > 0) this.#notify(hashHi, hashLo, key, keyStart, keyLength, seq, true);
     const id = latin1(key, keyStart, keyLength);
     this.#warming.delete(id);
     this.#dropUncached(id);
@@ -490,10 +491,10 @@ export class RecordStore {
     start: number,
     length: number,
     seq: number,
+    isRemoval: boolean,
   ): void {
-    if (!isSystemKey(bytes, start, length)) return;
     const key = { key: bytes.subarray(start, start + length), hashHi, hashLo };
-    for (const observer of this.systemKeyObservers) observer.beforeChange(key, seq);
+    for (const observer of this.observers) observer.beforeChange(key, seq, isRemoval);
   }
 
   /** Doubling the threshold keeps the cost per removal constant, however many are queued. */
@@ -537,7 +538,10 @@ export class RecordStore {
    */
   removeNameless(nameless: NamelessBySlot, hasher: KeyHasher, restore: (key: KeyRef) => void): void {
     for (const key of this.namesInMemory(nameless, hasher)) restore(key);
-    for (const slot of nameless.keys()) this.forgetLogged(slot);
+    for (const slot of nameless.keys()) {
+      this.forgetLogged(slot);
+      for (const observer of this.observers) observer.beforeNamelessRemoval?.(slot);
+    }
     this.#committer.removeNameless([...nameless.values()].flat());
   }
 

@@ -32,7 +32,7 @@ export const isSame = (x: ReadonlyMap<string, string>, y: ReadonlyMap<string, st
   x.size === y.size && [...x].every(([key, value]) => y.get(key) === value);
 
 export async function backupsOf(cluster: Cluster, names = cluster.names) {
-  const all: { running: number; lastTakenAtMs: number | null }[] = [];
+  const all: { running: number; lastTakenAtMs: number | null; lastMomentAtMs: number | null }[] = [];
   for (const name of names) all.push((await cluster.status(name)).backups as (typeof all)[number]);
   return all;
 }

@@ -88,7 +88,10 @@ t.test('only the latest page can be repeated, and a malformed step is refused', 
 t.test('only a completed backup sets the time of the last one, which survives a restart', async (t) => {
   const cluster = await clusterWith(SMALL);
   await (await new BackupClient(cluster, 'a').begin()).call({ op: 'end' });
-  t.strictSame(await backupsOf(cluster), Array(3).fill({ running: 0, lastTakenAtMs: null }));
+  t.strictSame(
+    await backupsOf(cluster),
+    Array(3).fill({ running: 0, lastTakenAtMs: null, lastMomentAtMs: null }),
+  );
   const backup = await new BackupClient(cluster, 'a').begin();
   await t.rejects(backup.call({ op: 'end', isComplete: true }), /not complete/);
   await backup.read();
@@ -96,7 +99,7 @@ t.test('only a completed backup sets the time of the last one, which survives a 
   await cluster.restart('b');
   t.strictSame(
     await backupsOf(cluster),
-    Array(3).fill({ running: 0, lastTakenAtMs: backup.begun.takenAtMs }),
+    Array(3).fill({ running: 0, lastTakenAtMs: backup.begun.takenAtMs, lastMomentAtMs: null }),
   );
 });
 

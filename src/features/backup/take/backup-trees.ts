@@ -64,11 +64,11 @@ export class BackupTrees {
       ({ value }) => isPaged(value) && !value.isString && value.length > flatBytesMax,
     );
     const record = entries[at];
-    if (record === undefined) return { records: await this.#flatten(entries, payer), cursor };
+    if (record === undefined) return { records: await this.flatten(entries, payer), cursor };
     const position = engineKey(slotOf(this.#keyOf(record).hashHi), record.key);
     this.#large = { record, position };
-    const first = partCursor(position, sectionFrom(this.#pinned(record), 0), 0);
-    return { records: await this.#flatten(entries.slice(0, at), payer), cursor: first };
+    const first = partCursor(position, sectionFrom(this.pinned(record), 0), 0);
+    return { records: await this.flatten(entries.slice(0, at), payer), cursor: first };
   }
 
   /** Whether the cursor names a part of the current large collection. */
@@ -79,7 +79,7 @@ export class BackupTrees {
   /** @throws KvError */
   async partAt(cursor: Uint8Array, payer: Payer): Promise<RecordsPage> {
     const { record, position } = this.#large!;
-    const pinned = this.#pinned(record);
+    const pinned = this.pinned(record);
     const [section, rank] = [cursor[1]!, u32At(cursor, RANK_AT)];
     const { part: value, next } = await pinned.part(section, rank, payer);
     const nextSection = next === null ? sectionFrom(pinned, section + 1) : section;
@@ -90,20 +90,21 @@ export class BackupTrees {
     };
   }
 
-  async #flatten(records: readonly BackupRecord[], payer: Payer): Promise<readonly BackupRecord[]> {
+  /** Gives each value the form in which it may leave the cluster. @throws KvError */
+  async flatten(records: readonly BackupRecord[], payer: Payer): Promise<readonly BackupRecord[]> {
     const trees = records.filter(({ value }) => needsFlattening(value));
     if (trees.length === 0) return records;
     return new ResultMemory(payer).run(async (memory) => {
       memory.cover(trees.reduce((sum, { value }) => sum + value.length, 0));
       const flat = new Map<BackupRecord, BackupRecord>();
       await inLanes(CONCURRENT_TREES, trees, async (tree) =>
-        flat.set(tree, { ...tree, value: await this.#pinned(tree).flatten(memory) }),
+        flat.set(tree, { ...tree, value: await this.pinned(tree).flatten(memory) }),
       );
       return records.map((record) => flat.get(record) ?? record);
     });
   }
 
-  #pinned(record: BackupRecord): PinnedCollection {
+  pinned(record: BackupRecord): PinnedCollection {
     const { context, placement, newPagesOf } = this.#options;
     return pinnedInCut(context, placement, record.key, record.value as Collection, newPagesOf(record.key));
   }

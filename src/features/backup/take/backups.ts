@@ -6,9 +6,11 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import { asKvError, definite } from '../../../base/errors.ts';
 import { Collection, isCollection } from '../../../collections/collection.ts';
-import { FIELD_ORDER_LEVEL } from '../../../membership/config/feature-level.ts';
+import type { PageRef } from '../../../collections/tree/page-source.ts';
+import { requireFeature } from '../../../membership/availability.ts';
+import { FIELD_ORDER_LEVEL, INCREMENTS_LEVEL } from '../../../membership/config/feature-level.ts';
 import { randomId } from '../../../ports/random-id.ts';
-import type { Placement } from '../../../replication/peer.ts';
+import type { Placement, ReplicaPeer } from '../../../replication/peer.ts';
 import { SLOT_COUNT } from '../../../ring/slot.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
 import { type MemberLookup, notAMember } from '../../../service/cluster/member-lookup.ts';
@@ -17,6 +19,7 @@ import { SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.ts';
 import { TreeReader } from '../../../transactions/protocol/tree-reader.ts';
 import { type BackupRecord, packRecords } from '../../../wire/backup-records.ts';
 import type { Body } from '../../../wire/body.ts';
+import type { RequestOf } from '../../../wire/peer-rpc.ts';
 import { callLocally, type PeerRpc } from '../../../wire/peer-rpc.ts';
 import { BACKUP_FLAGS } from '../../../wire/previous-release.ts';
 import type { BACKUP_RPC } from '../../../wire/requests/backup.ts';
@@ -25,16 +28,23 @@ import type { ClusterReads } from '../../listing/cluster-reads.ts';
 import { scanPage } from '../../listing/ranges/by-slot/scan-page.ts';
 import type { ScanPlacement } from '../../listing/ranges/by-slot/scan-quorum.ts';
 import type { RangeMember } from '../../listing/ranges/run-quorum.ts';
+import { BACKUP_POLL } from '../notes/rpcs.ts';
+import type { CutRequest } from '../views/cut.ts';
 import { type BackupMembers, type Cut, CutAttempt } from '../views/cut.ts';
 import { CLIENT_LEASE_MS, VIEW_RENEWAL_MS } from '../views/limits.ts';
 import { BACKUP_KEEP, BACKUP_RELEASE } from '../views/rpcs.ts';
 import type { BackupViews } from '../views/views.ts';
 import { BackupIntents, type CutViews } from './backup-intents.ts';
 import { BackupTrees, isPartCursor, pinnedInCut, type RecordsPage, scanPositionOf } from './backup-trees.ts';
+import { ChangedKeys } from './changed-keys.ts';
+import { Increment } from './increment.ts';
+import { type Poll, verdictOf } from './slot-readers.ts';
 
 const PAGE_RECORDS = 1024;
 const CALL_TIMEOUT_MS = 2000;
 const NO_PREFIX = new Uint8Array(0);
+const GAP =
+  'no replica of some keys knows their changes: all have restarted or been replaced, or too many keys have changed';
 const WITHOUT_VIEW = {
   isSelf: false,
   isLive: false,
@@ -54,6 +64,12 @@ interface Backup {
   readonly fieldOrder: boolean;
   /** The members that still have a view. */
   readonly members: Map<string, RangeMember>;
+  /** Set for a continuous backup. A full one compares the views with it before its scan. */
+  readonly changes: ChangedKeys | undefined;
+  /** Set if the backup is only an increment. */
+  readonly increment: Increment | undefined;
+  /** The latest step of the comparison. Once one has failed, so do all later ones. */
+  comparing: Promise<unknown>;
   /** The position in the views of the latest page requested. */
   cursor: Uint8Array;
   hasServedAll: boolean;
@@ -62,7 +78,10 @@ interface Backup {
 }
 
 /** The steps of BACKUP. Each resolves with its reply, and may throw KvError. */
-export type BackupSteps = Pick<Backups, 'begin' | 'page' | 'keep' | 'end'>;
+export type BackupSteps = Pick<
+  Backups,
+  'begin' | 'increment' | 'page' | 'changes' | 'treePages' | 'keep' | 'end'
+>;
 
 export interface BackupsParts
   extends StoreParts<
@@ -93,14 +112,65 @@ export class Backups implements BackupMembers {
     this.#views = views;
   }
 
-  /** @param takesOrder whether the client can store the order of fields. */
-  async begin(takesOrder: boolean): Promise<StepReply<typeof BACKUP_RPC, 'begin'>> {
-    const { state, coordinator, clock } = this.#parts;
+  /**
+   * @param takesOrder whether the client can store the order of fields.
+   * @param follower set if increments will follow.
+   */
+  async begin(takesOrder: boolean, follower?: string): Promise<StepReply<typeof BACKUP_RPC, 'begin'>> {
+    if (follower === undefined) return this.#begin(takesOrder, {});
+    return { ...(await this.#begin(takesOrder, { follower })), isFollowed: true };
+  }
+
+  /** Begins an increment, unless the members' notes show that it is needless, or impossible. */
+  async increment(
+    follower: string,
+    since: string,
+    isDue: boolean,
+  ): Promise<StepReply<typeof BACKUP_RPC, 'increment'>> {
+    const { clock, coordinator } = this.#parts;
+    requireFeature('continuous backups', INCREMENTS_LEVEL, coordinator.placement);
+    const atMs = Math.floor(clock.wallMs());
+    const verdict = await this.#poll(follower, since);
+    if (verdict === 'gap') return { outcome: 'gap', reason: GAP };
+    if (!isDue && verdict !== 'urgent') return { outcome: 'waiting' };
+    if (verdict !== 'unchanged')
+      return { outcome: 'begun', ...(await this.#begin(true, { follower, since })) };
+    await this.#tellAll(() => ({ backup: '', takenAtMs: atMs, isMoment: true }));
+    return { outcome: 'unchanged', atMs };
+  }
+
+  async #poll(follower: string, since: string): Promise<ReturnType<typeof verdictOf>> {
+    const { placement, stragglers } = this.#parts.coordinator;
+    const asked = this.#liveMembers();
+    const polls = new Map<string, Poll | undefined>(asked.map(({ name }) => [name, undefined]));
+    const request = { follower, since, epoch: placement.epoch };
+    await stragglers.askAll(asked, ({ name }) =>
+      this.call(name, BACKUP_POLL, request, CALL_TIMEOUT_MS).then(
+        (poll) => polls.set(name, poll),
+        () => {},
+      ),
+    );
+    return verdictOf(this.#ownerNames(placement), polls);
+  }
+
+  /** This node comes first. Most slots share their owners with others, so each list is built once. */
+  #ownerNames(placement: Placement): (slot: number) => readonly string[] {
+    const lists = new Map<readonly ReplicaPeer[], readonly string[]>();
+    return (slot) =>
+      lists.getOrInsertComputed(placement.owners(slot), (owners) =>
+        owners.toSorted((a, b) => Number(b.isSelf) - Number(a.isSelf)).map(({ name }) => name),
+      );
+  }
+
+  async #begin(takesOrder: boolean, following: Omit<CutRequest, 'backup'>) {
+    const { state, coordinator, clock, hasher } = this.#parts;
     const { placement } = coordinator;
+    const { follower, since } = following;
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
+    if (follower !== undefined) requireFeature('continuous backups', INCREMENTS_LEVEL, placement);
     const { clusterId, redisBehavior } = state.config;
     const id = randomId(this.#parts.random);
-    const cut = await new CutAttempt(id, placement, this, clock, coordinator).run();
+    const cut = await new CutAttempt({ backup: id, ...following }, placement, this, clock, coordinator).run();
     const fieldOrder = takesOrder && coordinator.placement.featureLevel >= FIELD_ORDER_LEVEL;
     const members: Map<string, RangeMember> = new Map(
       cut.names.map((name) => [name, this.#scanMember(name, () => members.has(name))] as const),
@@ -122,6 +192,13 @@ export class Backups implements BackupMembers {
       return new TreeReader((read) => tree.evaluate(read), coordinator.pages.pageBytes);
     });
     const newPagesOf = (key: Uint8Array) => intents.newPagesOf(key);
+    const trees = new BackupTrees({ context: this.#parts, placement: views.placement, newPagesOf });
+    const kind = since === undefined ? 'full' : 'increment';
+    const ownersOf = this.#ownerNames(placement);
+    const changes =
+      follower === undefined
+        ? undefined
+        : new ChangedKeys({ backup: id, kind, names: cut.names, ownersOf, members: this, hasher });
     this.#running.set(id, {
       id,
       cut,
@@ -129,21 +206,17 @@ export class Backups implements BackupMembers {
       members,
       views,
       intents,
-      trees: new BackupTrees({
-        context: this.#parts,
-        placement: views.placement,
-        newPagesOf,
-      }),
+      trees,
+      changes,
+      increment: kind === 'full' ? undefined : new Increment(changes!, intents, trees),
+      comparing: Promise.resolve(),
       cursor,
       hasServedAll: false,
       ...times,
     });
     const { takenAtMs, versionTime, pauseMs } = cut;
-    this.#parts.log.info('backup started', {
-      backup: id,
-      views: cut.names.join(','),
-      pauseMs: Math.ceil(pauseMs),
-    });
+    const fields = { backup: id, views: cut.names.join(','), pauseMs: Math.ceil(pauseMs) };
+    if (kind === 'full') this.#parts.log.info('backup started', fields);
     return {
       backup: id,
       clusterId,
@@ -162,6 +235,9 @@ export class Backups implements BackupMembers {
     cursor: Uint8Array = new Uint8Array(SLOT_BYTES),
   ): Promise<StepReply<typeof BACKUP_RPC, 'page'>> {
     const backup = this.#use(id);
+    if (backup.increment !== undefined)
+      throw definite('BAD_REQUEST', 'an increment has only pages of changes');
+    if (!(await this.#compareViews(backup))) return { records: NO_PREFIX, count: 0, cursor, progress: 0 };
     const [isPart, position] = [isPartCursor(cursor), scanPositionOf(cursor)];
     const isValid = isPart ? backup.trees.hasPart(cursor) : slotOfEngineKey(cursor) < SLOT_COUNT;
     if (!isValid || compareBytes(position, backup.cursor) < 0)
@@ -175,6 +251,42 @@ export class Backups implements BackupMembers {
       cursor: page.cursor ?? null,
       progress: page.cursor === undefined ? 1 : slotOfEngineKey(scanPositionOf(page.cursor)) / SLOT_COUNT,
     };
+  }
+
+  /** One step of the comparison that precedes the scan of a followed backup. @returns whether the comparison had ended. */
+  async #compareViews(backup: Backup): Promise<boolean> {
+    const { changes } = backup;
+    if (changes === undefined) return true;
+    const step = backup.comparing.then(async () => {
+      if (changes.isDone) return true;
+      await changes.next();
+      return false;
+    });
+    backup.comparing = step;
+    // Repeating the page would not help, unlike after most errors of a scan.
+    return step.catch((error: unknown) => {
+      throw definite('BAD_REQUEST', `${asKvError(error).message}; start a new backup`);
+    });
+  }
+
+  async changes(id: string, payer: Payer): Promise<StepReply<typeof BACKUP_RPC, 'changes'>> {
+    return this.#incrementOf(id).nextPage(payer);
+  }
+
+  async treePages(
+    id: string,
+    key: Uint8Array,
+    refs: readonly PageRef[],
+  ): Promise<StepReply<typeof BACKUP_RPC, 'treePages'>> {
+    const pages = await this.#incrementOf(id).treePages(key, refs);
+    await this.#parts.scheduler.turn('backup', { bytes: pages.reduce((sum, { length }) => sum + length, 0) });
+    return { pages };
+  }
+
+  #incrementOf(id: string): Increment {
+    const { increment } = this.#use(id);
+    if (increment === undefined) throw definite('BAD_REQUEST', 'this backup is not an increment');
+    return increment;
   }
 
   async #part({ trees }: Backup, cursor: Uint8Array, payer: Payer): Promise<RecordsPage> {
@@ -192,6 +304,7 @@ export class Backups implements BackupMembers {
       values: true,
       r: 0,
     };
+    const locked: Uint8Array[] = [];
     const page = await scanPage(request, {
       clock: this.#parts.clock,
       ...backup.views,
@@ -199,8 +312,13 @@ export class Backups implements BackupMembers {
       generationOf: () => 0,
       recordsPerSlot: this.#parts.reads.recordsPerSlot(cursor),
       isPinned: true,
-      resolveIntent: (key, intent) => backup.intents.resolve(key, intent),
+      resolveIntent: (key, intent) => {
+        locked.push(key);
+        return backup.intents.resolve(key, intent);
+      },
     });
+    // Their transactions may commit before the next cut, and release them only after it.
+    await backup.changes?.note(locked);
     // An attempt that the client gave up on must not replace the collection whose parts it is reading.
     if (compareBytes(cursor, backup.cursor) < 0)
       throw definite('BUSY', 'a later page of this backup has already been requested');
@@ -213,21 +331,39 @@ export class Backups implements BackupMembers {
     return {};
   }
 
-  async end(id: string, isComplete: boolean): Promise<Body> {
+  /** @param moment the name under which a follower has saved the cut. */
+  async end(id: string, isComplete: boolean, moment?: string): Promise<Body> {
     const backup = this.#use(id);
-    if (isComplete && !backup.hasServedAll)
+    const { changes, increment, cut } = backup;
+    if (isComplete && !(increment ?? backup).hasServedAll)
       throw definite('BAD_REQUEST', 'the backup is not complete: request its remaining pages');
     this.#running.delete(id);
-    this.#parts.log.info(isComplete ? 'backup completed' : 'backup abandoned', { backup: id });
-    const body = { backup: id, ...(isComplete ? { takenAtMs: backup.cut.takenAtMs } : {}) };
-    // Members without a view are told too, because each reports the time of the last backup.
-    const told = (this.#parts.state.config?.members ?? [])
-      .filter(({ name }) => backup.members.has(name) || this.problemOf(name) === undefined)
-      .map(({ name }) => this.#parts.memberLookup.peer(name));
-    await this.#parts.coordinator.stragglers.askAll(told, ({ name }) =>
-      this.call(name, BACKUP_RELEASE, body, CALL_TIMEOUT_MS).catch(() => {}),
-    );
+    if (increment === undefined)
+      this.#parts.log.info(isComplete ? 'backup completed' : 'backup abandoned', { backup: id });
+    const releaseOf = (name: string): RequestOf<typeof BACKUP_RELEASE> => {
+      if (!isComplete) return { backup: id };
+      if (changes === undefined || moment === undefined) return { backup: id, takenAtMs: cut.takenAtMs };
+      const slots = changes.slotsOf(name);
+      return { backup: id, takenAtMs: cut.takenAtMs, isMoment: true, saved: slots && { moment, slots } };
+    };
+    await this.#tellAll(releaseOf, backup.members);
     return {};
+  }
+
+  /** Members without a view are told too, because each reports the time of the last backup. */
+  #tellAll(
+    releaseOf: (name: string) => RequestOf<typeof BACKUP_RELEASE>,
+    withViews?: Backup['members'],
+  ): Promise<void> {
+    return this.#parts.coordinator.stragglers.askAll(this.#liveMembers(withViews), ({ name }) =>
+      this.call(name, BACKUP_RELEASE, releaseOf(name), CALL_TIMEOUT_MS).catch(() => {}),
+    );
+  }
+
+  #liveMembers(orAmong?: Backup['members']): ReplicaPeer[] {
+    return (this.#parts.state.config?.members ?? [])
+      .filter(({ name }) => orAmong?.has(name) === true || this.problemOf(name) === undefined)
+      .map(({ name }) => this.#parts.memberLookup.peer(name));
   }
 
   onTick(nowMs: number): void {

@@ -12,7 +12,7 @@ import { crashOnAssertion, messageOrCrash } from '../../../ports/fatal-assertion
 import type { Coordinator } from '../../../replication/coordinator.ts';
 import type { Placement, ReplicaPeer } from '../../../replication/peer.ts';
 import { SLOT_COUNT } from '../../../ring/slot.ts';
-import type { RpcMembers } from '../../../wire/peer-rpc.ts';
+import type { RequestOf, RpcMembers } from '../../../wire/peer-rpc.ts';
 import {
   ATTEMPT_MS_MAX,
   ATTEMPT_ROUND_TRIPS,
@@ -40,9 +40,13 @@ export interface Cut {
 
 type Waits = Pick<Coordinator, 'roundTrips' | 'stragglers'>;
 
+/** What BACKUP_HOLD says about the backup. */
+export type CutRequest = Omit<RequestOf<typeof BACKUP_HOLD>, 'epoch'>;
+
 /** One attempt at a cut. */
 export class CutAttempt {
   readonly #id: string;
+  readonly #request: CutRequest;
   readonly #placement: Placement;
   readonly #members: BackupMembers;
   readonly #waits: Waits;
@@ -53,9 +57,10 @@ export class CutAttempt {
   /** Why the others do not count. */
   readonly #problems = new Map<string, string>();
 
-  constructor(id: string, placement: Placement, members: BackupMembers, clock: Clock, waits: Waits) {
+  constructor(request: CutRequest, placement: Placement, members: BackupMembers, clock: Clock, waits: Waits) {
     this.#waits = waits;
-    this.#id = id;
+    this.#id = request.backup;
+    this.#request = request;
     this.#placement = placement;
     this.#members = members;
     this.#clock = clock;
@@ -96,7 +101,7 @@ export class CutAttempt {
 
   #hold(names: readonly string[]): Promise<void> {
     const clock = this.#clock;
-    const body = { backup: this.#id, epoch: this.#placement.epoch };
+    const body = { ...this.#request, epoch: this.#placement.epoch };
     const waiting = new Set(names);
     return new Promise((resolve) => {
       let spareTimer: Timer | undefined;

@@ -21,3 +21,7 @@ export const RETAINED_BYTES_MAX = { disk: 1024 * 1024, memory: 4 * 1024 * 1024 }
 
 /** The most views on one replica. */
 export const BACKUPS_MAX = 4;
+
+/** The notes of continuous backups may take this share of a node's memory limit, up to a maximum. So may the records that a view copies. */
+export const NOTES_MEMORY_SHARE = 1 / 16;
+export const NOTES_BYTES_MAX = 256 * 1024 * 1024;

@@ -18,13 +18,13 @@ import {
 import type { KeyHasher } from '../../../ring/hash.ts';
 import type { Deadline } from '../../../scheduling/deadline.ts';
 import { after, keyOfEngineKey, SLOT_BYTES, slotOfEngineKey } from '../../../storage/keyspace.ts';
+import type { KeySnapshot } from '../../../storage/records/key-snapshot.ts';
 import { CORRUPT, MISSING } from '../../../storage/records/record-store.ts';
-import type { SystemSnapshot } from '../../../storage/records/key-snapshot.ts';
 import { headerOf } from '../../../version/record.ts';
 
 export class View {
-  readonly #snapshot: EngineIterator;
-  readonly #system: SystemSnapshot;
+  readonly #snapshot: EngineIterator | undefined;
+  readonly #byKey: KeySnapshot;
   readonly #voteless: readonly number[];
   /** The entries before this engine key are gone. */
   #start: Uint8Array = new Uint8Array(SLOT_BYTES);
@@ -35,9 +35,12 @@ export class View {
   #isValid = true;
   #lastTask: Promise<unknown> = Promise.resolve();
 
-  /** @param voteless the slots on which the replica could not vote when the snapshot was taken. */
-  constructor(snapshot: EngineIterator, system: SystemSnapshot, voteless: readonly number[]) {
-    this.#system = system;
+  /**
+   * @param snapshot undefined for an increment, which reads only by key.
+   * @param voteless the slots on which the replica could not vote when the snapshot was taken.
+   */
+  constructor(snapshot: EngineIterator | undefined, byKey: KeySnapshot, voteless: readonly number[]) {
+    this.#byKey = byKey;
     this.#snapshot = snapshot;
     this.#voteless = voteless;
   }
@@ -49,13 +52,14 @@ export class View {
 
   /** The space that the view takes because of later changes, in bytes. */
   get retained(): { readonly memory: number; readonly disk: number } {
-    const { retainedMemoryBytes, retainedDiskBytes } = this.#snapshot;
-    return { memory: retainedMemoryBytes + this.#system.bytes, disk: retainedDiskBytes };
+    const { retainedMemoryBytes = 0, retainedDiskBytes = 0 } = this.#snapshot ?? {};
+    return { memory: retainedMemoryBytes + this.#byKey.bytes, disk: retainedDiskBytes };
   }
 
   /** Also discards the entries before the run. */
   read(request: ScanRangeRequest, isIntact: RecordCheck, deadline?: Deadline): Promise<ScanRangeResult> {
     return this.#inOrder(async () => {
+      if (this.#snapshot === undefined) throw noView();
       if (compareBytes(request.from, this.#start) < 0)
         throw definite('BUSY', 'a later page of this backup has already been requested');
       this.#discardBefore(request.from);
@@ -72,7 +76,7 @@ export class View {
     const key = keyOfEngineKey(from);
     if (!isSystemKey(key)) throw definite('BAD_REQUEST', 'only system keys can be looked up in a view');
     hasher.hash(key);
-    const record = this.#system.read({ key, hashHi: hasher.hi, hashLo: hasher.lo });
+    const record = this.#byKey.read({ key, hashHi: hasher.hi, hashLo: hasher.lo });
     return {
       entries: record === MISSING || record === CORRUPT ? [] : [[from, values ? record : headerOf(record)]],
       damaged: record === CORRUPT ? [from] : [],
@@ -88,9 +92,9 @@ export class View {
 
   async close(): Promise<void> {
     this.#isValid = false;
-    this.#system.close();
+    this.#byKey.close();
     await this.#lastTask;
-    await this.#snapshot.close();
+    await this.#snapshot?.close();
   }
 
   /** A retried request can arrive while the first is still being read. */
@@ -105,7 +109,7 @@ export class View {
     this.#start = start;
     this.#buffer = this.#buffer.slice(firstFrom(this.#buffer, start));
     if (this.#buffer.length === 0 && !this.#isExhausted && this.#filling === undefined)
-      this.#snapshot.skipTo(start);
+      this.#snapshot?.skipTo(start);
   }
 
   #iterate(to: Uint8Array | undefined): RunIterator {
@@ -125,7 +129,7 @@ export class View {
       },
       awaitsSharedWork: true,
       buffered: Infinity,
-      corruptSlots: this.#snapshot.corruptSlots,
+      corruptSlots: this.#snapshot!.corruptSlots,
       close: async () => {
         isClosed = true;
       },
@@ -134,7 +138,7 @@ export class View {
 
   async #fill(count: number): Promise<void> {
     try {
-      const entries = await this.#snapshot.next(count);
+      const entries = await this.#snapshot!.next(count);
       this.#isExhausted = entries.length < count;
       for (let i = firstFrom(entries, this.#start); i < entries.length; i++) this.#buffer.push(entries[i]!);
     } catch (error) {

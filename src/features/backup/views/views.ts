@@ -6,28 +6,35 @@
  * replica that holds its commits neither changes its storage nor acknowledges anything new.
  */
 
-import { u64At, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { definite, stoppingError } from '../../../base/errors.ts';
 import type { NodeStatus } from '../../../base/node-status.ts';
 import type { Timer } from '../../../ports/clock.ts';
 import { messageOrCrash } from '../../../ports/fatal-assertion.ts';
-import type { EngineReader } from '../../../ports/storage-engine.ts';
 import type { Parts } from '../../../replication/replica/local-parts.ts';
 import type { ScanRangeRequest, ScanRangeResult } from '../../../replication/replica/scan-range.ts';
 import type { RoundTrips } from '../../../replication/round-trips.ts';
 import type { Deadline } from '../../../scheduling/deadline.ts';
 import type { PinnedViews } from '../../../service/cluster/replica-scan.ts';
-import type { CommitWriter } from '../../../storage/commit/group-committer.ts';
 import type { Generation } from '../../../storage/generation.ts';
-import { LAST_BACKUP_KEY, SLOT_BYTES } from '../../../storage/keyspace.ts';
+import { SLOT_BYTES } from '../../../storage/keyspace.ts';
 import type { PageStore } from '../../../storage/pages/page-store.ts';
-import { readMetadata } from '../../../storage/read-metadata.ts';
-import { SystemSnapshot } from '../../../storage/records/key-snapshot.ts';
+import { KeySnapshot } from '../../../storage/records/key-snapshot.ts';
 import type { Resource, SpaceLevel } from '../../../storage/space/space.ts';
-import type { Storage } from '../../../storage/storage.ts';
 import { epochMismatch, requireEpoch } from '../../../wire/epoch.ts';
-import { handle, type ReplyOf, type RequestOf } from '../../../wire/peer-rpc.ts';
-import { BACKUPS_MAX, HOLD_MS_MAX, HOLD_ROUND_TRIPS, RETAINED_BYTES_MAX, VIEW_LEASE_MS } from './limits.ts';
+import { handle, type ReplyOf, type RequestOf, type RpcHandler } from '../../../wire/peer-rpc.ts';
+import { Followers } from '../notes/followers.ts';
+import { NotedView } from '../notes/noted-view.ts';
+import { BACKUP_KEYS, BACKUP_NOTE, BACKUP_READ, BACKUP_SLOTS } from '../notes/rpcs.ts';
+import { LastBackup } from './last-backup.ts';
+import {
+  BACKUPS_MAX,
+  HOLD_MS_MAX,
+  HOLD_ROUND_TRIPS,
+  NOTES_BYTES_MAX,
+  NOTES_MEMORY_SHARE,
+  RETAINED_BYTES_MAX,
+  VIEW_LEASE_MS,
+} from './limits.ts';
 import { BACKUP_HOLD, BACKUP_KEEP, BACKUP_RELEASE, BACKUP_RESUME } from './rpcs.ts';
 import { noView, View } from './view.ts';
 
@@ -46,8 +53,11 @@ export interface BackupViewsOptions
     | 'space'
     | 'storage'
     | 'store'
+    | 'trees'
     | 'votes'
   > {
+  /** In bytes; 0 for none. */
+  readonly memoryLimit: () => number;
   /** The engine's files are in memory. */
   readonly holdsStore: boolean;
   readonly roundTrips: RoundTrips;
@@ -62,10 +72,15 @@ interface Hold {
   readonly id: string;
   readonly epoch: number;
   readonly timer: Timer;
+  /** Set until the lease takes it over. */
+  noted?: NotedView | undefined;
 }
 
 interface Lease {
   readonly view: View;
+  readonly byKey: KeySnapshot;
+  /** Set for a continuous backup. */
+  readonly following: { readonly follower: string; readonly view: NotedView } | undefined;
   readonly trees: ReturnType<PageStore['pinSnapshot']>;
   /** Reopening the engine invalidates its snapshots. */
   readonly generation: Generation;
@@ -75,11 +90,17 @@ interface Lease {
 }
 
 export class BackupViews implements PinnedViews {
-  readonly handlers = [
+  readonly #followers: Followers;
+  readonly handlers: readonly RpcHandler[];
+  readonly #viewHandlers = [
     handle(BACKUP_HOLD, (request) => this.onHold(request)),
     handle(BACKUP_RESUME, (request) => this.onResume(request)),
     handle(BACKUP_KEEP, (request) => this.onKeep(request)),
     handle(BACKUP_RELEASE, (request) => this.onRelease(request)),
+    handle(BACKUP_SLOTS, async ({ backup }) => this.#noted(backup).summary()),
+    handle(BACKUP_KEYS, (request) => this.#readNoted(request.backup, (view) => view.keys(request))),
+    handle(BACKUP_READ, (request) => this.#readNoted(request.backup, (view) => view.read(request))),
+    handle(BACKUP_NOTE, (request) => this.onNote(request)),
   ];
   readonly #options: BackupViewsOptions;
   readonly #leases = new Map<string, Lease>();
@@ -89,14 +110,13 @@ export class BackupViews implements PinnedViews {
   constructor(options: BackupViewsOptions) {
     this.#options = options;
     this.#lastBackup = new LastBackup(options.storage);
+    this.#followers = new Followers({ ...options, notesBytesMax: () => this.#notesBytesMax() });
+    this.handlers = [...this.#viewHandlers, ...this.#followers.handlers];
   }
 
   status(): NodeStatus['backups'] {
-    return {
-      running: this.#leases.size,
-      lastTakenAtMs: this.#lastBackup.takenAtMs ?? null,
-      lastMomentAtMs: null,
-    };
+    const { takenAtMs = null, momentAtMs = null } = this.#lastBackup;
+    return { running: this.#leases.size, lastTakenAtMs: takenAtMs, lastMomentAtMs: momentAtMs };
   }
 
   /** BACKUP_HOLD. Replies once the view is pinned, with the slots in which it does not count. */
@@ -106,26 +126,40 @@ export class BackupViews implements PinnedViews {
     requireEpoch(request, epoch);
     if (this.#options.scheduler.isStopped) throw stoppingError();
     if (this.#hold !== undefined) throw definite('BUSY', 'another backup is starting');
+    const { follower, since } = request;
+    // A follower takes one cut at a time, so it has given up on an earlier one.
+    for (const [other, { following }] of this.#leases)
+      if (follower !== undefined && following?.follower === follower) this.#release(other);
     if (this.#leases.size >= BACKUPS_MAX || this.#leases.has(id))
       throw definite('BUSY', `${this.#leases.size} backups are already running`);
     // A slot that starts voting while the queue drains may need records that are queued behind the hold.
     const votelessBefore = this.#options.votes.nonVotingSlots();
-    const hold = { id, epoch, timer: clock.setTimer(this.#holdMs(), () => this.#release(id)) };
+    const hold: Hold = { id, epoch, timer: clock.setTimer(this.#holdMs(), () => this.#release(id)) };
     this.#hold = hold;
     // Otherwise another replica's view could have a group's later write, and this one lack its earlier one.
     holds.isPaused = true;
     const settled = holds.whenSettled();
     if (settled !== undefined) await settled;
     if (this.#hold !== hold) throw definite('BUSY', 'its groups of pipelined commands did not end in time');
-    const system = new SystemSnapshot(store, committer.newestSeq);
+    const seq = committer.newestSeq;
+    const byKey = new KeySnapshot(store, seq, follower === undefined ? 'system keys' : 'all keys');
+    const following =
+      follower === undefined
+        ? undefined
+        : { follower, view: new NotedView(this.#options, this.#followers.notesOf(follower), byKey, seq) };
+    hold.noted = following?.view;
     const trees = this.#options.pages.pinSnapshot();
     try {
       if (!(await committer.hold())) throw definite('STORAGE_FAILED', 'its storage has failed');
       if (this.#hold !== hold) throw definite('BUSY', 'its disk did not commit the queued writes in time');
       const voteless = [...new Set([...votelessBefore, ...this.#options.votes.nonVotingSlots()])];
-      const view = new View(store.iterate(new Uint8Array(SLOT_BYTES)), system, voteless);
+      following?.view.onHeld(since, voteless);
+      hold.noted = undefined;
+      const snapshot = since === undefined ? store.iterate(new Uint8Array(SLOT_BYTES)) : undefined;
       this.#leases.set(id, {
-        view,
+        view: new View(snapshot, byKey, voteless),
+        byKey,
+        following,
         trees,
         generation,
         shortages: RESOURCES.filter((resource) => !hasRoom(space.levelOf(resource))),
@@ -133,7 +167,7 @@ export class BackupViews implements PinnedViews {
       });
       return { voteless };
     } catch (error) {
-      system.close();
+      byKey.close();
       trees.release();
       this.#release(id);
       throw error;
@@ -162,9 +196,39 @@ export class BackupViews implements PinnedViews {
 
   /** BACKUP_RELEASE. It names a time if the backup is complete. */
   async onRelease(request: RequestOf<typeof BACKUP_RELEASE>): Promise<ReplyOf<typeof BACKUP_RELEASE>> {
+    this.#leaseOf(request.backup)?.following?.view.end(request.saved);
     this.#release(request.backup);
-    if (request.takenAtMs !== undefined) await this.#lastBackup.store(request.takenAtMs);
+    if (request.takenAtMs !== undefined)
+      await this.#lastBackup.store(request.takenAtMs, request.isMoment === true);
     return {};
+  }
+
+  /** BACKUP_NOTE. After the last one of its comparison, a full backup looks up only system keys. */
+  async onNote({
+    backup,
+    keys,
+    isLast,
+  }: RequestOf<typeof BACKUP_NOTE>): Promise<ReplyOf<typeof BACKUP_NOTE>> {
+    this.#noted(backup).note(keys);
+    if (isLast === true) this.#renew(backup).byKey.narrow();
+    return {};
+  }
+
+  #noted(id: string): NotedView {
+    const { following } = this.#renew(id);
+    if (following === undefined) throw noView();
+    return following.view;
+  }
+
+  /** The storage may have been reopened during the read, which would then mix two states. */
+  async #readNoted<T>(id: string, read: (view: NotedView) => Promise<T>): Promise<T> {
+    const result = await read(this.#noted(id));
+    if (this.#leaseOf(id) === undefined) throw noView();
+    return result;
+  }
+
+  #notesBytesMax(): number {
+    return Math.min(NOTES_BYTES_MAX, (this.#options.memoryLimit() || Infinity) * NOTES_MEMORY_SHARE);
   }
 
   async read(id: string, request: ScanRangeRequest, deadline?: Deadline): Promise<ScanRangeResult> {
@@ -179,6 +243,7 @@ export class BackupViews implements PinnedViews {
   }
 
   onTick(nowMs: number): void {
+    this.#followers.onTick(nowMs);
     for (const [id, lease] of this.#leases) {
       const resource = RESOURCES.find((each) => this.#mustFree(lease, each));
       if (resource !== undefined)
@@ -197,7 +262,8 @@ export class BackupViews implements PinnedViews {
    * A view keeps old data from being freed, and the clients' writes matter more than one backup. A view that retains
    * little stays however full the node is, because releasing it would make no room.
    */
-  #mustFree({ view, trees, shortages }: Lease, resource: Resource): boolean {
+  #mustFree({ view, byKey, trees, shortages }: Lease, resource: Resource): boolean {
+    if (resource === 'memory' && byKey.coversAllKeys && byKey.bytes > this.#notesBytesMax()) return true;
     const { space, holdsStore } = this.#options;
     const level = space.levelOf(resource);
     if (hasRoom(level) || (level === 'short' && shortages.includes(resource))) return false;
@@ -225,6 +291,7 @@ export class BackupViews implements PinnedViews {
   #endHold(id: string): void {
     if (this.#hold?.id !== id) return;
     this.#options.clock.clearTimer(this.#hold.timer);
+    this.#hold.noted?.end();
     this.#hold = undefined;
     this.#options.holds.isPaused = false;
     this.#options.committer.resume();
@@ -240,6 +307,7 @@ export class BackupViews implements PinnedViews {
           error: messageOrCrash(this.#options.clock, error),
         }),
       );
+    this.#leases.get(id)?.following?.view.end();
     this.#leases.get(id)?.trees.release();
     this.#leases.delete(id);
   }
@@ -248,32 +316,4 @@ export class BackupViews implements PinnedViews {
 /** A node at its capacity gains no room for keys by releasing a view. */
 function hasRoom(level: SpaceLevel): boolean {
   return level === 'enough' || level === 'full';
-}
-
-/** The time of the last completed backup, which each member stores for monitoring. */
-class LastBackup {
-  /** Milliseconds since 1970, by the clock of that backup's initiator. */
-  takenAtMs: number | undefined;
-  readonly #engine: EngineReader;
-  readonly #committer: CommitWriter;
-
-  constructor(storage: Storage) {
-    this.#engine = storage.engine;
-    this.#committer = storage.mirror(this);
-    this.resume();
-  }
-
-  resume(): void {
-    // A corrupt value is replaced by the next backup.
-    const stored = readMetadata(this.#engine, LAST_BACKUP_KEY);
-    this.takenAtMs = stored?.length === 8 ? u64At(stored, 0) : undefined;
-  }
-
-  async store(takenAtMs: number): Promise<void> {
-    this.takenAtMs = takenAtMs;
-    const value = new Uint8Array(8);
-    writeU64(viewOf(value), 0, takenAtMs);
-    this.#committer.put(LAST_BACKUP_KEY, value);
-    await this.#committer.whenCommitted();
-  }
 }
