@@ -12,8 +12,22 @@ export interface PageCopyParts {
 export function composePageCopies(
   parts: Omit<TreeCopierOptions & TreeCompletionOptions & PagedRecordsOptions, keyof PageCopyParts>,
 ): PageCopyParts {
-  const copier = new TreeCopier(parts);
-  const completion = new TreeCompletion({ ...parts, copier });
-  parts.replica.pageGate.copies = completion;
-  return { copier, completion, pagedRecords: new PagedRecords({ ...parts, completion }) };
+  const { clock, storage, committer, pages, space, scheduler } = parts;
+  const { replica, unsynced, incomplete, fetcher, placement, peer } = parts;
+  const copier = new TreeCopier({ storage, committer, pages, scheduler, fetcher });
+  const completion = new TreeCompletion({
+    clock,
+    storage,
+    pages,
+    space,
+    fetcher,
+    placement,
+    unsynced,
+    incomplete,
+    replica,
+    copier,
+  });
+  replica.pageGate.copies = completion;
+  const pagedRecords = new PagedRecords({ clock, storage, placement, peer, replica, completion });
+  return { copier, completion, pagedRecords };
 }

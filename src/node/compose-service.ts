@@ -54,28 +54,29 @@ export interface ServiceContext extends Pick<NodeContext, 'options' | 'ports' | 
 export type ServiceParts = ReturnType<typeof composeService>;
 
 export function composeService(context: ServiceContext) {
-  const { options, ports, parts, background, onStopRequested } = context;
+  const { options, ports, parts, background, address, connections, onStopRequested } = context;
   const { clock, hasher, random, crypto, log, credentials = NO_CREDENTIALS } = ports;
-  const { coordinator, transactions } = parts;
+  const { pages, fetcher, coordinator, transactions, self, peers } = parts;
+  const { leases } = background.pageTasks;
   const { name } = options;
   const placement = () => coordinator.placement;
   const startedMs = clock.monotonicMs();
   const counts = new KeyCounts(parts, hasher);
   const replicaScan: ReplicaScan = new ReplicaScan(parts, () => features.backup.views);
-  const leasing = { ...parts, random, leases: background.pageTasks.leases };
+  const leasing = { clock, random, pages, fetcher, coordinator, self, peers, leases };
   const streams = new ReplyStreams(leasing, options.pieceBytes);
   const longReads = new LongReads(clock, coordinator, transactions.longQueue, streams);
   const executor = new Executor(clock, hasher, coordinator, log, streams, longReads);
   const forwarding = new Forwarding(executor, new ReceiptForwarder(executor, random, transactions.inquiries));
   const recordSync = new RecordSync({
-    links: () => parts.peers.links(),
+    links: () => peers.links(),
     isStored: (key) => parts.store.readRemains(executor.keyRef(key).hashHi, key, 0, key.length) !== undefined,
   });
   const settings = new ClusterSettings(executor, recordSync);
   const repairs = new Repairs(parts, background, name, clock);
   const memberLookup = new MemberLookup(parts, hasher, options.httpAddress ?? '');
   const transfers = new TransferTable(leasing);
-  const links = () => parts.peers.links();
+  const links = () => peers.links();
   const memberCount = () => parts.state.config?.members.length ?? 1;
   const deletes = new DeleteWatch({ name, clock, log, history: ports.eventHistory, memberCount });
   const clusterEvents = new ClusterEvents({
@@ -114,12 +115,24 @@ export function composeService(context: ServiceContext) {
     memberLookup,
     totals: features.load.clients.totals,
     usage: () => usageOf(context),
-    address: context.address,
+    address,
     run: parts.history.run,
     antiEntropy: background.antiEntropy,
-    status: () => statusOf({ ...context, startedMs, repairs, featureList, conditionAges: conditions.ages() }),
+    status: () =>
+      statusOf({
+        parts,
+        background,
+        options,
+        ports,
+        address,
+        connections,
+        startedMs,
+        repairs,
+        featureList,
+        conditionAges: conditions.ages(),
+      }),
     ownMove: () => background.moving.status(),
-    gauges: () => gaugesOf(parts, context.connections().outboxBytes),
+    gauges: () => gaugesOf(parts, connections().outboxBytes),
     meters: metersOf(context, counts, features.notify.watches.counts),
   });
   const storedBytes = () => ports.engine.use?.liveBytes;

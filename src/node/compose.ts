@@ -72,13 +72,12 @@ export interface NodeContext {
 /** The storage engine must be open. */
 export async function composeParts(node: NodeContext): Promise<NodeParts> {
   const { options, ports } = node;
-  const { clock, random, engine, log, hasher, flusher } = ports;
+  const { clock, random, engine, network, log, hasher, flusher } = ports;
   const roundTrips = new RoundTrips();
   let storeStateAgain = (): void => {};
   const stored = await openStorage(options, ports, clock, roundTrips, () => storeStateAgain());
-  const { storage } = stored;
-  const { committer, hybridClock, store, gcWatermarks, accepted, history, promises, trees, dueIndex } =
-    stored;
+  const { storage, committer, store, pages, cache, versions, trees, dueIndex, orderedKeys } = stored;
+  const { gcWatermarks, accepted, promises, flushFences, hybridClock, history, isNew } = stored;
   const recovery = new CorruptRecovery(clock, log);
   const votes = new Votes({ storage, promises, accepted });
   const { unsynced, incoming } = votes;
@@ -90,30 +89,29 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   );
   const diskWatch = new DiskWatch({ disk: ports.disk, engine, storage, committer, space, descriptors, log });
   if (ports.disk !== undefined) await diskWatch.measure();
-  const held = {
+  const holds = new Holds();
+  const incomplete = new IncompleteKeys();
+  const replica = new Replica({
     storage,
     committer,
     store,
-    pages: stored.pages,
-    space,
-    votes,
-    holds: new Holds(),
-    unsynced,
-    incoming,
-    incomplete: new IncompleteKeys(),
-    gcWatermarks,
-    accepted,
-    promises,
+    pages,
     trees,
     dueIndex,
-    orderedKeys: stored.orderedKeys,
-  };
-  const replica = new Replica({
-    ...held,
-    flushFences: stored.flushFences,
+    orderedKeys,
+    gcWatermarks,
+    space,
+    promises,
+    votes,
+    holds,
+    unsynced,
+    incoming,
+    incomplete,
+    accepted,
+    flushFences,
     diskBacklog: options.diskBacklog,
     clock,
-    recentRepairs: new RecentRepairs(clock, !stored.isNew, options.rememberedMax),
+    recentRepairs: new RecentRepairs(clock, !isNew, options.rememberedMax),
     hasMajorityWithRoom: (key, growth) =>
       noMajorityRoomError(coordinator.placement, key, growth) === undefined,
     hasQuorumWithRoom: (slot) => hasQuorumWithRoom(coordinator.placement, slot),
@@ -123,17 +121,22 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     onContention: (key) => coordinator.noteContention(key),
     onAbandoned: (key) => coordinator.rewrite(key),
   });
-  const heldVersions = new HeldVersions(held);
+  const heldVersions = new HeldVersions({ committer, store, gcWatermarks, votes, holds, incomplete });
   const self = new SelfPeer(options.name, options.listen, replica, clock);
   const { hintsMax, memoryLimitBytes } = options;
   const hints = new Hints(new HintStore({ storage, hasher, space, hintsMax, memoryLimitBytes }));
   const limitBytes = options.memoryLimitBytes ?? 0;
   const placement = (): Placement => coordinator.placement;
-  const fetcher = new PageFetcher({ ...held, clock, roundTrips, placement });
+  const fetcher = new PageFetcher({ pages, space, clock, roundTrips, placement });
   const budget = new MemoryBudget(clock, log, options.clientMemoryBytes ?? clientMemoryLimit(limitBytes));
   const peers = new Peers();
   const groupHolder = new GroupHolder({
-    ...held,
+    storage,
+    store,
+    gcWatermarks,
+    promises,
+    votes,
+    holds,
     name: options.name,
     clock,
     replica,
@@ -150,15 +153,17 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     replica,
     heldVersions,
     groupHolder,
-    flushFences: stored.flushFences,
+    flushFences,
     flusher,
     hints,
     memory: budget,
     memoryLimitBytes,
     pages: new PageLoader({
-      ...ports,
+      clock,
+      random,
+      hasher,
       memory: budget,
-      store: stored.pages,
+      store: pages,
       fetcher,
       placement,
       pageBytes: options.pageBytes,
@@ -191,6 +196,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     isOptional: options.authOptional,
     identity: () => state.identity,
   });
+  const dialPorts = { clock, network, flusher, auth };
   const agreement = new Agreement({ name, state, members: peers, clock, random, log, roundTrips });
   const admission = new Admission({
     name,
@@ -198,14 +204,20 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     agreement,
     members: peers,
     isAlive: (member) => node.background()?.detection.view(member)?.state === 'alive',
-    statusAt: (address, member) => statusAt({ ...ports, auth }, address, member),
+    statusAt: (address, member) => statusAt(dialPorts, address, member),
     requireCopies: (without, shortage) => requireCopies(coordinator.placement, without, shortage),
     requireVotes: (without, shortage) => requireVotes(peers, unsynced, without, shortage),
   });
   const isSound = recordCheck(hasher, replica);
   const memory = new MemoryMonitor({
-    ...ports,
-    ...stored,
+    clock,
+    log,
+    engine,
+    memory: ports.memory,
+    committer,
+    pages,
+    cache,
+    versions,
     space,
     holdsStore: isInMemory(options),
     memoryLimit: ports.memoryLimit ?? (() => limitBytes),
@@ -216,23 +228,39 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   // The index of a large store may already exceed the limit.
   memory.onTick();
   const latencies = Object.values(coordinator.meter.operations).map(({ durations }) => durations);
+  const scheduler = new Scheduler(clock, () => replica.requests + heldVersions.requests, latencies);
   const parts = {
-    ...held,
+    storage,
+    committer,
+    store,
+    pages,
+    trees,
+    dueIndex,
+    orderedKeys,
+    gcWatermarks,
+    space,
+    votes,
+    holds,
+    unsynced,
+    incoming,
+    incomplete,
+    accepted,
+    promises,
     memory,
-    cache: stored.cache,
-    versions: stored.versions,
+    cache,
+    versions,
     clock,
     hybridClock,
     isSound,
     diskWatch,
     descriptors,
-    isNew: stored.isNew,
+    isNew,
     corruptRecovery: recovery,
     history,
     witnessed: new WitnessedPositions({ engine, storage, state }),
     replica,
     heldVersions,
-    scheduler: new Scheduler(clock, () => replica.requests + heldVersions.requests, latencies),
+    scheduler,
     hints,
     self,
     coordinator,
@@ -266,10 +294,23 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
   return {
     ...parts,
     fetcher,
-    ...composePageCopies({ ...parts, fetcher, placement, peer: (member) => peers.get(member) }),
+    ...composePageCopies({
+      clock,
+      storage,
+      committer,
+      pages,
+      space,
+      scheduler,
+      unsynced,
+      incomplete,
+      replica,
+      fetcher,
+      placement,
+      peer: (member) => peers.get(member),
+    }),
     handshake,
     links: linkContext(node, parts, handshake, auth),
-    statusAt: (address, member, request) => statusAt({ ...ports, auth }, address, member, request),
+    statusAt: (address, member, request) => statusAt(dialPorts, address, member, request),
     slots: undefined,
   };
 }
@@ -286,7 +327,7 @@ function linkContext(
   const { options, ports } = node;
   const { clock, random, network, log, hasher, flusher } = ports;
   const { hybridClock, coordinator, replica, heldVersions, hints, state, admission } = parts;
-  const configs = new ConfigExchange({ state, admission, log, ports: { ...ports, auth } });
+  const configs = new ConfigExchange({ state, admission, log, ports: { clock, network, flusher, auth } });
   return {
     name: options.name,
     clock,

@@ -70,7 +70,7 @@ export async function openStorage(
   roundTrips: RoundTrips,
   storeStateAgain: () => void,
 ): Promise<NodeStorage> {
-  const { clock, random, engine, log, hasher } = ports;
+  const { clock, random, engine, log, hasher, bootId, commitCounters, positionNote } = ports;
   const { fsync } = options;
   const plan = planMemory(options.memoryLimitBytes);
   engine.tagKeys((key) => {
@@ -113,7 +113,11 @@ export async function openStorage(
   if (original !== undefined) await storeFork(ports, { storage, notes }, original, forkCluster);
   const history = await storage.start(() =>
     beginRun({
-      ...ports,
+      log,
+      engine,
+      bootId,
+      commitCounters,
+      positionNote,
       storage,
       fsync,
       identity: identity.id,
@@ -163,7 +167,9 @@ export async function openStorage(
     trees.forget(slot);
     store.forgetLogged(slot);
   });
-  const parts = {
+  const dueIndex = new DueIndex(trees, { engine, hasher });
+  storage.mirror(dueIndex);
+  return {
     storage,
     committer: storage.committer,
     notes,
@@ -177,8 +183,11 @@ export async function openStorage(
     store,
     pages,
     orderedKeys,
+    gcWatermarks,
+    accepted,
+    history,
+    promises,
+    trees,
+    dueIndex,
   };
-  const dueIndex = new DueIndex(trees, { engine, hasher });
-  storage.mirror(dueIndex);
-  return { ...parts, gcWatermarks, accepted, history, promises, trees, dueIndex };
 }

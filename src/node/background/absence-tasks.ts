@@ -20,7 +20,8 @@ export function absenceTasks(
   options: NodeOptions,
   tasks: { readonly antiEntropy: AntiEntropy; readonly detection: FailureDetection },
 ): AbsenceTasks {
-  const { peers, memory, diskWatch } = parts;
+  const { clock, storage, store, trees, gcWatermarks, space, memory, diskWatch, scheduler, isSound } = parts;
+  const { votes, unsynced, hints, coordinator, state, agreement, peers } = parts;
   const { antiEntropy, detection } = tasks;
   const capacity = (): Capacity => {
     const disk = diskWatch.status();
@@ -28,7 +29,13 @@ export function absenceTasks(
     return { memoryBytes: memory.limitBytes, diskBytes: disk?.totalBytes, isLow };
   };
   const excusal = new Excusal({
-    ...parts,
+    clock,
+    trees,
+    gcWatermarks,
+    state,
+    agreement,
+    coordinator,
+    hints,
     log,
     hasher,
     capacity,
@@ -37,12 +44,31 @@ export function absenceTasks(
     peer: (name) => peers.get(name),
     isDown: (name) => detection.view(name)?.state === 'faulty' || peers.get(name)?.hasFailedStorage === true,
   });
-  const minorityWrites = new MinorityWrites({ ...parts, log, hasher, file: minorityFile });
+  const minorityWrites = new MinorityWrites({
+    clock,
+    store,
+    gcWatermarks,
+    scheduler,
+    state,
+    isSound,
+    log,
+    hasher,
+    file: minorityFile,
+  });
   return {
     excusal,
     minorityWrites,
     memberReturn: new MemberReturn({
-      ...parts,
+      clock,
+      storage,
+      trees,
+      gcWatermarks,
+      space,
+      state,
+      agreement,
+      coordinator,
+      votes,
+      unsynced,
       log,
       antiEntropy,
       peers: () => peers.links(),

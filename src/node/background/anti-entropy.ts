@@ -19,11 +19,11 @@ export interface AntiEntropyParts {
 export function antiEntropyOf(
   parts: NodeParts,
   { clock, random, log, hasher }: NodePorts,
-  recovery: Pick<AntiEntropyHandlersOptions, 'reportOn' | 'onOffered'>,
+  { reportOn, onOffered }: Pick<AntiEntropyHandlersOptions, 'reportOn' | 'onOffered'>,
   pageKeysMax: number | undefined,
 ): AntiEntropyParts {
   const { store, committer, trees, replica, hybridClock, coordinator, isSound, state, peers, hints } = parts;
-  const { storage, scheduler, unsynced, space, pages, pagedRecords } = parts;
+  const { storage, scheduler, votes, unsynced, space, pages, pagedRecords } = parts;
   const applier = new RecordApplier({
     committer,
     scheduler,
@@ -50,7 +50,18 @@ export function antiEntropyOf(
   };
   const { provisional } = parts.dueIndex;
   const onRoot = (slot: Slot): void => pages.slots.add(slot);
-  const builder = new TreeBuilder({ ...parts, provisional, clock, hasher, onCorrupt: isSound, onRoot, log });
+  const builder = new TreeBuilder({
+    storage,
+    store,
+    trees,
+    scheduler,
+    provisional,
+    clock,
+    hasher,
+    onCorrupt: isSound,
+    onRoot,
+    log,
+  });
   const antiEntropy = new AntiEntropy({
     clock,
     random,
@@ -66,10 +77,21 @@ export function antiEntropyOf(
     },
   });
   const handlers = new AntiEntropyHandlers({
-    ...ports,
+    clock,
+    hasher,
+    storage,
+    committer,
+    store,
+    trees,
+    scheduler,
+    applier,
+    epoch,
+    pageKeysMax,
+    isSound,
     random,
-    votes: parts.votes,
-    ...recovery,
+    votes,
+    reportOn,
+    onOffered,
     placement: () => coordinator.placement,
     isRebuilding: (slot) => unsynced.has(slot) && antiEntropy.isRebuilding,
   });

@@ -86,7 +86,10 @@ export function createBackgroundTasks(
 ): BackgroundTasks {
   const { clock, engine, log, hasher, positionNote } = ports;
   const { name, tombstoneGraceMs: graceMs, autoRemoveAfterMs: afterMs = 0 } = options;
-  const { peers, versions } = parts;
+  const { storage, committer, store, pages, cache, versions, trees, dueIndex, orderedKeys } = parts;
+  const { gcWatermarks, space, memory, diskWatch, scheduler, isSound, isNew, history, hybridClock } = parts;
+  const { replica, votes, unsynced, holds, promises, accepted, corruptRecovery } = parts;
+  const { coordinator, transactions, self, peers, links, handshake, state, agreement, admission } = parts;
   const { antiEntropy, handlers } = antiEntropyOf(
     parts,
     ports,
@@ -96,13 +99,41 @@ export function createBackgroundTasks(
     },
     options.repairKeysMax,
   );
-  const doubtfulSlots = new DoubtfulSlots({ ...parts, log, hasher, antiEntropy, peers: () => peers.links() });
+  const doubtfulSlots = new DoubtfulSlots({
+    clock,
+    storage,
+    store,
+    pages,
+    trees,
+    gcWatermarks,
+    scheduler,
+    corruptRecovery,
+    state,
+    coordinator,
+    replica,
+    isSound,
+    votes,
+    log,
+    hasher,
+    antiEntropy,
+    peers: () => peers.links(),
+  });
   const pageTasks = pageTasksOf(parts, ports, antiEntropy);
   const { verifier, treeRepair } = pageTasks;
   const pull: PullSlots = (peer, slots, vouched) =>
     verifier.exchange(peer, slots, { ...COPY, task: 'rebuild', vouched }, true);
   const recovery = new ReplicaRecovery({
-    ...parts,
+    storage,
+    gcWatermarks,
+    space,
+    isNew,
+    promises,
+    votes,
+    unsynced,
+    state,
+    coordinator,
+    agreement,
+    holds,
     name,
     clock,
     engine,
@@ -112,36 +143,68 @@ export function createBackgroundTasks(
     peers: () => peers.links(),
     storedLoss: () => storedLoss(engine),
   });
-  parts.state.onAdopting = (config) => recovery.onAdopting(config);
-  const rollbackDetection = new RollbackDetection({ ...parts, recovery, log, positionNote });
-  const confirmation = new StartConfirmation({ ...parts, onConfirmed: () => recovery.onConfirmed() });
+  state.onAdopting = (config) => recovery.onAdopting(config);
+  const rollbackDetection = new RollbackDetection({
+    clock,
+    storage,
+    accepted,
+    peers,
+    state,
+    history,
+    recovery,
+    log,
+    positionNote,
+  });
+  const confirmation = new StartConfirmation({
+    votes,
+    peers,
+    coordinator,
+    state,
+    isNew,
+    onConfirmed: () => recovery.onConfirmed(),
+  });
   const audit = new VersionAudit({
-    ...parts,
+    coordinator,
     log,
     hasher,
     fetchRange: (member, range) => fetchRange(parts, hasher, member, range),
   });
   const scrub = new RecordScrub({
-    ...parts,
+    storage,
+    scheduler,
+    isSound,
     clock,
     log,
     audit,
     verifyTree: (engineKey) => treeRepair.verify(hashedKey(hasher, keyOfEngineKey(engineKey)), 'scrub'),
     firstPassDelayMs: options.firstScrubMs,
   });
-  const indexTask = new IndexTask({ ...parts, engine, log });
+  const indexTask = new IndexTask({ clock, storage, orderedKeys, space, scheduler, isSound, engine, log });
   const collector = new TombstoneCollector({
-    ...parts,
+    storage,
+    committer,
+    store,
+    trees,
+    dueIndex,
+    gcWatermarks,
+    memory,
+    scheduler,
+    state,
+    coordinator,
+    hybridClock,
+    votes,
+    replica,
+    isSound,
     clock,
     log,
     hasher,
     graceMs,
-    isDeferred: () => parts.transactions.claims.defersCollection,
+    isDeferred: () => transactions.claims.defersCollection,
     peer: (member) => peers.get(member),
   });
   const detection = new FailureDetection(parts, ports, name);
-  const outageEvents = new OutageEvents({ ...parts, log, detection });
-  const lagDetection = new LagDetection({ clock, self: parts.self, peers: () => peers.links() });
+  const outageEvents = new OutageEvents({ clock, peers, coordinator, log, detection });
+  const lagDetection = new LagDetection({ clock, self, peers: () => peers.links() });
   const { excusal, memberReturn, minorityWrites } = absenceTasks(parts, ports, options, {
     antiEntropy,
     detection,
@@ -149,13 +212,24 @@ export function createBackgroundTasks(
   const handoff = hintedHandoff(parts, ports);
   const moving = new SlotMoves(parts, ports, name, verifier);
   const levelUpgrade = new LevelUpgrade({
-    ...parts,
+    clock,
+    state,
+    agreement,
     log,
     members: peers,
-    support: parts.handshake.support,
+    support: handshake.support,
     supportOf: (member) => peers.levelSupport(member),
   });
-  const sweeper = new TransactionSweeper({ ...parts, hasher, log });
+  const sweeper = new TransactionSweeper({
+    clock,
+    storage,
+    store,
+    dueIndex,
+    coordinator,
+    transactions,
+    hasher,
+    log,
+  });
   return {
     detection,
     lagDetection,
@@ -180,16 +254,16 @@ export function createBackgroundTasks(
       detection,
       lagDetection,
       outageEvents,
-      new ConfigEvents({ ...parts, name, log }),
-      parts.memory,
+      new ConfigEvents({ clock, state, name, log }),
+      memory,
       indexTask,
-      new VersionLoader({ ...parts, versions, engine, hasher, log }),
-      new PageListing({ ...parts, log, hasher }),
-      new PageSweeper(parts),
+      new VersionLoader({ clock, storage, store, cache, trees, scheduler, versions, engine, hasher, log }),
+      new PageListing({ clock, storage, pages, scheduler, log, hasher }),
+      new PageSweeper({ clock, storage, committer, store, pages, space, scheduler }),
       antiEntropy,
       handlers,
       recovery,
-      new VoteRecovery({ ...parts, members: peers, clock, log }),
+      new VoteRecovery({ state, agreement, members: peers, clock, log }),
       rollbackDetection,
       confirmation,
       pageTasks,
@@ -202,13 +276,32 @@ export function createBackgroundTasks(
       handoff,
       moving,
       levelUpgrade,
-      parts.diskWatch,
+      diskWatch,
       abandonedPromises(parts),
-      { onTick: () => parts.votes.markFullVote(parts.coordinator.placement.featureLevel) },
+      { onTick: () => votes.markFullVote(coordinator.placement.featureLevel) },
       sweeper,
-      new MemberSearch({ ...parts, log, address, seeds: options.join }),
-      new AddressUpdate({ ...parts, log, address, isIndirect: isIndirect(options), onDuplicate }),
-      new AutoRemoval({ ...parts, name, log, afterMs, view: (member) => detection.view(member) }),
+      new MemberSearch({ clock, peers, state, links, log, address, seeds: options.join }),
+      new AddressUpdate({
+        clock,
+        peers,
+        state,
+        history,
+        agreement,
+        links,
+        log,
+        address,
+        isIndirect: isIndirect(options),
+        onDuplicate,
+      }),
+      new AutoRemoval({
+        clock,
+        state,
+        admission,
+        name,
+        log,
+        afterMs,
+        view: (member) => detection.view(member),
+      }),
     ],
   };
 }

@@ -2,8 +2,8 @@
 import { HintCredit } from '../../replication/hints/hint-credit.ts';
 import { HintDrainer } from '../../replication/hints/hint-drainer.ts';
 import { HintReceiver } from '../../replication/hints/hint-receiver.ts';
-import type { NodeParts, NodePorts } from '../node-parts.ts';
 import type { BackgroundTask } from '../../service/background-task.ts';
+import type { NodeParts, NodePorts } from '../node-parts.ts';
 
 export interface HintedHandoff extends BackgroundTask {
   /** Handles HINTS_OFFER and HINT. */
@@ -11,8 +11,8 @@ export interface HintedHandoff extends BackgroundTask {
 }
 
 export function hintedHandoff(parts: NodeParts, ports: NodePorts): HintedHandoff {
-  const { hints, state, peers, coordinator, storage, committer, replica, hybridClock, store, scheduler } =
-    parts;
+  const { storage, committer, store, scheduler, hybridClock, replica, pagedRecords } = parts;
+  const { hints, coordinator, state, peers } = parts;
   const { clock, log, hasher } = ports;
   const epoch = (): number => state.epoch;
   const drainer = new HintDrainer({
@@ -33,7 +33,10 @@ export function hintedHandoff(parts: NodeParts, ports: NodePorts): HintedHandoff
     queuedOperations: committer.queuedOperations,
   }));
   const receiver = new HintReceiver({
-    ...parts,
+    scheduler,
+    pagedRecords,
+    replica,
+    hybridClock,
     credit,
     hasher,
     epoch,

@@ -5,8 +5,8 @@ import { TreeRepair } from '../../replication/pages/tree-repair.ts';
 import { SlotVerifier } from '../../replication/recovery/slot-verifier.ts';
 import { TreeLeases } from '../../replication/transfers/tree-leases.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
-import type { NodeParts, NodePorts } from '../node-parts.ts';
 import type { BackgroundTask } from '../../service/background-task.ts';
+import type { NodeParts, NodePorts } from '../node-parts.ts';
 
 export interface PageTasks extends BackgroundTask {
   readonly server: PageServer;
@@ -20,16 +20,39 @@ export function pageTasksOf(
   { log, hasher }: NodePorts,
   antiEntropy: AntiEntropy,
 ): PageTasks {
-  const { pages, completion, coordinator } = parts;
-  const treeRepair = new TreeRepair({ ...parts, log, placement: () => coordinator.placement });
+  const { clock, storage, committer, pages, trees, space, scheduler } = parts;
+  const { replica, incomplete, copier, completion, coordinator, self } = parts;
+  const treeRepair = new TreeRepair({
+    clock,
+    pages,
+    scheduler,
+    copier,
+    completion,
+    incomplete,
+    replica,
+    log,
+    placement: () => coordinator.placement,
+  });
   const onDoubted = (key: KeyRef, root: Uint8Array) => treeRepair.onDoubted(key, root);
-  const leases = new TreeLeases({ ...parts, hasher, onDoubted }, parts.self.name);
+  const leases = new TreeLeases(
+    { clock, committer, pages, space, completion, replica, hasher, onDoubted },
+    self.name,
+  );
   pages.onDamaged = (key, ref) => treeRepair.onDamaged(key, ref);
   return {
-    server: new PageServer({ ...parts, hasher }),
+    server: new PageServer({ pages, scheduler, hasher }),
     leases,
     treeRepair,
-    verifier: new SlotVerifier({ ...parts, hasher, treeRepair, antiEntropy }),
+    verifier: new SlotVerifier({
+      storage,
+      pages,
+      trees,
+      scheduler,
+      incomplete,
+      hasher,
+      treeRepair,
+      antiEntropy,
+    }),
     onTick: (nowMs) => {
       for (const task of [leases, completion, treeRepair]) task.onTick(nowMs);
     },

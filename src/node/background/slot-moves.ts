@@ -16,9 +16,9 @@ import type { ExchangeTask } from '../../replication/anti-entropy/exchange-task.
 import { SlotIntake } from '../../replication/moving/slot-intake.ts';
 import { SlotPurge } from '../../replication/moving/slot-purge.ts';
 import type { SlotVerifier } from '../../replication/recovery/slot-verifier.ts';
+import type { BackgroundTask } from '../../service/background-task.ts';
 import { handle, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
 import type { NodeParts, NodePorts } from '../node-parts.ts';
-import type { BackgroundTask } from '../../service/background-task.ts';
 
 export class SlotMoves implements BackgroundTask {
   readonly handlers = [handle(MOVE_PROGRESS, (request) => this.onProgress(request))];
@@ -29,10 +29,17 @@ export class SlotMoves implements BackgroundTask {
 
   constructor(parts: NodeParts, ports: NodePorts, name: string, verifier: SlotVerifier) {
     const { clock, log, engine, hasher } = ports;
-    const { peers } = parts;
+    const { storage, trees, gcWatermarks, space, scheduler, isSound, replica, votes, promises } = parts;
+    const { coordinator, state, agreement, peers } = parts;
     this.#parts = parts;
     this.intake = new SlotIntake({
-      ...parts,
+      storage,
+      trees,
+      gcWatermarks,
+      space,
+      state,
+      promises,
+      votes,
       clock,
       engine,
       peers: () => peers.links(),
@@ -41,16 +48,27 @@ export class SlotMoves implements BackgroundTask {
       compare: (peer, slots, vouched) =>
         verifier.exchange(peer, slots, { direction: 'pull', task: this.#task(), equalOnly: true, vouched }),
     });
-    this.#purge = new SlotPurge({ ...parts, log, hasher });
+    this.#purge = new SlotPurge({
+      clock,
+      storage,
+      trees,
+      scheduler,
+      coordinator,
+      replica,
+      isSound,
+      log,
+      hasher,
+    });
     this.#rebalancing = new Rebalancing({
-      ...parts,
+      state,
+      agreement,
       name,
       clock,
       log,
       members: peers,
       ownProgress: () => this.#progress(),
       changesOf: (config) => {
-        const { state, slots } = parts;
+        const { slots } = parts;
         const known = config === state.config && slots?.epoch === config.epoch ? slots : undefined;
         return (known ?? new SlotOwners(config, hasher)).changes();
       },

@@ -26,7 +26,7 @@ const RETRY_MS = 5000;
 const PASS_STEPS_PER_TURN = 8;
 const PASS_BYTES_PER_TURN = 256 * 1024;
 
-export interface IndexTaskOptions extends Omit<IndexStorage, 'random' | 'committer'> {
+export interface IndexTaskOptions extends Pick<IndexStorage, 'clock' | 'engine'> {
   readonly storage: Storage;
   readonly orderedKeys: OrderedKeys;
   readonly scheduler: Scheduler;
