@@ -1,5 +1,5 @@
 /** Ends an unfinished restore without its backup. The keys that it has written stay. */
-import { NO_BACKUP } from './begin.ts';
+import { NO_BACKUP } from '../../src/wire/requests/backup.ts';
 import type { StepSender } from './step-sender.ts';
 
 /**

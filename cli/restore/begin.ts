@@ -4,7 +4,7 @@ import { equalBytes } from '../../src/base/bytes.ts';
 import { showStoredKey } from '../../src/base/databases.ts';
 import { KvError } from '../../src/base/errors.ts';
 import { LOADING_LEVEL } from '../../src/membership/config/feature-level.ts';
-import type { Marker } from '../../src/wire/requests/backup.ts';
+import { type Marker, NO_BACKUP } from '../../src/wire/requests/backup.ts';
 import type { BackupHeader } from '../backup/layout.ts';
 import { shortKey } from '../text/byte-encoding.ts';
 import { UsageError } from '../usage-error.ts';
@@ -44,8 +44,6 @@ export interface Assessment extends Pick<Begun, 'earlier' | 'blocks' | 'ifAbsent
   readonly loads: boolean;
 }
 
-/** The backup id in the marker of `--abandon`. */
-export const NO_BACKUP = '';
 export const ABANDON = 'end it with "kvcli restore --abandon"';
 const ALL_KEYS = new Uint8Array(0);
 

@@ -1,5 +1,6 @@
 /** Describes the administrative actions that belong in the history: those that change users, settings, members or much data. */
 import type { LogFields } from '../../ports/log.ts';
+import { NO_BACKUP } from '../../wire/requests/backup.ts';
 
 /** By the audit log's `action`. A user's rules stay out, because the history needs a lesser permission than ACL LIST. */
 const DEEDS = new Map<unknown, (fields: LogFields) => string | undefined>([
@@ -21,11 +22,7 @@ const DEEDS = new Map<unknown, (fields: LogFields) => string | undefined>([
     ({ acceptLoss }) => (acceptLoss === true ? 'started a repair, and accepted a loss' : 'started a repair'),
   ],
   ['quoral|backup', () => 'started a backup'],
-  [
-    'quoral|restore',
-    ({ step }) =>
-      step === 'begin' ? 'started a restore' : step === 'finish' ? 'finished a restore' : undefined,
-  ],
+  ['quoral|restore', restoreDeed],
   [
     'quoral|change-cluster',
     ({ change, member }) =>
@@ -39,4 +36,9 @@ export function describeAction(fields: LogFields, node: string): string | undefi
   const deed = DEEDS.get(action)?.(fields);
   if (deed === undefined) return undefined;
   return `user ${user} at ${from} ${deed}, through ${node}${outcome === undefined ? '' : '; the outcome is unknown'}`;
+}
+
+function restoreDeed({ step, backup }: LogFields): string | undefined {
+  if (step === 'finish') return backup === NO_BACKUP ? 'abandoned a restore' : 'finished a restore';
+  return step === 'begin' && backup !== NO_BACKUP ? 'started a restore' : undefined;
 }

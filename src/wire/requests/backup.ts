@@ -89,6 +89,9 @@ const prefix = s.where(s.bytes, ({ length }) => length <= KEY_BYTES_MAX);
 /** A step without it belongs to no run. */
 const run = s.lenient(s.string);
 
+/** The backup id in the marker of a run that only abandons a restore. */
+export const NO_BACKUP = '';
+
 const markerFields = {
   /** The id of the backup. */
   backup: id,

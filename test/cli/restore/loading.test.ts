@@ -3,7 +3,7 @@ import t from 'tap';
 import { pause } from '../../../cli/session.ts';
 import type { Body } from '../../../src/wire/body.ts';
 import { HttpRig } from '../../gateway/http/rig.ts';
-import { Cluster } from '../../support/cluster.ts';
+import { addressOf, Cluster } from '../../support/cluster.ts';
 import { RespClient } from '../../support/resp-client.ts';
 import { abandon, clientOf, contentOf, interrupted, record, restore, watched } from './rig.ts';
 
@@ -37,9 +37,13 @@ t.test(
     await cluster.linked();
     for (const node of cluster.names) {
       const redis = await RespClient.connect(cluster, node);
-      for (const line of REFUSED) t.match((await redis.lines(line))[0], /^-LOADING /, `${line} at ${node}`);
-      t.match(await redis.run('EVAL', "return redis.call('incr', 'last')", '0'), /^-LOADING /);
-      t.match((await redis.lines('MULTI', 'INCR last', 'INCR first', 'EXEC'))[3], /^-EXECABORT .*: LOADING /);
+      for (const line of REFUSED)
+        t.matchStrict((await redis.lines(line))[0], /^-LOADING /, `${line} at ${node}`);
+      t.matchStrict(await redis.run('EVAL', "return redis.call('incr', 'last')", '0'), /^-LOADING /);
+      t.matchStrict(
+        (await redis.lines('MULTI', 'INCR last', 'INCR first', 'EXEC'))[3],
+        /^-EXECABORT .*: LOADING /,
+      );
       const pipelined = await cluster.until(
         redis.pipeline([
           ['SET', 'x', '1'],
@@ -48,7 +52,7 @@ t.test(
         ]),
       );
       t.equal(JSON.stringify(pipelined).match(/LOADING/g)?.length, 3);
-      t.match(await redis.run('INFO'), /loading:1/);
+      t.matchStrict(await redis.run('INFO'), /loading:1/);
       t.strictSame(
         await redis
           .lines('PING', 'ACL WHOAMI', 'CONFIG SET notify-keyspace-events KA')
@@ -91,7 +95,7 @@ for (const fault of ['isolate', 'crash', 'pause'] as const)
     for (const reply of await cluster.until(Promise.all(replies))) t.equal(reply.kind, 'error');
     await cluster.linked();
     await cluster.run(1000);
-    t.match(await cluster.until(cluster.client('c').get('last')), { code: 'LOADING' });
+    t.matchStrict(await cluster.until(cluster.client('c').get('last')), { code: 'LOADING' });
   });
 
 t.test(
@@ -138,4 +142,8 @@ t.test('--abandon stops a restore that is still running, and opens the cluster',
   await t.rejects(restore(cluster, client, source()), /another run has taken over or finished/);
   t.strictSame(await contentOf(cluster, client), { first: '100' });
   t.equal(await cluster.until(abandon(cluster, client)), false);
+  t.matchStrict(
+    JSON.stringify(await cluster.until(client.events(addressOf('a'), {}))),
+    /started a restore.*abandoned a restore/,
+  );
 });
