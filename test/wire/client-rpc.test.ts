@@ -77,6 +77,21 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
       { backup: 'b', clusterId: 'c', takenAtMs: 1, versionTime: 2, pauseMs: 0.5, anyType: true, parts: true },
       'begin',
     ],
+    [
+      { op: 'increment', follower: 'f', since: 'm', isDue: true },
+      { outcome: 'unchanged', atMs: 1 },
+      'increment',
+    ],
+    [
+      { op: 'changes', backup: 'b' },
+      { records: v, deleted: [k], trees: [{ key: k, expiryMs: 0, root: v }], isLast: true },
+      'changes',
+    ],
+    [
+      { op: 'treePages', backup: 'b', key: k, refs: [{ name: new Uint8Array(12), length: 9, height: 0 }] },
+      { pages: [v] },
+      'treePages',
+    ],
     [{ op: 'page', cursor: k, backup: 'b' }, { records: v, count: 1, cursor: null, progress: 1 }, 'page'],
     [{ op: 'keep', backup: 'b' }, {}, 'keep'],
     [{ op: 'end', isComplete: true, backup: 'b' }, {}, 'end'],
