@@ -153,3 +153,12 @@ t.test('of a large collection, an increment needs only the changed pages', async
   await next();
   t.ok(follower.fetchedPages >= 1 && follower.fetchedPages <= 3, `${follower.fetchedPages} pages`);
 });
+
+t.test('the notes of a member that no longer owns keys do not keep an idle cluster pausing', async (t) => {
+  const { cluster, write, next } = await followed({ nodes: ['a', 'b', 'c', 'd'] });
+  await write(Object.fromEntries([...CONTENT.keys()].slice(0, 10).map((key) => [key, 'changed'])));
+  await cluster.change('a', 'weight', { name: 'd', weight: 0 });
+  await cluster.settled();
+  t.equal(await next(), 'begun');
+  t.equal(await next(), 'unchanged');
+});

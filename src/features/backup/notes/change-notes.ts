@@ -51,6 +51,10 @@ export class ChangeNotes {
   #notes = new NotedKeys();
   #cut: NotedCut | undefined;
 
+  get moment(): string | undefined {
+    return this.#moment;
+  }
+
   get hasNotes(): boolean {
     return this.#notes.count > 0 || (this.#cut?.notes.count ?? 0) > 0;
   }

@@ -71,8 +71,9 @@ export class Followers implements RecordObserver {
       (_, slot) => VOTES | (notes?.isInStep(slot, request.since) ? IN_STEP : 0),
     );
     for (const slot of votes.nonVotingSlots()) slots[slot] = 0;
-    const isFilling = (notes?.bytes ?? 0) > this.#bytesMax * FILLING_SHARE;
-    return { slots, hasNotes: notes?.hasNotes === true, isFilling };
+    // No cut reads notes since another moment. A member that owns no keys any more has no view, so no cut would clear them either.
+    if (notes?.moment !== request.since) return { slots, hasNotes: false, isFilling: false };
+    return { slots, hasNotes: notes.hasNotes, isFilling: notes.bytes > this.#bytesMax * FILLING_SHARE };
   }
 
   beforeChange(key: StoredKey, seq: number, isRemoval: boolean): void {
