@@ -4,6 +4,9 @@ import t from 'tap';
 import { wholeOf } from '../../src/base/bytes.ts';
 import { SeededRandom } from '../../src/base/seeded-random.ts';
 import { flushVersion } from '../../src/replication/coordinator/flush-fences.ts';
+import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { slotOf } from '../../src/ring/slot.ts';
+import { KeySnapshot } from '../../src/storage/records/key-snapshot.ts';
 import { LoggedVersions } from '../../src/storage/records/logged-versions.ts';
 import {
   COLD,
@@ -378,4 +381,20 @@ t.test('reading the bytes after a lookup that found nothing is an assertion fail
   t.equal(find(store, 'k'), 'queued v');
   t.equal(find(store, 'other'), 'missing');
   t.throws(() => store.bytes, /assertion failed: a record is read only after/);
+});
+
+t.test('once nameless records of a slot are removed, a snapshot takes no key of it for absent', async (t) => {
+  const rig = await replicaRig();
+  const { store } = rig;
+  const read = (key: string) => snapshot.read({ key: keyRef(key).bytes, hashHi: HASH_HI, hashLo: HASH_LO });
+  put(store, 'intact', 'v');
+  await rig.settle();
+  const snapshot = new KeySnapshot(store, 0, 'all keys');
+  put(store, 'created before', 'v');
+  t.equal(read('unknown'), MISSING);
+  store.removeNameless(new Map([[slotOf(HASH_HI), []]]), await loadKeyHasher(), () => {});
+  put(store, 'restored', 'v');
+  t.strictSame(['unknown', 'restored', 'created before'].map(read), [CORRUPT, CORRUPT, MISSING]);
+  t.type(read('intact'), Uint8Array);
+  t.ok(snapshot.hasLostKeysIn(slotOf(HASH_HI)));
 });

@@ -29,6 +29,7 @@ export class KeySnapshot implements RecordObserver {
   readonly #system = new Copies();
   /** Undefined if the snapshot covers only the system keys. */
   #others: Copies | undefined;
+  readonly #slotsWithLostKeys = new Set<number>();
 
   /** @param seq the newest batch. Writes that still join it are part of the snapshot. */
   constructor(store: RecordStore, seq: number, covers: 'system keys' | 'all keys') {
@@ -58,6 +59,15 @@ export class KeySnapshot implements RecordObserver {
     const record = this.#readStore(key, false);
     inSlot.set(id, record);
     copies.bytes += ENTRY_BYTES + id.length + (record instanceof Uint8Array ? record.length : 0);
+  }
+
+  beforeNamelessRemoval(slot: Slot): void {
+    this.#slotsWithLostKeys.add(slot);
+  }
+
+  /** Whether records have been removed since that could not be copied. Any key that the store lacks may have been one of them. */
+  hasLostKeysIn(slot: Slot): boolean {
+    return this.#slotsWithLostKeys.has(slot);
   }
 
   /** Call it only once the snapshot's batch has committed. @param isHeaderEnough the result may then be only the record's header. */
@@ -91,6 +101,7 @@ export class KeySnapshot implements RecordObserver {
   #readStore({ key, hashHi, hashLo }: StoredKey, isHeaderEnough: boolean): SnapshotRecord {
     const store = this.#store;
     const state = store[isHeaderEnough ? 'findVersion' : 'find'](hashHi, hashLo, key, 0, key.length);
+    if (state === MISSING && this.hasLostKeysIn(slotOf(hashHi))) return CORRUPT;
     if (state === MISSING || state === CORRUPT) return state;
     if (isHeaderEnough) return headerOf(store.bytes, store.start);
     return new Uint8Array(store.bytes.subarray(store.start, store.start + store.length));

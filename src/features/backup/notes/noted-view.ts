@@ -147,6 +147,7 @@ export class NotedView implements RecordObserver {
     }
     // The scan has read the present records. The snapshot has each one that has changed since the cut.
     this.#requireRecords();
+    if (this.#records.hasLostKeysIn(slot)) return undefined;
     for (const [id, record] of this.#records.replacedIn(slot)) headers.set(id, record);
     return headers;
   }
