@@ -140,6 +140,7 @@ export function composeFeatures(
       agreement,
       trees,
       memoryLimit: () => memory.limitBytes,
+      notesBytesMax: options.notesBytesMax,
       holdsStore: isInMemory(options),
     }),
     load: new Load({ ...common, name, sourceOf }),

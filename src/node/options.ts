@@ -53,6 +53,8 @@ export interface NodeOptions extends Omit<ServerOptions, Converted> {
   readonly featureLevelMax?: number;
   /** The maximum number of stored hints; 1,000,000 by default. Anti-entropy repairs writes beyond it. */
   readonly hintsMax?: number;
+  /** The memory for the notes of continuous backups. It follows from `memoryLimitBytes`, unless a test lowers it. */
+  readonly notesBytesMax?: number | undefined;
   /** The maximum number of requests coordinated at once; 100,000 by default. Further requests get BUSY. */
   readonly requestsMax?: number;
   /** How long writes to a key use two phases after repeated conflicts; 10 s by default. Tests set 0 to keep one-phase conflicts frequent. */

@@ -118,7 +118,10 @@ const outages: Checker = { name: 'outages', check: ({ wrongOutages }) => [...wro
 
 const backups: Checker = {
   name: 'backups',
-  check: (run) => run.backups.flatMap((backup) => findBackupProblems(backup, run.histories, run.replicas)),
+  check: (run) => [
+    ...run.backups.flatMap((backup) => findBackupProblems(backup, run.histories, run.replicas)),
+    ...run.wrongBackups,
+  ],
 };
 
 const serializability: Checker = {

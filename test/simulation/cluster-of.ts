@@ -2,6 +2,7 @@
 import type { NodeOptions } from '../../src/node/options.ts';
 import { Cluster, type ClusterOptions } from '../support/cluster.ts';
 import { Regions } from '../support/regions.ts';
+import { backupOptionsOf } from './backup-taker.ts';
 import { distancesOf } from './distances.ts';
 import { orderedOptionsOf } from './listings/workload.ts';
 import { type SimulationOptions, TINY_CACHE_BYTES } from './options.ts';
@@ -55,6 +56,7 @@ function nodeOptionsOf(options: SimulationOptions): Partial<NodeOptions> {
     ...pageOptionsOf(options),
     ...largeOptionsOf(options),
     ...outageOptionsOf(options),
+    ...backupOptionsOf(options),
     ...options.limits,
   };
 }

@@ -66,6 +66,8 @@ export interface FinishedRun extends Circumstances {
   readonly wrongIndexes: readonly string[];
   /** Stored roots that lacked pages, and pages that leaked, a sentence each. */
   readonly wrongTrees: readonly string[];
+  /** What `backup-taker.ts` has found by itself, a sentence each. */
+  readonly wrongBackups: readonly string[];
   /** The violations of blocking pops and streams, a sentence each. */
   readonly wrongQueues: readonly string[];
   /** All operations on the cells of `fields/cells.ts`. */

@@ -54,6 +54,8 @@ export interface SimulationOptions {
   readonly changeEveryMs: number;
   /** The longest time between two backups; 0 for none. */
   readonly backupEveryMs: number;
+  /** Whether the backups are continuous. By default, they are with three seeds in four, unless the cluster is upgraded. */
+  readonly follows?: boolean;
   /** Longest pause of a client between two operations, in milliseconds. */
   readonly thinkMs: number;
   /** How long clients work and faults strike. */

@@ -23,6 +23,7 @@ export class Report {
   readonly pageActivity = new Map<string, number>();
   readonly queueActivity = new Map<string, number>();
   readonly outageActivity = new Map<string, number>();
+  readonly backupActivity = new Map<string, number>();
   readonly failed: number[] = [];
   runs = 0;
   #virtualMs = 0;
@@ -52,6 +53,7 @@ export class Report {
     addAll(this.pageActivity, result.pageActivity);
     addAll(this.queueActivity, result.queueActivity);
     addAll(this.outageActivity, result.outageActivity);
+    addAll(this.backupActivity, result.backupActivity);
     if (!result.ok) this.failed.push(result.options.seed);
   }
 
@@ -67,6 +69,7 @@ export class Report {
       ...(this.pageActivity.size === 0 ? [] : [`pages: ${listed(this.pageActivity)}`]),
       ...(this.queueActivity.size === 0 ? [] : [`queues: ${listed(this.queueActivity)}`]),
       ...(this.outageActivity.size === 0 ? [] : [`outages: ${listed(this.outageActivity)}`]),
+      ...(this.backupActivity.size === 0 ? [] : [`continuous backups: ${listed(this.backupActivity)}`]),
       ...(this.failed.length === 0 ? [] : [`failed: ${this.failed.join(' ')}`]),
     ].join('\n');
   }

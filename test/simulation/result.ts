@@ -20,6 +20,8 @@ export interface SimulationResult {
   readonly queueActivity: ReadonlyMap<string, number>;
   /** Empty without `outages`. */
   readonly outageActivity: ReadonlyMap<string, number>;
+  /** Empty without a continuous backup. */
+  readonly backupActivity: ReadonlyMap<string, number>;
   readonly virtualMs: number;
   /** Pieces of bytes that arrived somewhere. */
   readonly pieces: number;

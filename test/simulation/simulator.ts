@@ -137,6 +137,7 @@ class Simulation {
   #nemesis: Nemesis | undefined;
   #queues: QueueWorkload | undefined;
   #outages: OutageWorkload | undefined;
+  #backups: BackupTaker | undefined;
   #stopAiming = (): void => {};
   #loggedBug: string | undefined;
   #healedAt = 0;
@@ -207,6 +208,7 @@ class Simulation {
       pageActivity: new Map(Object.entries(this.#pages?.activity ?? {})),
       queueActivity: this.#queues?.activity ?? new Map(),
       outageActivity: this.#outages?.activity ?? new Map(),
+      backupActivity: this.#backups?.activity ?? new Map(),
       virtualMs: this.#cluster.clock.monotonicMs(),
       pieces: this.#transcript.pieces,
       convergedMs: this.#convergedMs,
@@ -234,6 +236,7 @@ class Simulation {
     const watch = new GaugeWatch(cluster);
     watch.start();
     const backups = new BackupTaker(context);
+    this.#backups = backups;
     const transactions = this.#options.transactions
       ? new TransactionWorkload(context, this.#values)
       : undefined;
@@ -278,6 +281,8 @@ class Simulation {
     const wrongOutages = (await this.#outages?.finish(this.#healedAt + CONVERGENCE_MS)) ?? [];
     const unresolved = await this.#awaitSweep();
     const settled = [await this.#settle('after the faults')];
+    // The last writes would hide a key that the follower has missed.
+    const wrongBackups = await cluster.until(backups.finish(), RECOVERY_MS * 10);
     if (transactions !== undefined) {
       const startMs = this.#now;
       const allowanceMs = () => transactions.finalRoundTrips * roundTripMs(this.#options);
@@ -344,6 +349,7 @@ class Simulation {
       listingsMin: listings === undefined ? 0 : FINAL_QUERIES.length * cluster.names.length,
       wrongIndexes,
       wrongTrees,
+      wrongBackups,
       wrongQueues,
       cells: this.#history.cells,
       wrongFields,

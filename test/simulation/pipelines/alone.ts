@@ -73,6 +73,7 @@ export async function simulatePipelines(
     pageActivity: new Map(),
     queueActivity: new Map(),
     outageActivity: new Map(),
+    backupActivity: new Map(),
     virtualMs: cluster.clock.monotonicMs(),
     pieces: transcript.pieces,
     convergedMs: undefined,

@@ -33,6 +33,7 @@ const noView: PlantedBug = {
     ...SHORT,
     changeEveryMs: 0,
     backupEveryMs: 500,
+    follows: false,
     virtualSeconds: 2,
   }),
   violation: /^backups: .* after its cut/,

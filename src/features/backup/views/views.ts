@@ -58,6 +58,8 @@ export interface BackupViewsOptions
   > {
   /** In bytes; 0 for none. */
   readonly memoryLimit: () => number;
+  /** Tests lower it. */
+  readonly notesBytesMax?: number | undefined;
   /** The engine's files are in memory. */
   readonly holdsStore: boolean;
   readonly roundTrips: RoundTrips;
@@ -228,7 +230,8 @@ export class BackupViews implements PinnedViews {
   }
 
   #notesBytesMax(): number {
-    return Math.min(NOTES_BYTES_MAX, (this.#options.memoryLimit() || Infinity) * NOTES_MEMORY_SHARE);
+    const { notesBytesMax = NOTES_BYTES_MAX, memoryLimit } = this.#options;
+    return Math.min(notesBytesMax, (memoryLimit() || Infinity) * NOTES_MEMORY_SHARE);
   }
 
   async read(id: string, request: ScanRangeRequest, deadline?: Deadline): Promise<ScanRangeResult> {
