@@ -17,8 +17,10 @@ import { Contention } from '../../../src/transactions/contention/contention.ts';
 import { Running } from '../../../src/transactions/contention/running.ts';
 import { Registers } from '../../../src/transactions/protocol/registers.ts';
 import { Steps } from '../../../src/transactions/protocol/steps.ts';
+import { connected } from '../../client/on-cluster.ts';
 import { BackupClient } from '../../support/backup-client.ts';
 import { Cluster } from '../../support/cluster.ts';
+import { Follower } from '../../support/follower.ts';
 import { withExpiryWindows } from '../../support/transaction-history.ts';
 import type { TakenBackup } from '../checkers/backups.ts';
 import {
@@ -127,6 +129,7 @@ export class Interleaving {
   readonly #running: Promise<unknown>[] = [];
   readonly #backups: TakenBackup[] = [];
   readonly #lastReads = new Map<string, { readonly coordinator: Coordinator; readonly keyRef: KeyRef }>();
+  #follower: Follower | undefined;
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
@@ -173,6 +176,14 @@ export class Interleaving {
     const begunAt = this.#now;
     return async () =>
       void this.#backups.push({ by: 'backup', calledAt, begunAt, entries: [...(await backup.read())] });
+  }
+
+  /** Takes the next moment of a continuous backup. The first is a full backup. */
+  async takeMoment(): Promise<void> {
+    this.#follower ??= new Follower(await connected(this.cluster));
+    const [follower, calledAt] = [this.#follower, this.#now];
+    await this.cluster.until<unknown>(follower.moment === '' ? follower.takeFull() : follower.next());
+    this.#backups.push({ by: 'moment', calledAt, begunAt: this.#now, entries: [...follower.state] });
   }
 
   /** Has a node rewrite a key that was read, as it does to resolve an abandoned promise. */
