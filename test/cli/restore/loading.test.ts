@@ -1,9 +1,11 @@
 /** During a restore into an empty cluster, other clients get LOADING. */
 import t from 'tap';
 import { pause } from '../../../cli/session.ts';
+import { Backups } from '../../../src/features/backup/take/backups.ts';
 import type { Body } from '../../../src/wire/body.ts';
 import { HttpRig } from '../../gateway/http/rig.ts';
 import { addressOf, Cluster } from '../../support/cluster.ts';
+import { Follower } from '../../support/follower.ts';
 import { RespClient } from '../../support/resp-client.ts';
 import { abandon, clientOf, contentOf, interrupted, record, restore, watched } from './rig.ts';
 
@@ -97,6 +99,29 @@ for (const fault of ['isolate', 'crash', 'pause'] as const)
     await cluster.run(1000);
     t.matchStrict(await cluster.until(cluster.client('c').get('last')), { code: 'LOADING' });
   });
+
+t.test('an increment whose poll outlasts the start of a load takes no half-restored moment', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const client = await clientOf(cluster);
+  const follower = new Follower(client);
+  await cluster.until(follower.takeFull());
+  await cluster.until(client.set('brief', '1').then(() => client.delete('brief')));
+  const [loading, restored] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const { call } = Backups.prototype;
+  t.capture(Backups.prototype, 'call', function (this: Backups, ...request: Parameters<typeof call>) {
+    return call.apply(this, request).finally(() => loading.promise);
+  });
+  // The follower reads its pages only after the restore, when nothing refuses them.
+  follower.afterCut = () => restored.promise;
+  const refused = t.rejects(follower.next(), { code: 'LOADING' });
+  await cluster.run(10);
+  await t.rejects(restore(cluster, client, interrupted(cluster, BLOCKS.slice(0, 1))), /the machine died/);
+  loading.resolve();
+  await cluster.run(50);
+  await restore(cluster, client, BLOCKS);
+  restored.resolve();
+  await cluster.until(refused);
+});
 
 t.test(
   'a write just before the cluster closes refuses the restore, and the cluster opens again',

@@ -7,7 +7,7 @@ import { compareBytes } from '../../../base/bytes.ts';
 import { asKvError, definite } from '../../../base/errors.ts';
 import { Collection, isCollection } from '../../../collections/collection.ts';
 import type { PageRef } from '../../../collections/tree/page-source.ts';
-import { requireFeature } from '../../../membership/availability.ts';
+import { requireFeature, requireLoaded } from '../../../membership/availability.ts';
 import { FIELD_ORDER_LEVEL, INCREMENTS_LEVEL } from '../../../membership/config/feature-level.ts';
 import { randomId } from '../../../ports/random-id.ts';
 import type { Placement, ReplicaPeer } from '../../../replication/peer.ts';
@@ -167,6 +167,8 @@ export class Backups implements BackupMembers {
     const { placement } = coordinator;
     const { follower, since } = following;
     if (state.config === undefined || placement.epoch === 0) throw notAMember();
+    // A load may have begun during an increment's poll. The cut fails if one begins later.
+    requireLoaded(placement);
     if (follower !== undefined) requireFeature('continuous backups', INCREMENTS_LEVEL, placement);
     const { clusterId, redisBehavior } = state.config;
     const id = randomId(this.#parts.random);
