@@ -7,6 +7,7 @@ import { KvError } from '../../src/base/errors.ts';
 import { formatCount, plural } from '../../src/base/quantity.ts';
 import { REDIS_BEHAVIOR_CHECKS } from '../../src/base/redis-version.ts';
 import { FIELD_ORDER_LEVEL, LOADING_LEVEL } from '../../src/membership/config/feature-level.ts';
+import { atOption } from '../backup/chain/chain.ts';
 import { readKeyFile } from '../backup/encryption.ts';
 import type { BackupHeader, RecordBlock } from '../backup/layout.ts';
 import { openBackup, verifyBackup } from '../backup/reader.ts';
@@ -23,6 +24,7 @@ import { isWhole, type Selection, SelectionSurvey } from '../restore/selection.t
 import { StepSender } from '../restore/step-sender.ts';
 import { DONE, type ExitCode, FAILED, type Session } from '../session.ts';
 import { decodeArgument } from '../text/byte-encoding.ts';
+import { isDirectory } from '../transfer/files.ts';
 import type { GivenTime } from '../transfer/given-time.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -103,8 +105,8 @@ export async function restoreBackup(
     progress = progressOf(session, 'restore', source, options);
     const stopped = await run.restore(blocks).then(
       () => undefined,
-      (error: unknown) =>
-        stopReason(error, options) +
+      async (error: unknown) =>
+        stopReason(error, options, (await isDirectory(path)) ? header.takenAtMs : undefined) +
         (isLoading ? `; clients get LOADING until it finishes, or until you ${ABANDON}` : ''),
     );
     progress.stop();
@@ -233,8 +235,9 @@ function progressOf(
 }
 
 /** The cause and the next step. The usual advice for a failed write does not apply, because a rerun is always safe. */
-function stopReason(error: unknown, { overwrite }: RestoreOptions): string {
-  const resume = `run the same command again${overwrite ? ', without --overwrite,' : ''} to resume`;
+function stopReason(error: unknown, { overwrite }: RestoreOptions, momentMs: number | undefined): string {
+  const at = momentMs === undefined ? '' : ` with ${atOption(momentMs)}`;
+  const resume = `run the same command again${at}${overwrite ? ', without --overwrite,' : ''} to resume`;
   const code = error instanceof KvError ? error.code : undefined;
   if (code === 'ABORTED') return `interrupted; ${resume}`;
   const cause = errorLine(viewError(error, 'reads'), 'reads');

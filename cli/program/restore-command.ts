@@ -71,4 +71,5 @@ The whole file is verified before anything is written. The cluster must be empty
 unless --missing-only or --overwrite is given. No restore deletes a key, or changes an existing user. During a restore
 into an empty cluster, other clients get LOADING. With --prefix, --into or --missing-only, only keys are restored.
 
-If a restore is interrupted, run the same command again, on any machine: it resumes. With --overwrite, it starts over.`;
+If a restore is interrupted, run the same command again, on any machine: it resumes. With --overwrite, it starts over.
+For a directory, add the --at that the first run printed.`;

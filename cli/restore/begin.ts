@@ -5,6 +5,7 @@ import { showStoredKey } from '../../src/base/databases.ts';
 import { KvError } from '../../src/base/errors.ts';
 import { LOADING_LEVEL } from '../../src/membership/config/feature-level.ts';
 import { type Marker, NO_BACKUP } from '../../src/wire/requests/backup.ts';
+import { atOption } from '../backup/chain/chain.ts';
 import type { BackupHeader } from '../backup/layout.ts';
 import { shortKey } from '../text/byte-encoding.ts';
 import { UsageError } from '../usage-error.ts';
@@ -146,7 +147,9 @@ function otherRestoreError({ backup, takenAtMs, prefix, into, isMissingOnly }: M
   ];
   return new UsageError(
     `the restore of backup ${backup}, taken at ${new Date(takenAtMs).toJSON()}, ${options.join(', ')} is unfinished`,
-    { advice: `run that restore again to finish it, or ${ABANDON}, which keeps the keys that it wrote` },
+    {
+      advice: `run that restore again to finish it (for a directory, with ${atOption(takenAtMs)}), or ${ABANDON}, which keeps the keys that it wrote`,
+    },
   );
 }
 

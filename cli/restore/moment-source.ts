@@ -1,6 +1,6 @@
 /** Opens what `kvcli restore` is given. Of a continuous backup, it chooses a moment, and merges that into a temporary full backup. */
 import { isUnderPrefix } from '../../src/base/databases.ts';
-import { Chain, type Moment, mainFileOf, timeText } from '../backup/chain/chain.ts';
+import { atOption, Chain, type Moment, mainFileOf, timeText } from '../backup/chain/chain.ts';
 import { fullOrigin, recordsOf, writeRecords } from '../backup/chain/moment.ts';
 import { BackupWriter } from '../backup/writer.ts';
 import { startSteps } from '../output/progress.ts';
@@ -45,8 +45,7 @@ async function openMoment(session: Session, path: string, options: MomentOptions
   for (const file of chain.filesOf(moment)) totalBytes += await chain.bytesOf(file);
   const header = await chain.headerOf(mainFileOf(moment));
   // The latest moment, or that of a period ago, is another one by the time that the command is repeated.
-  const resume =
-    at !== undefined && 'atMs' in at ? '' : `; to choose it again, use --at ${timeText(moment.atMs + 1)}`;
+  const resume = at !== undefined && 'atMs' in at ? '' : `; to choose it again, use ${atOption(moment.atMs)}`;
   const text = `the moment ${timeText(moment.atMs)} of cluster ${header.clusterId}${resume}`;
   output.note(
     session.settings.json ? JSON.stringify({ moment: timeText(moment.atMs) }) : `kvcli: reading ${text}`,

@@ -54,6 +54,11 @@ export function timeText(atMs: number): string {
   return new Date(atMs).toISOString();
 }
 
+/** The option of `kvcli restore` that chooses the moment of this time. */
+export function atOption(atMs: number): string {
+  return `--at ${timeText(atMs + 1)}`;
+}
+
 export function fileOf({ files }: Moment, wanted: ChainFile['kind']): ChainFile | undefined {
   return files.find(({ kind }) => kind === wanted);
 }
@@ -209,7 +214,9 @@ export class Chain {
   missing(from: number, to = from): DamagedBackup {
     const files =
       from === to ? `file ${sequenceText(from)}-*` : `files ${sequenceText(from)}-* to ${sequenceText(to)}-*`;
-    return new DamagedBackup(`${this.path} lacks the ${files}`);
+    return new DamagedBackup(`${this.path} lacks the ${files}`, {
+      advice: 'copy what is missing from another copy, or choose a moment that "kvcli backup list" shows',
+    });
   }
 
   pathOf({ name }: ChainFile): string {

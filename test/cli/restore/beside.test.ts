@@ -37,7 +37,10 @@ t.test('--missing-only never closes the cluster, and resumes only as itself', as
   const { cluster, client } = await oneNode({});
   await t.rejects(restore(cluster, client, interrupted(cluster, BLOCKS.slice(0, 1)), MISSING), /died/);
   await cluster.until(Promise.all([client.delete('k1'), client.set('k3', 'new')]));
-  await t.rejects(restore(cluster, client, BLOCKS), /with --missing-only is unfinished/);
+  await t.rejects(restore(cluster, client, BLOCKS), {
+    message: /with --missing-only is unfinished/,
+    advice: /for a directory, with --at 2023-11-14T22:13:20.001Z/,
+  });
   await restore(cluster, client, BLOCKS, MISSING);
   t.strictSame(await contentOf(cluster, client), { k2: 'old', k3: 'new' });
 });
