@@ -7,14 +7,20 @@ import { MalformedLine } from './malformed-line.ts';
 
 export type GivenTime = { readonly agoMs: number } | { readonly atMs: number };
 
-/** Takes a period before now, or a date. @throws UsageError */
-export function parseTime(text: string): GivenTime {
-  if (!/^\s*\d{4}-/.test(text)) return { agoMs: parseDurationMs(text, 's', 'The period') };
+const WITHOUT_ZONE = /^[\d-]+[T ][\d:.,]+$/i;
+const FORMS = "a period such as 30m, a local time such as '2027-01-04 09:00', or 2027-01-04T09:00:00Z";
+
+/** Takes a period before now, or a date. A time without a zone is local, as in ISO 8601. @throws UsageError */
+export function parseTime(given: string): GivenTime {
+  const text = given.trim();
   try {
-    return { atMs: parseDate(text.trim(), 'The time') };
+    if (!/^\d{4}-/.test(text)) return { agoMs: parseDurationMs(text, 's', 'The period') };
+    if (!WITHOUT_ZONE.test(text)) return { atMs: parseDate(text, 'The time') };
+    const asUtc = new Date(parseDate(`${text}Z`, 'The time')).toISOString();
+    return { atMs: Date.parse(asUtc.slice(0, -1)) };
   } catch (error) {
-    if (!(error instanceof MalformedLine)) throw error;
-    throw new UsageError('The time must be a date with a time zone, such as 2027-01-04T09:00:00Z.');
+    if (!(error instanceof MalformedLine || error instanceof UsageError)) throw error;
+    throw new UsageError(`The time must be ${FORMS}.`);
   }
 }
 

@@ -13,10 +13,29 @@ import {
   utf8Of,
 } from '../../cli/text/byte-encoding.ts';
 import { parseDurationMs } from '../../cli/text/duration.ts';
+import { parseTime } from '../../cli/transfer/given-time.ts';
 import { UsageError } from '../../cli/usage-error.ts';
 import { formatDuration } from '../../src/base/duration.ts';
 import { formatBytes, formatCount, formatShare, plural } from '../../src/base/quantity.ts';
 import { fc } from '../support/fast-check.ts';
+
+test('a time without a zone is local', async (t) => {
+  const zone = process.env.TZ;
+  t.teardown(() => {
+    if (zone === undefined) delete process.env.TZ;
+    else process.env.TZ = zone;
+  });
+  process.env.TZ = 'Europe/Berlin';
+  const cases = [
+    ['2030-03-04 14:02', '2030-03-04T13:02Z'],
+    [' 2030-07-04T14:02:10.5 ', '2030-07-04T12:02:10.500Z'],
+    ['2030-03-04 14:02Z', '2030-03-04T14:02Z'],
+    ['2030-03-04 14:02-05', '2030-03-04T19:02Z'],
+  ] as const;
+  for (const [text, utc] of cases) t.strictSame(parseTime(text), { atMs: Date.parse(utc) }, text);
+  for (const text of ['2030-02-30 14:02', '14:02', '1 hour ago'])
+    t.throws(() => parseTime(text), /a period such as 30m, a local time/, text);
+});
 
 test('a duration has a unit, or the default unit of its option', async (t) => {
   const cases: [string, 'ms' | 's', number][] = [

@@ -183,8 +183,8 @@ await t.test('events --follow prints each event once, and CSV has a row for each
   t.equal(rows.length, 1 + events.length);
   t.strictSame(rows[0]!.split(',').sort(), ['at', 'kind', 'member', 'seenBy', 'severity', 'text']);
   t.matchStrict(
-    (await kvcli(cluster, 'a', 'events', '--since', '2027-01-04T09:00')).notes.join(),
-    /time zone/,
+    (await kvcli(cluster, 'a', 'events', '--since', 'yesterday')).notes.join(),
+    /The time must be/,
   );
 });
 
