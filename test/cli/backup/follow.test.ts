@@ -307,6 +307,23 @@ t.test('changes resume from any line without a loss, and are compared across a g
   t.matchStrict(await failure(lines[0]!.position), /no longer has the changes/);
 });
 
+t.test('the increments after a merge need none of the files that retention deletes', async (t) => {
+  const [path, node] = [t.testdir(), new FollowedNode()];
+  let steps = 0;
+  const write = () => setFields(node, 'h', [0], `${steps++}`);
+  await node.follow(
+    path,
+    [() => setFields(node, 'h', range(30), 'old'), ...range(30).map(() => write)],
+    '--keep',
+    '40s',
+  );
+  const { moments } = await Chain.open(path, undefined);
+  t.ok(moments[0]!.sequence > 1, 'files were deleted');
+  t.equal(node.requests.lastIndexOf('full'), 0, 'the node served only the first full backup');
+  for (const { sequence } of moments.slice(-3))
+    t.equal((await stateAt(path, sequence)).get('h')![1], `${sequence - 3}`.padEnd(1000, '.'));
+});
+
 t.test('no moment counts as before a time if an earlier one does not', async (t) => {
   const { node, path } = await shop(t);
   node.atMs = timeOf(2) + 1;
