@@ -154,7 +154,10 @@ function begin<Op extends 'begin' | 'increment'>(
     undefined,
   );
   request.isSingleAttempt = true;
-  return dispatcher.run(request) as Promise<never>;
+  // A follower repeats this step through any outage, so it must learn when another cluster has replaced its own.
+  return dispatcher.run(request).catch((error: unknown) => {
+    throw dispatcher.replacedError ?? error;
+  }) as Promise<never>;
 }
 
 function senderTo(dispatcher: Dispatcher, node: ClientNode): Send {

@@ -19,6 +19,9 @@ t.test('a write does not reach a cluster that has replaced the original', async 
   await cluster.run(15_000);
   t.matchStrict(await outcome(cluster, kv.set('k', 'v')), /belongs to another cluster/);
   t.strictSame(cluster.storedValues('k'), ['', '']);
+  await cluster.run(15_000);
+  const increment = kv.beginIncrement({ follower: 'f', since: 'm', isDue: true });
+  t.matchStrict(await outcome(cluster, increment), /^PROTOCOL/, 'a continuous backup gives up');
   await cluster.until(kv.close());
   await cluster.run(100);
   t.equal(cluster.network.socketCount('library'), 0);
