@@ -32,7 +32,7 @@ export class BackupReader {
     this.#cluster = cluster;
   }
 
-  /** The collections are too small to come in parts. @returns the last answer. */
+  /** @returns the last answer. */
   async readFull({ node, backup }: Begun, state: BackupState, pause: () => Promise<void>): Promise<Answer> {
     let cursor: unknown;
     for (let failures = 0; ;) {

@@ -1,5 +1,5 @@
 /** The keys of one backup, or of one moment of a continuous backup. */
-import { latin1 } from '../../src/base/bytes.ts';
+import { equalBytes } from '../../src/base/bytes.ts';
 import { type Collection, encodeValue } from '../../src/collections/collection.ts';
 import { collectionToJson } from '../../src/collections/json.ts';
 import type { BackupRecord } from '../../src/wire/backup-records.ts';
@@ -19,7 +19,9 @@ export class BackupState {
     this.#records = new Map(previous === undefined ? [] : previous.#records);
   }
 
+  /** Only the first part of a large collection is kept. Of the keys of a run, only those of jobs grow that large. */
   set(record: BackupRecord): void {
+    if (record.part?.isFirst === false) return;
     this.#records.set(this.#name(record.key), record);
   }
 
@@ -36,13 +38,13 @@ export class BackupState {
     });
   }
 
-  /** The keys whose bytes or expiry differ, including those that no checker knows. */
+  /** The keys that differ, including those that no checker knows. Of a collection in parts, only the expiry is compared. */
   differingKeys(other: BackupState): string[] {
-    const textOf = (record: BackupRecord | undefined) =>
-      record && `${record.expiryMs} ${latin1(encodeValue(record.value))}`;
-    return [...new Set([...this.#records.keys(), ...other.#records.keys()])].filter(
-      (name) => textOf(this.#records.get(name)) !== textOf(other.#records.get(name)),
-    );
+    return [...new Set([...this.#records.keys(), ...other.#records.keys()])].filter((name) => {
+      const [a, b] = [this.#records.get(name), other.#records.get(name)];
+      if (a === undefined || b === undefined || a.expiryMs !== b.expiryMs) return true;
+      return (a.part ?? b.part) === undefined && !equalBytes(encodeValue(a.value), encodeValue(b.value));
+    });
   }
 
   #name(key: Uint8Array): string {
