@@ -29,6 +29,8 @@ export class Backup implements Feature {
   readonly tasks: Feature['tasks'];
   readonly views: BackupViews;
   readonly #backups: Backups;
+  /** A follower asks for an increment every second, so the audit log has only the first of each connection. */
+  readonly #audited = new WeakSet<CallerAccess>();
   readonly #restores: RestoreBackend;
 
   constructor(parts: BackupParts) {
@@ -64,7 +66,11 @@ export class Backup implements Feature {
         access.audit(BACKUP.name, {});
         return backups.begin(takesOrder, follower);
       },
-      increment: (...request) => backups.increment(...request),
+      increment: (...request) => {
+        if (!this.#audited.has(access)) access.audit(BACKUP.name, { continuous: true });
+        this.#audited.add(access);
+        return backups.increment(...request);
+      },
       page: (...request) => backups.page(...request),
       changes: (...request) => backups.changes(...request),
       treePages: (...request) => backups.treePages(...request),

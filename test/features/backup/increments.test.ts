@@ -1,8 +1,10 @@
 /** The server side of continuous backups, on a virtual cluster. The simulator checks their moments under random faults. */
+
 import t from 'tap';
 import { ChangeNotes } from '../../../src/features/backup/notes/change-notes.ts';
 import { NotedView } from '../../../src/features/backup/notes/noted-view.ts';
 import { BackupViews } from '../../../src/features/backup/views/views.ts';
+import { CallerAccess } from '../../../src/service/access/caller-access.ts';
 import { connected } from '../../client/on-cluster.ts';
 import type { ClusterOptions } from '../../support/cluster.ts';
 import { Follower } from '../../support/follower.ts';
@@ -161,4 +163,13 @@ t.test('the notes of a member that no longer owns keys do not keep an idle clust
   await cluster.settled();
   t.equal(await next(), 'begun');
   t.equal(await next(), 'unchanged');
+});
+
+t.test('the audit log has the first increment of a connection', async (t) => {
+  const { next } = await followed();
+  const audits = t.capture(CallerAccess.prototype, 'audit');
+  for (let i = 0; i < 20; i++) await next();
+  const entries = audits().map(({ args }) => args);
+  t.strictSame(entries[0], ['quoral|backup', { continuous: true }]);
+  t.ok(entries.length <= 3, 'at most one for each node');
 });
