@@ -29,16 +29,14 @@ export class Payload {
   readonly #limit = new Uint8Array(KEY_BYTES);
   readonly #values: Uint8Array[] = [];
 
-  constructor(valueBytes: number, seed: number) {
+  /** @param valuesMax the number of distinct values. A small pool suits the CPU's cache, but compresses well. */
+  constructor(valueBytes: number, seed: number, valuesMax = POOL_VALUES_MAX) {
     this.valueBytes = valueBytes;
     new TextEncoder().encodeInto(KEY_PREFIX, this.#key);
     new TextEncoder().encodeInto(COUNTER_PREFIX, this.#counter);
     new TextEncoder().encodeInto(LIMIT_PREFIX, this.#limit);
     const random = new SeededRandom(seed);
-    const count = Math.max(
-      1,
-      Math.min(POOL_VALUES_MAX, Math.floor(POOL_BYTES_MAX / Math.max(1, valueBytes))),
-    );
+    const count = Math.max(1, Math.min(valuesMax, Math.floor(POOL_BYTES_MAX / Math.max(1, valueBytes))));
     for (let i = 0; i < count; i++) {
       this.#values.push(new Uint8Array(valueBytes).map(() => random.u32() & 0xff));
     }

@@ -58,7 +58,7 @@ export function preload(
 /** Announces and writes the keys of a load. */
 export function loadKeys(
   addresses: readonly Address[],
-  load: { keys: number; valueBytes: number; seed: number; w?: number },
+  load: { keys: number; valueBytes: number; seed: number; valuesMax?: number; w?: number },
   shell: Shell,
 ): Promise<void> {
   shell.say(`writing ${load.keys} keys`);

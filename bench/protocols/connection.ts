@@ -41,11 +41,11 @@ export interface ConnectionSettings extends Pick<Shell, 'clock' | 'network' | 'l
 }
 
 export function connectionSettings(
-  load: { valueBytes: number; seed: number; pipeline?: number; r?: number; w?: number },
+  load: { valueBytes: number; seed: number; valuesMax?: number; pipeline?: number; r?: number; w?: number },
   { clock, network, login }: Pick<Shell, 'clock' | 'network' | 'login'>,
 ): ConnectionSettings {
   const { valueBytes, seed, pipeline = 1, r = 0, w = 0 } = load;
-  const payload = new Payload(valueBytes, seed);
+  const payload = new Payload(valueBytes, seed, load.valuesMax);
   return { clock, network, login, flusher: new Flusher(clock), payload, pipeline, r, w };
 }
 

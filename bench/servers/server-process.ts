@@ -38,7 +38,11 @@ export class ServerProcess {
   }
 
   /** Neither Redis nor etcd exits with its parent, so a watchdog shell kills the server if the benchmark dies. */
-  static withWatchdog({ name, env }: Program, address: Address, args: readonly string[]): ServerProcess {
+  static withWatchdog(
+    { name, env }: Pick<Program, 'name' | 'env'>,
+    address: Address,
+    args: readonly string[],
+  ): ServerProcess {
     const server = new ServerProcess(address);
     server.attach(spawn(name, args, { stdio: ['ignore', 'pipe', 'pipe'], env }));
     if (server.pid === 0) return server;

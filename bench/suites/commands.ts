@@ -4,6 +4,7 @@ import type { Host } from '../harness/host.ts';
 import type { Command, CommandOutput } from '../harness/suite.ts';
 import { allSuite, headlineSuite } from './all.ts';
 import { backlogSuite } from './backlog/suite.ts';
+import { backupSuite } from './backup/suite.ts';
 import { cacheSuite } from './cache/suite.ts';
 import { collectionsSuite } from './collections/suite.ts';
 import { COMPARISONS, compare } from './compare/command.ts';
@@ -61,6 +62,7 @@ const SUITES = [
   cacheSuite,
   outageSuite,
   migrationSuite,
+  backupSuite,
 ];
 
 export const COMMANDS: readonly Command[] = [...SUITES, ...COMPARISONS];

@@ -1,13 +1,12 @@
 /** `kvcli import --follow` or `kvcli export --follow` as a child process, and what it reports. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Event, Status } from '../../../cli/transfer/migration/follow/status.ts';
 import type { Shell } from '../../harness/shell.ts';
 import { grouped } from '../../harness/table.ts';
+import { KVCLI } from '../../servers/kvcli.ts';
 import { processBytes } from '../../servers/process-memory.ts';
 
-const KVCLI = join(import.meta.dirname, '../../../cli/kvcli.js');
 const PROGRESS_MS = 5000;
 
 type Line = ({ readonly event: 'status' } & Status) | { readonly event: Event; readonly message: string };

@@ -1,14 +1,11 @@
 /** The rows for `kvcli backup` and `kvcli restore`, which run as real processes. */
-import { execFile } from 'node:child_process';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { duration, grouped } from '../../harness/table.ts';
+import { runKvcli } from '../../servers/kvcli.ts';
 import type { ClusterStore } from './cluster-store.ts';
 import { asRatio, type Figure, rounded } from './figure.ts';
 import { SETS } from './store.ts';
-
-const KVCLI = join(import.meta.dirname, '../../../cli/kvcli.js');
 
 export function backupTime(store: ClusterStore): Promise<Figure> {
   return withFile(store, async (file) => {
@@ -63,12 +60,7 @@ async function kvcli(
   counter: string,
 ): Promise<{ seconds: number; result: Readonly<Record<string, number>> }> {
   const startS = store.nowS();
-  const hosts = store.cluster.addresses.join(',');
-  // An empty environment keeps the user's QUORAL_* variables away from the temporary cluster.
-  const { stdout } = await promisify(execFile)(process.execPath, [KVCLI, '-h', hosts, '--json', ...args], {
-    env: {},
-  });
-  const result = JSON.parse(stdout) as Record<string, number>;
+  const result = await runKvcli(store.cluster.addresses, args);
   if (!(result[counter]! >= store.keys)) throw new Error(`kvcli ${args[0]} handled ${result[counter]} keys`);
   return { seconds: store.nowS() - startS, result };
 }
