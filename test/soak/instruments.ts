@@ -90,6 +90,13 @@ export const TORTURE_REGIONS: Instrument = {
   command: (seed) => ({ args: [...TORTURE.command(seed, seed).args, ...REGIONS] }),
 };
 
+const TORTURE_BACKUP: Instrument = {
+  ...TORTURE,
+  name: 'torture-backup',
+  weight: 3,
+  command: (seed) => ({ args: [...TORTURE.command(seed, seed).args, '--backup'] }),
+};
+
 export const TORTURE_TOOLS: Instrument = {
   ...TORTURE,
   name: 'torture-tools',
@@ -114,6 +121,7 @@ export const INSTRUMENTS: readonly Instrument[] = [
   FUZZ,
   TORTURE,
   TORTURE_REGIONS,
+  TORTURE_BACKUP,
   TORTURE_TOOLS,
 ];
 

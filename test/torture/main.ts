@@ -1,9 +1,7 @@
 /** `npm run torture`: see README.md. Exits with 0 if the run passes, 1 if it fails, and 2 for an invalid command line. */
 
 import { constants } from 'node:os';
-import { join } from 'node:path';
 import { messageOf } from '../../src/base/errors.ts';
-import type { ProgramName } from '../process/program.ts';
 import { measureErrorRates } from './error-rates.ts';
 import { type Options, parseOptions, USAGE } from './options.ts';
 import { reportOf, reportOfTools } from './report.ts';
@@ -17,17 +15,15 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
 console.log(options.repeatCommand);
 await run.execute();
 const { isOk, lines } = run instanceof Run ? reportOf(run, options) : reportOfTools(run, options);
-// The error rates are measured without a proxy, so a run with latency would only repeat them.
-const problems = isOk && run instanceof Run && options.latencyMs === 0 ? await checkErrorRates() : [];
+// The error rates are measured without a proxy, so a run with latency or a backup would only repeat them.
+const isPlain = run instanceof Run && options.latencyMs === 0 && !options.hasBackup;
+const problems = isOk && isPlain ? await checkErrorRates() : [];
 console.log([...lines, ...problems].join('\n'));
 if (problems.length > 0) console.log(`FAIL torture seed ${options.seed}: ${problems[0]!.split('\n')[0]}`);
 process.exitCode = isOk && problems.length === 0 ? 0 : 1;
 
 async function checkErrorRates(): Promise<readonly string[]> {
-  const rates = await measureErrorRates(
-    join(options.build, 'dist/cli/kvd.js') as ProgramName,
-    options.nodeOptions,
-  );
+  const rates = await measureErrorRates(options.kvd, options.nodeOptions);
   console.log(rates.lines.join('\n'));
   return rates.problems;
 }

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseLatencyMs } from '../../cli/dev/latency.ts';
+import type { ProgramName } from '../process/program.ts';
 import { projectRoot } from '../support/project-root.ts';
 import { TOOL_NAMES, type ToolName } from './tools/scenarios.ts';
 import { trialsPerRound } from './tools/schedule.ts';
@@ -15,6 +16,7 @@ export const USAGE = `Usage: npm run torture -- [options]
   --faults N             stops after so many faults; there is no time limit without --seconds
   --tools LIST           runs tools instead of clients, by default once under each fault: "all", or some of
                          ${TOOL_NAMES.join(',')}
+  --backup               also runs kvcli backup --follow, kills it, and checks its moments
   --latency TIME         three regions, with unequal round trips up to this, and jitter
   --build DIR            runs the nodes of another built checkout
   --client-build DIR     uses the client library and kvcli of another built checkout
@@ -29,11 +31,14 @@ export interface Options {
   readonly faults: number;
   /** Empty for a run of clients. */
   readonly tools: readonly ToolName[];
+  readonly hasBackup: boolean;
   /** The longest round trip between regions; 0 without regions. */
   readonly latencyMs: number;
   /** Roots of built checkouts. */
   readonly build: string;
   readonly clientBuild: string;
+  /** That of `build`, unless a test plants a bug. */
+  readonly kvd: ProgramName;
   readonly nodeOptions: readonly string[];
   /** False if a build has no multi-key transactions. */
   readonly hasTransactions: boolean;
@@ -53,6 +58,7 @@ export function parseOptions(args: string[]): Options | undefined {
       seconds: text,
       faults: text,
       tools: text,
+      backup: flag,
       latency: text,
       build: text,
       'client-build': text,
@@ -72,6 +78,8 @@ export function parseOptions(args: string[]): Options | undefined {
   const [build, clientBuild] = [builtCheckout(values.build), builtCheckout(values['client-build'])];
   const areCapable = [build, clientBuild].every((root) => existsSync(join(root, 'dist/src/transactions')));
   const tools = values.tools === undefined ? [] : toolsOf(values.tools);
+  if (values.backup === true && (tools.length > 0 || values['hold-feature-level'] === true))
+    throw new Error('--backup works neither with --tools nor with --hold-feature-level');
   if (values.seconds === undefined && values.faults === undefined) {
     if (tools.length === 0) values.seconds = '60';
     else values.faults = `${trialsPerRound(tools)}`;
@@ -79,11 +87,13 @@ export function parseOptions(args: string[]): Options | undefined {
   return {
     seed,
     tools,
+    hasBackup: values.backup === true,
     seconds: limit('seconds', values.seconds),
     faults: limit('faults', values.faults),
     latencyMs: parseLatencyMs(values.latency ?? '0'),
     build,
     clientBuild,
+    kvd: join(build, 'dist/cli/kvd.js') as ProgramName,
     nodeOptions,
     hasTransactions: areCapable,
     hasOrderedPipelines:

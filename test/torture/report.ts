@@ -19,7 +19,7 @@ export interface Report {
 }
 
 export function reportOf(run: Run, options: Options): Report {
-  const { history, rounds, episodes, period, abortReason } = run;
+  const { history, rounds, episodes, period, abortReason, backupResult } = run;
   const { operations, byKey, transactions } = history;
   const violations: (Violation & { key: string })[] = [];
   for (const [key, ofKey] of byKey) {
@@ -33,7 +33,8 @@ export function reportOf(run: Run, options: Options): Report {
   if (abortReason === undefined && options.hasTransactions)
     availability.push(checkTransactionErrors(transactions, episodes, period));
   const unserializable = findSerializabilityProblem(history.timedTransactions);
-  const summary = `${operations.length} operations on ${byKey.size} keys, ${history.pipelines.length} fenced pipelines, ${rounds.length} rounds of ordered ones, ${episodes.length} faults; ${availability.map((each) => each.summary).join('; ')}`;
+  const summaries = [...availability, ...(backupResult ? [backupResult] : [])].map((each) => each.summary);
+  const summary = `${operations.length} operations on ${byKey.size} keys, ${history.pipelines.length} fenced pipelines, ${rounds.length} rounds of ordered ones, ${episodes.length} faults; ${summaries.join('; ')}`;
   const problems = [
     ...violations.map(({ key, reason }) => `${key}: ${reason}`),
     ...checkPipelines(history.pipelines),
@@ -41,6 +42,7 @@ export function reportOf(run: Run, options: Options): Report {
     ...(unserializable === undefined
       ? []
       : [`transactions are not strictly serializable\n    ${unserializable}`]),
+    ...(backupResult?.problems.slice(0, VIOLATIONS_MAX) ?? []),
     ...availability.flatMap((each) => each.problems),
   ];
   const [first] = violations;

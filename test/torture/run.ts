@@ -7,6 +7,7 @@ import { type ProgramName, until } from '../process/program.ts';
 import { ProxiedCluster } from '../support/proxied-cluster.ts';
 import { Regions } from '../support/regions.ts';
 import { CALM_OPERATIONS_MIN, type Episode } from './availability.ts';
+import { type BackupResult, BackupRun } from './backup/backup-run.ts';
 import { loadLibrary } from './clients/library.ts';
 import { faultSchedule, NODES_AT_START } from './faults.ts';
 import { formatTime, History } from './history.ts';
@@ -24,9 +25,8 @@ const CALM_MS = 700;
 const WARM_UP_OPERATIONS = 1000;
 
 /** An empty cluster whose nodes will run as the options say. */
-export function createCluster({ seed, build, nodeOptions, latencyMs }: Options): Promise<ProxiedCluster> {
-  const program = join(build, 'dist/cli/kvd.js') as ProgramName;
-  const launch = { program, options: ['--cache-mb', `${CACHE_MB}`, ...nodeOptions] };
+export function createCluster({ seed, kvd, nodeOptions, latencyMs }: Options): Promise<ProxiedCluster> {
+  const launch = { program: kvd, options: ['--cache-mb', `${CACHE_MB}`, ...nodeOptions] };
   return ProxiedCluster.create(launch, latencyMs > 0 ? new Regions(seed, latencyMs) : undefined);
 }
 
@@ -38,9 +38,11 @@ export class Run {
   readonly period = { startMs: 0, endMs: 0 };
   /** Why the run could not be completed: a node crashed, or the cluster did not recover. */
   abortReason: string | undefined;
+  backupResult: BackupResult | undefined;
   readonly #options: Options;
   #cluster: ProxiedCluster | undefined;
   #load: Load | undefined;
+  #backup: BackupRun | undefined;
 
   constructor(options: Options) {
     this.#options = options;
@@ -52,7 +54,7 @@ export class Run {
       await this.#execute();
     } catch (error) {
       this.abortReason = messageOf(error);
-      console.log(this.#cluster?.real.logs() ?? '');
+      console.log(this.#cluster?.real.logs() ?? '', this.#backup?.follower.output ?? '');
       // A worker's own error cannot add to the reason above.
       await this.#load?.stop().catch(() => {});
     }
@@ -61,11 +63,13 @@ export class Run {
 
   /** Kills the nodes and removes their directories. */
   async close(): Promise<void> {
+    await this.#backup?.close();
     await Promise.all([this.#load?.close(), this.#cluster?.close()]);
   }
 
   async #execute(): Promise<void> {
-    const { seed, clientBuild, hasTransactions, hasOrderedPipelines, latencyMs } = this.#options;
+    const { seed, kvd, clientBuild, hasBackup, hasTransactions, hasOrderedPipelines, latencyMs } =
+      this.#options;
     const cluster = await createCluster(this.#options);
     this.#cluster = cluster;
     await cluster.form(NODES_AT_START);
@@ -77,15 +81,19 @@ export class Run {
       ...(hasTransactions ? createTransactionWorkloads() : []),
       ...(hasOrderedPipelines ? [createPipelineWorkload(this.rounds)] : []),
     ]);
+    const kvcli = join(clientBuild, 'dist/cli/kvcli.js') as ProgramName;
+    if (hasBackup) this.#backup = await BackupRun.start(cluster, { kvd, kvcli }, seed);
     await this.#runWithoutFaults(WARM_UP_OPERATIONS);
+    await this.#backup?.warmUp();
     this.period.startMs = this.history.nowMs();
     await this.#injectFaults(cluster, random);
     this.period.endMs = this.history.nowMs();
-    await this.#load.stop();
+    await Promise.all([this.#load.stop(), this.#backup?.stop()]);
     if (hasTransactions) await awaitNoIntents(cluster.endpoints);
     await this.#load.readAllKeys();
     await this.#load.readRounds(this.rounds);
     await cluster.healthy();
+    this.backupResult = await this.#backup?.check();
   }
 
   async #injectFaults(cluster: ProxiedCluster, random: SeededRandom): Promise<void> {
@@ -100,7 +108,7 @@ export class Run {
       await cluster.healthy();
       await sleep(DRAIN_MS);
       this.episodes.push({ description, hasSeveralFailures, startMs, endMs: this.history.nowMs() });
-      await this.#runWithoutFaults();
+      await Promise.all([this.#runWithoutFaults(), this.#backup?.catchUp()]);
     } while (this.episodes.length < faults && this.history.nowMs() < this.period.startMs + seconds * 1000);
   }
 
