@@ -5,6 +5,8 @@ import { ChangeNotes } from '../../../src/features/backup/notes/change-notes.ts'
 import { NotedView } from '../../../src/features/backup/notes/noted-view.ts';
 import { BackupViews } from '../../../src/features/backup/views/views.ts';
 import { CallerAccess } from '../../../src/service/access/caller-access.ts';
+import { KeySnapshot } from '../../../src/storage/records/key-snapshot.ts';
+import { CORRUPT } from '../../../src/storage/records/record-store.ts';
 import { connected } from '../../client/on-cluster.ts';
 import type { ClusterOptions } from '../../support/cluster.ts';
 import { Follower } from '../../support/follower.ts';
@@ -56,6 +58,26 @@ t.test('an increment has only the changed keys, also a delete whose tombstone is
   const [a, b] = (await backupsOf(cluster)).map(({ lastMomentAtMs }) => lastMomentAtMs!);
   t.ok(a! >= Math.floor(beforeMs), 'its last moment advances');
   t.ok(b! > beforeMs - 60_000, 'and about that time survives a restart');
+});
+
+t.test('of views with equal hashes, one is read, and the others only for a corrupt record', async (t) => {
+  const { follower, expected, write, next } = await followed();
+  await write({ 'key-1': 'changed' });
+  const reads = t.capture(NotedView.prototype, 'read', NotedView.prototype.read);
+  await next();
+  t.equal(reads().length, 2, 'its header, and then its value');
+
+  await write({ 'key-1': 'again' });
+  // The record is cached, so damage on the disk would go unnoticed.
+  const { read } = KeySnapshot.prototype;
+  let damaged: KeySnapshot | undefined;
+  t.capture(KeySnapshot.prototype, 'read', function (this: KeySnapshot, ...args: Parameters<typeof read>) {
+    damaged ??= this;
+    return this === damaged ? CORRUPT : read.apply(this, args);
+  });
+  await next();
+  t.strictSame(follower.state, expected);
+  t.equal(reads().length, 4, 'three headers, and then its value');
 });
 
 t.test('writes after the cut belong to the next increment, and a dropped one is repeated', async (t) => {

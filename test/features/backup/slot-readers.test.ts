@@ -13,6 +13,9 @@ const flagsOf = (text: string) =>
 t.test('the readers of a slot', async (t) => {
   const cases: [views: string, kind: 'full' | 'increment', readers: string | undefined][] = [
     ['s1 s2 s3', 'increment', 'abc//'],
+    ['s1 s1 s1', 'increment', 'a/bc/'],
+    ['s1 s2 s1', 'increment', 'ab/c/'],
+    ['s s s', 'increment', 'abc//'],
     ['s1 s2 v2', 'increment', 'ab/c/'],
     ['s1 s2 v3', 'increment', 'ab//'],
     ['v1 s1 v3', 'increment', 'b/a/'],

@@ -176,7 +176,7 @@ export class ChangedKeys {
     this.#readers[slot] = readers;
   }
 
-  /** For each key, the headers in the views of its slot. */
+  /** For each key, the headers in the views of its slot. A view with an equal hash is asked only if a record is corrupt or missing. */
   async #votesOn(keys: readonly Uint8Array[]): Promise<Vote[][]> {
     const votes = keys.map((): Vote[] => []);
     const ask = async ([name, indexes]: [string, number[]]): Promise<void> => {
@@ -187,14 +187,19 @@ export class ChangedKeys {
           votes[indexes[at++]!]!.push({ name, header, bytes: sizes[i] ?? 0 });
       }
     };
-    await Promise.all([...this.#byMember(keys)].map(ask));
+    const distinct = this.#byMember(keys, ({ inStep, compared }) => [...inStep, ...compared]);
+    await Promise.all([...distinct].map(ask));
+    if (!votes.some(lacksRecord)) return votes;
+    const substitutes = this.#byMember(keys, ({ equal }, index) => (lacksRecord(votes[index]!) ? equal : []));
+    await Promise.all([...substitutes].map(ask));
     return votes;
   }
 
   #newestOf(key: Uint8Array, votes: readonly Vote[]): ChangedKey {
     const owners = this.#options.ownersOf(this.#slotOf(key));
     const intact = votes.filter(({ header }) => header !== null);
-    if (intact.length < majority(owners.length)) throw corruptKeyError(key, false);
+    if (intact.length < votes.length && intact.length < majority(owners.length))
+      throw corruptKeyError(key, false);
     // Among equals, the first owner is the cheapest to ask.
     const { name, header, bytes } = intact.reduce((best, vote) => {
       const order =
@@ -205,10 +210,13 @@ export class ChangedKeys {
   }
 
   /** The indexes of the keys that each member is concerned with. */
-  #byMember(keys: readonly Uint8Array[]): Map<string, number[]> {
+  #byMember(
+    keys: readonly Uint8Array[],
+    concerned: (readers: SlotReaders, index: number) => readonly string[] = membersOf,
+  ): Map<string, number[]> {
     const indexes = new Map<string, number[]>();
     for (const [index, key] of keys.entries())
-      for (const name of membersOf(this.#readersOf(key)))
+      for (const name of concerned(this.#readersOf(key), index))
         indexes.getOrInsertComputed(name, () => []).push(index);
     return indexes;
   }
@@ -227,6 +235,10 @@ export class ChangedKeys {
 /** The views that list all their keys of a slot. */
 function listedIn({ inStep, compared }: SlotReaders): readonly string[] {
   return compared.length === 0 ? [] : [inStep[0]!, ...compared];
+}
+
+function lacksRecord(votes: readonly Vote[]): boolean {
+  return votes.some(({ header }) => header === null || header.length === 0);
 }
 
 function holdsNothing(header: Uint8Array): boolean {

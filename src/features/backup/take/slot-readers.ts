@@ -13,7 +13,7 @@ export type Poll = ReplyOf<typeof BACKUP_POLL>;
 export interface SlotReaders {
   /** Their notes name the keys that have changed on them. For a full backup, this is any one view. */
   readonly inStep: readonly string[];
-  /** Each has the same records as a view that is in step, by its hash. */
+  /** Each has the same records as one of those, by its hash, whether it is in step itself or not. */
   readonly equal: readonly string[];
   /** Their keys must be compared with those of the first view that is in step. */
   readonly compared: readonly string[];
@@ -39,7 +39,10 @@ export function readersOf(
     has(a, HAS_HASH) && has(b, HAS_HASH) && equalBytes(hashOf(a), hashOf(b));
   const needed = majority(owners.length);
   const voters = owners.filter((name) => has(name, VOTES));
-  const inStep = kind === 'full' ? voters.slice(0, 1) : voters.filter((name) => has(name, IN_STEP));
+  const candidates = kind === 'full' ? voters.slice(0, 1) : voters.filter((name) => has(name, IN_STEP));
+  const inStep = candidates.filter(
+    (name, i) => !candidates.slice(0, i).some((other) => isEqual(name, other)),
+  );
   if (voters.length < needed || inStep.length === 0) return undefined;
   const others = voters.filter((name) => !inStep.includes(name));
   const equal = others.filter((name) => inStep.some((reference) => isEqual(name, reference)));
