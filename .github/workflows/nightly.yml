@@ -14,7 +14,7 @@ jobs:
       fail-fast: false
       matrix:
         # test/tidy.test.ts checks that these cover all tests, and that each fits its budget.
-        part: [1/3, 2/3, 3/3]
+        part: [1/4, 2/4, 3/4, 4/4]
     uses: ./.github/workflows/ci.yml
     with:
       arguments: --all --part ${{ matrix.part }}
