@@ -7,6 +7,7 @@ import type { BytesLike } from '../base/bytes.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Random } from '../ports/random.ts';
 import type { Version } from '../version/version.ts';
+import { untraced } from './diagnostics/traced-methods.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { ExpiryWarning } from './expiry-warning.ts';
 import { Election } from './leases/election.ts';
@@ -88,7 +89,13 @@ export abstract class AtomicClient extends WatchClient {
     this.#dispatcher = dispatcher;
     const pauses = new Pauses(clock);
     this.#lockPorts = {
-      client: this,
+      client: {
+        watch: (key, options) => this.watch(key, options),
+        setIfAbsent: (key, value, options) => this.#replace(key, value, options, () => 'absent'),
+        updateBuffer: untraced((key, change, options) => this.updateBuffer(key, change, options as object)),
+        compareAndDelete: untraced((key, version, options) => this.compareAndDelete(key, version, options)),
+      },
+      diagnostics: dispatcher.diagnostics,
       clock,
       random,
       pauses,
@@ -105,7 +112,7 @@ export abstract class AtomicClient extends WatchClient {
       random,
       pauses,
       read: (key, timeoutMs) => this.#entry(key, { timeoutMs }),
-      store: (key, version, next, timeoutMs) => this.#store(key, version, next, timeoutMs),
+      store: untraced((key, version, next, timeoutMs) => this.#store(key, version, next, timeoutMs)),
     });
   }
 
@@ -271,6 +278,7 @@ export abstract class AtomicClient extends WatchClient {
       expiry: newExpiryOf(options),
       timeoutMs: timeoutOr(options.timeoutMs, this.timeoutMs),
       signal: signalOf(options),
+      onConflict: this.#dispatcher.diagnostics?.conflictListener(ownKey),
     };
     return (await this.#updates.run(ownKey, call)) as T;
   }

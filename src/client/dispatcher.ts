@@ -18,6 +18,7 @@ import type { Random } from '../ports/random.ts';
 import { type Body, frameBody } from '../wire/body.ts';
 import type { Frame } from '../wire/frame.ts';
 import { BLOCK, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
+import type { Diagnostics } from './diagnostics/diagnostics.ts';
 import { enterDatabase } from './requests/database.ts';
 import { AbortWatch } from './timing/abort-watch.ts';
 import { Alarm } from './timing/alarm.ts';
@@ -70,12 +71,14 @@ export interface DispatcherOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly settings: Settings;
+  readonly diagnostics: Diagnostics | undefined;
 }
 
 export class Dispatcher implements NodeListener {
   /** If set, the node that takes every new operation. */
   pinned: ClientNode | undefined = undefined;
   readonly timeouts: Timeouts;
+  readonly diagnostics: Diagnostics | undefined;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #settings: Settings;
@@ -103,6 +106,7 @@ export class Dispatcher implements NodeListener {
     this.#clock = options.clock;
     this.#random = options.random;
     this.#settings = options.settings;
+    this.diagnostics = options.diagnostics;
     this.#asideMax = Math.min(ASIDE_MAX, REQUESTS_MAX - options.settings.inFlightMax);
     this.timeouts = new Timeouts(options.settings);
     this.#ids = new RequestIds(options.clock, options.random);
@@ -148,6 +152,7 @@ export class Dispatcher implements NodeListener {
       return;
     }
     if (signal !== undefined) this.#aborts.add(signal, request);
+    this.diagnostics?.onRequest(request);
     request.deadlineMs = nowMs + request.timeoutMs;
     if (!request.background) {
       this.#unfinished++;
@@ -416,6 +421,7 @@ export class Dispatcher implements NodeListener {
       this.#fail(request, error);
       return;
     }
+    this.diagnostics?.onRetry(request, error, failures, request.connection?.node.address);
     this.#detach(request);
     this.#setState(request, PAUSED);
     this.#wakeAt(request, nowMs + delayMs, nowMs);
@@ -496,6 +502,7 @@ export class Dispatcher implements NodeListener {
     const error = definite('TIMEOUT', `${from.label} did not respond for ${this.timeouts.silenceMs} ms`);
     request.onFailure(error, false);
     if (request.followUp === 'expendable') return this.#fail(request, lostError(request, from.label, error));
+    this.diagnostics?.onRetry(request, error, request.failures.count, from.node.address);
     this.#detach(request);
     this.#dispatch(request, nowMs);
   }

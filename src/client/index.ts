@@ -9,6 +9,7 @@
  * await kv.close();
  * ```
  */
+import { diagnosticChannels } from '../os/diagnostic-channels.ts';
 import { emitProcessWarning } from '../os/process-warning.ts';
 import { SystemClock } from '../os/system-clock.ts';
 import { systemRandom } from '../os/system-random.ts';
@@ -70,6 +71,13 @@ export type {
   StreamEntry,
 } from './collections/stream-results.ts';
 export type { WaitOptions } from './collections/waiting.ts';
+export type {
+  CallError,
+  CallMessage,
+  ConflictMessage,
+  ConnectionMessage,
+  RetryMessage,
+} from './diagnostics/messages.ts';
 export type { FiniteIterator } from './finite-iterator.ts';
 export type { KvClient } from './kv-client.ts';
 export type { Election, Leader } from './leases/election.ts';
@@ -142,6 +150,7 @@ export async function connect(
     random: systemRandom(),
     hasher: await loadKeyHasher(),
     warn: emitProcessWarning,
+    channels: diagnosticChannels,
   };
   return openClient(ports, target.addresses, target.options);
 }

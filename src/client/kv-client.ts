@@ -13,6 +13,7 @@ import {
   majority,
 } from '../membership/config/cluster-config.ts';
 import type { Clock } from '../ports/clock.ts';
+import type { DiagnosticChannels } from '../ports/diagnostics.ts';
 import type { Network } from '../ports/network.ts';
 import type { Random } from '../ports/random.ts';
 import type { KeyHasher } from '../ring/hash.ts';
@@ -32,6 +33,9 @@ import {
   type RunningBackup,
 } from './backup.ts';
 import { Batch } from './batch.ts';
+import { CollectionMethods } from './collections/collection-methods.ts';
+import { traceClientMethods } from './diagnostics/client-methods.ts';
+import { Diagnostics } from './diagnostics/diagnostics.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { ExpiryWarning } from './expiry-warning.ts';
 import { type FiniteIterator, withToArray } from './finite-iterator.ts';
@@ -116,6 +120,8 @@ export interface ClientPorts {
   readonly hasher: KeyHasher;
   /** Reports a probable mistake of the caller that is not an error. */
   readonly warn?: (message: string) => void;
+  /** Where the client publishes its calls, retries, conflicts and connections. */
+  readonly channels?: DiagnosticChannels;
 }
 
 const NONE = {};
@@ -174,6 +180,10 @@ export class KvClient extends MessagingClient {
   readonly #aborts = new AbortWatch<Batch>((batch) => batch.onCancelled('ABORTED'));
   #closing: Promise<void> | undefined;
 
+  static {
+    traceClientMethods(KvClient.prototype, CollectionMethods.prototype, (kv) => kv.#dispatcher.diagnostics);
+  }
+
   /**
    * Use {@link openClient} or `connect` instead. Until it has fetched the ring, a client sends every request to its
    * seeds.
@@ -181,7 +191,8 @@ export class KvClient extends MessagingClient {
   constructor(ports: ClientPorts, seeds: readonly string[], settings: Settings) {
     const { clock, network, random, hasher } = ports;
     const { connectTimeoutMs, connectionsPerNode, login, zone } = settings;
-    const dispatcher = new Dispatcher({ clock, random, settings });
+    const diagnostics = ports.channels && new Diagnostics(ports.channels, settings);
+    const dispatcher = new Dispatcher({ clock, random, settings, diagnostics });
     const expiryWarning = new ExpiryWarning(ports.warn);
     super(dispatcher, clock, random, settings, expiryWarning);
     this.#expiryWarning = expiryWarning;
@@ -190,7 +201,8 @@ export class KvClient extends MessagingClient {
     this.#dispatcher = dispatcher;
     this.#ringWatch = new RingWatch(clock, random, connectTimeoutMs);
     const io = { clock, network, flusher: new Flusher(clock), connectTimeoutMs, login };
-    this.#pool = new NodePool(seeds, hasher, { io, random, connectionsPerNode, zone }, this.#dispatcher);
+    const nodeSettings = { io, random, connectionsPerNode, zone, diagnostics };
+    this.#pool = new NodePool(seeds, hasher, nodeSettings, this.#dispatcher);
     this.#dispatcher.attach(this.#pool, this.#ringWatch);
     this.#ringWatch.attach(this.#dispatcher, this.#pool);
     this.watches.attach(this.#pool, this.#ringWatch);
@@ -200,6 +212,7 @@ export class KvClient extends MessagingClient {
       clock,
       random,
       expiryWarning,
+      diagnostics,
       timeouts: dispatcher.timeouts,
       send: (request) => dispatcher.run(request),
       readQuorum: () => this.#majorityIfNotDefault(),
@@ -354,7 +367,9 @@ export class KvClient extends MessagingClient {
     options?: ScanOptions & ValueChoice<Values, AnyType>,
   ): FiniteIterator<ScanEntry>;
   scan(options: ScanOptions = NONE): FiniteIterator<ScanEntry> {
-    return withToArray(scanPages((cursor) => this.#scanPage(options, cursor), options));
+    const fetchPage = (cursor: Uint8Array | undefined) =>
+      this.tracePage('scan', undefined, () => this.#scanPage(options, cursor));
+    return withToArray(scanPages(fetchPage, options));
   }
 
   /**
@@ -370,7 +385,10 @@ export class KvClient extends MessagingClient {
     options?: ListOptions & ValueChoice<Values, AnyType>,
   ): Listing;
   list(options: ListOptions = NONE): Listing {
-    return listKeys((call) => this.#run(() => this.#bodyRequest(call, options)), options);
+    return listKeys(
+      (call) => this.tracePage('list', undefined, () => this.#run(() => this.#bodyRequest(call, options))),
+      options,
+    );
   }
 
   /** Counts the keys that {@link list} would return, in time proportional to their number. */
@@ -572,6 +590,14 @@ export class KvClient extends MessagingClient {
   /** Closes the client at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  protected override tracePage<T>(
+    method: string,
+    key: BytesLike | undefined,
+    fetch: () => Promise<T>,
+  ): Promise<T> {
+    return this.#dispatcher.diagnostics?.trace(method, key, fetch) ?? fetch();
   }
 
   #get<T>(key: BytesLike, options: ReadOptions, readReply: ReplyReader<T>, noValue: boolean): Promise<T> {

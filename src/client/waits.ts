@@ -87,6 +87,8 @@ export class Waits {
         const final = dispatcher.finalError(error);
         if (final !== undefined || !mayRetry || leftMs <= 0)
           throw withEarlierDoubt({ isInDoubt }, final ?? error);
+        if (request !== undefined)
+          dispatcher.diagnostics?.onRetry(request, error, failures, request.avoid?.address);
         isInDoubt ||= !error.definite;
         args = withWait(args, wait, leftMs);
         await this.#pauses.wait(delayMs, command.options.signal);

@@ -68,6 +68,8 @@ const NOT_FOR_APPLICATIONS = [
     'getTogether',
     'existTogether',
     'usesMajorities',
+    'beginIncrement',
+    'tracePage',
   ],
 ];
 const WRONG = inLong<unknown[]>([undefined, null, 5n, 'x', [null], {}], [null]);

@@ -3,6 +3,7 @@ import { KvError } from '../../src/base/errors.ts';
 import { SeededRandom } from '../../src/base/seeded-random.ts';
 import { type KvClient, openClient } from '../../src/client/kv-client.ts';
 import type { ConnectOptions } from '../../src/client/options/options.ts';
+import { diagnosticChannels } from '../../src/os/diagnostic-channels.ts';
 import type { Network } from '../../src/ports/network.ts';
 import { loadKeyHasher } from '../../src/ring/hash.ts';
 import type { Cluster } from '../support/cluster.ts';
@@ -18,6 +19,7 @@ export async function connected(
     network,
     random: new SeededRandom(cluster.random.u32()),
     hasher: await loadKeyHasher(),
+    channels: diagnosticChannels,
   };
   const addresses = cluster.names.map((name) => `${name}:7400`);
   return cluster.until(openClient(ports, addresses, options));

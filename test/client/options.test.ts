@@ -33,6 +33,7 @@ t.test('settings have defaults', async (t) => {
     connectionsPerNode: 1,
     zone: undefined,
     login: undefined,
+    traceKeys: false,
   });
   t.equal(resolveSettings({ timeoutMs: undefined }).timeoutMs, 2000);
 });

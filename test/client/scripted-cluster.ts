@@ -9,6 +9,7 @@ import { SeededRandom } from '../../src/base/seeded-random.ts';
 import { type KvClient, openClient } from '../../src/client/kv-client.ts';
 import type { ConnectOptions } from '../../src/client/options/options.ts';
 import type { ClusterConfig } from '../../src/membership/config/cluster-config.ts';
+import { diagnosticChannels } from '../../src/os/diagnostic-channels.ts';
 import type {
   ConnectBounds,
   Connection,
@@ -354,6 +355,7 @@ export class ScriptedCluster {
       network: new ScriptedNetwork(this),
       random: new SeededRandom(7),
       hasher,
+      channels: diagnosticChannels,
     };
     return openClient(ports, seeds, options);
   }

@@ -16,6 +16,8 @@ import {
 import { asBytes, asText } from './results.ts';
 import { StreamMethods } from './stream-methods.ts';
 
+const SCAN_METHODS = { hscan: 'hashScan', sscan: 'setScan', zscan: 'sortedSetScan' };
+
 /**
  * An absent key counts as an empty collection, and a collection that becomes empty is deleted, except a stream. A key of
  * another type fails with `WRONG_TYPE`.
@@ -71,17 +73,24 @@ export abstract class CollectionMethods<Read extends object, Write extends objec
     return this.#scan('zscan', key, inPairs(asBytes, asScore), options);
   }
 
+  /** Fetches a page of a scan or listing. In a transaction, a page has no trace of its own. */
+  protected tracePage<T>(_method: string, _key: BytesLike | undefined, fetch: () => Promise<T>): Promise<T> {
+    return fetch();
+  }
+
   #scan<T>(
-    name: string,
+    name: keyof typeof SCAN_METHODS,
     key: BytesLike,
     convert: PageConverter<T>,
     options: ElementScanOptions = {},
   ): FiniteIterator<T> {
     const send = (args: CommandArgument[], read: ReadOptions) =>
-      this.call(
-        () => on(name, key, ...args),
-        (reply) => reply,
-        read,
+      this.tracePage(SCAN_METHODS[name], key, () =>
+        this.call(
+          () => on(name, key, ...args),
+          (reply) => reply,
+          read,
+        ),
       );
     return withToArray(scanElements(send, convert, options));
   }

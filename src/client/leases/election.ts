@@ -3,6 +3,7 @@ import '../async-dispose.ts';
 import { type BytesLike, copyBytes } from '../../base/bytes.ts';
 import { definite, wrongType } from '../../base/errors.ts';
 import type { Version } from '../../version/version.ts';
+import { traceMethods, untraced } from '../diagnostics/traced-methods.ts';
 import { type LeaseOptions, type LeaseSettings, leaseSettingsOf } from '../options/lease-options.ts';
 import { checkNames } from '../options/option-names.ts';
 import { type OperationOptions, type ReadOptions, signalOf } from '../options/options.ts';
@@ -12,6 +13,7 @@ import { acquireKey, type RenewingLock } from './renewing-lock.ts';
 import { orExpire } from './tenure.ts';
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+const releaseTerm = untraced((term: RenewingLock) => term.release());
 
 export interface Leader {
   /** The value of its campaign. */
@@ -29,6 +31,16 @@ export class Election {
   readonly #ports: LeasePorts;
   #campaign: { readonly cancel: () => void; readonly won: Promise<RenewingLock | null> } | undefined;
   #term: RenewingLock | undefined;
+
+  static {
+    traceMethods(Election.prototype, {
+      prefix: 'election.',
+      names: ['campaign', 'resign', 'leader'],
+      diagnosticsOf: (election) => election.#ports.diagnostics,
+      keyOf: (election) => election.#key,
+      runsCallbacks: true,
+    });
+  }
 
   constructor(name: BytesLike, options: LeaseOptions, ports: LeasePorts) {
     checkNames(options, 'lease');
@@ -78,7 +90,7 @@ export class Election {
       this.#campaign.cancel();
       await Promise.allSettled([this.#campaign.won]);
     }
-    return (await this.#term?.release()) ?? false;
+    return this.#term !== undefined && (await releaseTerm(this.#term));
   }
 
   /** Reads the current leader; null if there is none. */

@@ -3,6 +3,7 @@ import '../async-dispose.ts';
 import { type BytesLike, copyBytes, latin1 } from '../../base/bytes.ts';
 import { asKvError, definite, indefinite } from '../../base/errors.ts';
 import type { Version } from '../../version/version.ts';
+import { firstArgument, traceMethods } from '../diagnostics/traced-methods.ts';
 import { type LeaseOptions, leaseSettingsOf } from '../options/lease-options.ts';
 import { checkNames } from '../options/option-names.ts';
 import type { OperationOptions } from '../options/options.ts';
@@ -30,6 +31,16 @@ export class Lease {
   readonly signal: AbortSignal;
   readonly #tenure: Tenure;
   readonly #entries = new Map<string, KeyEntry>();
+
+  static {
+    traceMethods(Lease.prototype, {
+      prefix: 'lease.',
+      names: ['set', 'delete', 'close'],
+      diagnosticsOf: (lease) => lease.#tenure.diagnostics,
+      keyOf: firstArgument,
+      runsCallbacks: true,
+    });
+  }
 
   constructor(options: LeaseOptions, ports: LeasePorts) {
     checkNames(options, 'lease');

@@ -2,6 +2,7 @@
 import '../async-dispose.ts';
 import { type BytesLike, copyBytes } from '../../base/bytes.ts';
 import { asKvError, definite, type KvError } from '../../base/errors.ts';
+import { traceMethods } from '../diagnostics/traced-methods.ts';
 import { type LeaseSettings, leaseSettingsOf, type RenewingLockOptions } from '../options/lease-options.ts';
 import { signalOf, waitOr } from '../options/options.ts';
 import { newHolderId } from '../recipes/lock.ts';
@@ -26,6 +27,16 @@ export class RenewingLock {
   readonly signal: AbortSignal;
   readonly #tenure: Tenure;
   #owned: OwnedKey | undefined;
+
+  static {
+    traceMethods(RenewingLock.prototype, {
+      prefix: 'lock.',
+      names: ['release'],
+      diagnosticsOf: (lock) => lock.#tenure.diagnostics,
+      keyOf: (lock) => lock.#owned?.key,
+      runsCallbacks: true,
+    });
+  }
 
   constructor(tenure: Tenure, owned: OwnedKey) {
     this.token = owned.version.time;

@@ -37,6 +37,7 @@ export class Tenure {
   readonly #ended = new AbortController();
   readonly signal: AbortSignal = this.#ended.signal;
   readonly #settings: LeaseSettings;
+  readonly diagnostics: LeasePorts['diagnostics'];
   readonly #ports: LeasePorts;
   readonly #onReplaced: (owned: OwnedKey) => void;
   readonly #keys = new Map<OwnedKey, RenewalState>();
@@ -47,6 +48,7 @@ export class Tenure {
   constructor(settings: LeaseSettings, ports: LeasePorts, onReplaced?: (owned: OwnedKey) => void) {
     this.#settings = settings;
     this.#ports = ports;
+    this.diagnostics = ports.diagnostics;
     this.#onReplaced =
       onReplaced ??
       (({ key }) => this.end(definite('CONFLICT', `another writer has replaced ${showKey(key)}`)));

@@ -8,6 +8,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
 import { EVAL_RPC } from '../../wire/requests/commands.ts';
 import { REPLY_LIMITS, type Reply, ReplyReader } from '../../wire/resp/reply-reader.ts';
+import { traceMethods } from '../diagnostics/traced-methods.ts';
 import type { Dispatcher } from '../dispatcher.ts';
 import type { EvalOptions, ScriptOptions } from '../options/messaging-options.ts';
 import { checkNames } from '../options/option-names.ts';
@@ -41,6 +42,14 @@ export class Script<T = ScriptReply> {
   readonly #isReadOnly: boolean;
   readonly #ports: ScriptPorts;
   #sha: string | undefined;
+
+  static {
+    traceMethods(Script.prototype, {
+      prefix: 'script.',
+      names: ['run', 'runBuffer'],
+      diagnosticsOf: (script) => script.#ports.dispatcher.diagnostics,
+    });
+  }
 
   constructor(source: BytesLike, options: ScriptOptions, ports: ScriptPorts) {
     checkNames(options, 'script');

@@ -74,6 +74,7 @@ const CONNECT: Names<ConnectOptions> = {
   retries: true,
   connectionsPerNode: true,
   allowJoining: true,
+  traceKeys: true,
   username: true,
   password: true,
   tls: true,

@@ -44,6 +44,8 @@ export interface ConnectOptions {
    * rejects other operations with `NOT_A_MEMBER`. By default, `connect` itself rejects with that code.
    */
   readonly allowJoining?: boolean | undefined;
+  /** Adds keys to the messages on the `quoral:` channels of `node:diagnostics_channel`. Default: false. */
+  readonly traceKeys?: boolean | undefined;
   /** The user to log in as. Requires `password`. Default: the `default` user. */
   readonly username?: string | undefined;
   /** The user's password. A function is called for each new connection, so the password can change while the client runs. */

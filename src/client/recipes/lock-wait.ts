@@ -5,6 +5,7 @@
 
 import type { Clock } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
+import type { Diagnostics } from '../diagnostics/diagnostics.ts';
 import type { WatchOptions } from '../options/options.ts';
 import type { Pauses } from '../timing/pauses.ts';
 import { retryDelayMs } from '../transport/retry.ts';
@@ -16,6 +17,7 @@ const QUIET_MS_MAX = 10_000;
 export interface LockWaitPorts {
   readonly client: { watch(key: Uint8Array, options: WatchOptions): Watch };
   readonly clock: Clock;
+  readonly diagnostics: Diagnostics | undefined;
   readonly pauses: Pauses;
   readonly random: Random;
 }

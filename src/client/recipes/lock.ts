@@ -10,6 +10,7 @@ import { type BytesLike, copyBytes, equalBytes, toBytes } from '../../base/bytes
 import { definite, KvError } from '../../base/errors.ts';
 import type { Random } from '../../ports/random.ts';
 import type { Version } from '../../version/version.ts';
+import { traceMethods } from '../diagnostics/traced-methods.ts';
 import {
   expiryOf,
   type LockOptions,
@@ -53,6 +54,15 @@ export class Lock {
   #isGone = false;
   /** Writes that have no reply yet. Each may already have taken effect. */
   readonly #inFlight = new Set<{ readonly endsAtMs: number }>();
+
+  static {
+    traceMethods(Lock.prototype, {
+      prefix: 'lock.',
+      names: ['extend', 'release'],
+      diagnosticsOf: (lock) => lock.#ports.diagnostics,
+      keyOf: (lock) => lock.#key,
+    });
+  }
 
   /** @param held `endsAtMs` is on the monotonic clock. */
   constructor(
@@ -99,7 +109,9 @@ export class Lock {
    * `signal`, because an abort is a common reason to leave the block.
    */
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.#isGone) await this.#replace(null, { signal: undefined }, ENDED);
+    if (this.#isGone) return;
+    const release = () => this.#replace(null, { signal: undefined }, ENDED);
+    await (this.#ports.diagnostics?.trace('lock.release', this.#key, release) ?? release());
   }
 
   /**

@@ -18,6 +18,7 @@ export interface UpdateCall {
   readonly expiry: NewExpiry;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
+  readonly onConflict: ((conflicts: number) => void) | undefined;
 }
 
 export class PendingUpdate {

@@ -12,6 +12,7 @@ import { definite, KvError } from '../../base/errors.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
+import type { Diagnostics } from '../diagnostics/diagnostics.ts';
 import type { ExpiryWarning } from '../expiry-warning.ts';
 import { checkNames } from '../options/option-names.ts';
 import { integerOr, signalOf, type TransactionOptions, timeoutOr } from '../options/options.ts';
@@ -50,6 +51,7 @@ export interface TransactionPorts extends ReadPorts {
   readonly random: Random;
   readonly expiryWarning: ExpiryWarning;
   readonly timeouts: Timeouts;
+  readonly diagnostics: Diagnostics | undefined;
 }
 
 type Callback<T> = (tx: Transaction) => T | Promise<T>;
@@ -217,6 +219,7 @@ class TransactionLoop<T> {
       const { changed } = committed === true ? commit : committed;
       if (changed === undefined) return true;
       this.#changed = changed;
+      this.#shared.diagnostics?.onConflict('transaction', changed, this.#conflicts + 1);
     } catch (error) {
       // On a slow cluster, a commit can spend all its time in the node's queue behind its rivals.
       const wasQueued = error instanceof KvError && error.definite && error.code === 'QUORUM_TIMEOUT';

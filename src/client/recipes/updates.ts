@@ -143,6 +143,7 @@ export class Updates {
     for (const update of applied) {
       update.isStoring = false;
       update.conflicts++;
+      update.call.onConflict?.(update.conflicts);
     }
     return false;
   }

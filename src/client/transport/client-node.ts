@@ -2,6 +2,7 @@
  * The client's view of one node: its address, connections and reconnect backoff. Connections are opened on demand,
  * never by a timer, so an idle client does no work.
  */
+
 import { definite, type KvError } from '../../base/errors.ts';
 import type { Address } from '../../ports/network.ts';
 import type { Random } from '../../ports/random.ts';
@@ -36,10 +37,19 @@ export interface NodeListener {
   onConnectFailed(node: ClientNode, error: KvError): void;
 }
 
+/** `failed`: a connection could not be opened. `lost`: it broke later. `closed`: the client no longer needed it. */
+export type ConnectionState = 'connected' | 'failed' | 'lost' | 'closed';
+
+/** Reports the state of connections to the application. */
+export interface ConnectionObserver {
+  onConnection(state: ConnectionState, node: ClientNode, error?: KvError): void;
+}
+
 export interface NodeSettings {
   readonly io: ConnectionIo;
   readonly random: Random;
   readonly connectionsPerNode: number;
+  readonly diagnostics: ConnectionObserver | undefined;
 }
 
 export class ClientNode implements RouteNode, ConnectionOwner {
@@ -202,6 +212,7 @@ export class ClientNode implements RouteNode, ConnectionOwner {
     this.name = welcome.node;
     this.refusal = undefined;
     this.#upSinceMs = this.#settings.io.clock.monotonicMs();
+    this.#settings.diagnostics?.onConnection('connected', this);
     this.#listener.onNodeUp(this, welcome);
   }
 
@@ -222,7 +233,11 @@ export class ClientNode implements RouteNode, ConnectionOwner {
     if (connection === this.#outsider) this.#outsider = undefined;
     const isUnwanted = removeItem(this.#revoked, connection) || this.#isRetired;
     // Connections that the client closed on purpose are not failures.
-    if (this.#isClosed || (isUnwanted && wasUp && connection.inFlight === 0)) return;
+    if (this.#isClosed || (isUnwanted && wasUp && connection.inFlight === 0)) {
+      if (wasUp) this.#settings.diagnostics?.onConnection('closed', this);
+      return;
+    }
+    this.#settings.diagnostics?.onConnection(wasUp ? 'lost' : 'failed', this, error);
     this.lastError = error;
     this.#backOff(wasUp);
     if (wasUp) return this.#listener.onConnectionLost(this, connection, error);

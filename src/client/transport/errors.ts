@@ -40,10 +40,15 @@ export function showRequest(request: Request): string {
   if (request.type === TRANSACT) return 'the transaction';
   if (request.type === RING) return 'cluster discovery';
   if (request.type === POST) return `PUBLISH ${showUserKey(request.body!.channel as Uint8Array)}`;
+  const name = requestName(request);
+  return request.key.length === 0 ? name : `${name} ${showKey(request.key)}`;
+}
+
+/** The name of a request's command or operation, or else of its message type. */
+export function requestName(request: Request): string {
   const { command, op } = request.body ?? {};
   const hasName = [CHANGE, COMMAND, BLOCK].includes(request.type);
-  const name = hasName ? String(command ?? op).toUpperCase() : typeName(request.type);
-  return request.key.length === 0 ? name : `${name} ${showKey(request.key)}`;
+  return hasName ? String(command ?? op).toUpperCase() : typeName(request.type);
 }
 
 /** Parses a node's ERROR reply and adds the request as context; undefined if the body is malformed. */

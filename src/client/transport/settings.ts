@@ -2,7 +2,7 @@
 import { DATABASE_COUNT } from '../../base/databases.ts';
 import { REQUEST_TIMEOUT_MS_DEFAULT, VALUE_BYTES_MAX } from '../../base/limits.ts';
 import { checkNames } from '../options/option-names.ts';
-import { type ConnectOptions, integerOr, timeoutOr, zoneOf } from '../options/options.ts';
+import { type ConnectOptions, flagOf, integerOr, timeoutOr, zoneOf } from '../options/options.ts';
 import { type Login, loginOf } from './login.ts';
 import { REQUESTS_MAX } from './request-table.ts';
 
@@ -19,6 +19,7 @@ export interface Settings {
   readonly connectionsPerNode: number;
   readonly zone: string | undefined;
   readonly login: Login | undefined;
+  readonly traceKeys: boolean;
 }
 
 export const CONNECT_TIMEOUT_MS_DEFAULT = 3000;
@@ -46,5 +47,6 @@ export function resolveSettings(options: ConnectOptions): Settings {
     connectionsPerNode: integerOr(options.connectionsPerNode, 1, 1, 16, 'connectionsPerNode'),
     zone: zoneOf(options.zone),
     login: loginOf(options),
+    traceKeys: flagOf(options.traceKeys, 'traceKeys') === true,
   };
 }
