@@ -59,6 +59,12 @@ export const REASONS = {
     text: (name: string) => `unknown atomic operation ${JSON.stringify(name)}`,
     pattern: /^unknown atomic operation/,
   },
+  /** A node of 0.8.0 gives it for a condition on a range. */
+  incompleteCondition: {
+    code: 'BAD_REQUEST',
+    text: () => 'a condition needs either "if", or "value" as bytes',
+    pattern: /^conditions\[\d+\]: a condition needs either "if"/,
+  },
 
   // kvcli decides on these refusals of a connection.
   tlsRequired: {

@@ -60,3 +60,15 @@ export function rangesPast(ranges: readonly KeyRange[], boundary: string, isReve
     )
     .filter(({ from, to }) => from < to);
 }
+
+/** The longest prefix that all positions of a non-empty range share. */
+export function sharedPrefix({ from, to }: KeyRange): string {
+  let length = 0;
+  while (length < from.length && from[length] === to[length]) length++;
+  // A range also stays within a prefix if it ends exactly where that prefix does.
+  if (to.length === length + 1 && to.charCodeAt(length) === from.charCodeAt(length) + 1) {
+    length++;
+    while (from.charCodeAt(length) === 0xff) length++;
+  }
+  return from.slice(0, length);
+}

@@ -78,6 +78,9 @@ export const FIELD_DEADLINE_MS_MAX = 2 ** 46 - 1;
 /** A smaller timestamp would be in 1973 or earlier, and is almost certainly a current time in seconds. */
 export const TIMESTAMP_MS_MIN = 100_000_000_000;
 
+/** The ranges that a client's transaction may list or count. */
+export const TRANSACTION_RANGES_MAX = 1000;
+
 /** Every node allows this many conditions and operations in one TRANSACT or `POST /v1/txn`, or as many as it allows keys. */
 export const TRANSACTION_STEPS_MAX = 16_384;
 

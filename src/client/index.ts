@@ -118,6 +118,7 @@ export type {
 export type { Lock } from './recipes/lock.ts';
 export type { Updated } from './recipes/pending-update.ts';
 export type { Transaction, TransactionEntry } from './recipes/transaction.ts';
+export type { TransactionListEntry } from './recipes/transaction-ranges.ts';
 export type { ClusterChange, ImaginedJoin } from './requests/cluster-changes.ts';
 export type { CommandBufferReply, CommandReply } from './requests/command-reply.ts';
 export type { CommandArgument } from './requests/command-request.ts';

@@ -209,6 +209,7 @@ export class KvClient extends MessagingClient {
     this.subscriptions.attach(this.#pool, this.#ringWatch);
     this.#transfers = new PartTransfers(dispatcher, clock);
     this.#transactions = new Transactions({
+      db: settings.db,
       clock,
       random,
       expiryWarning,

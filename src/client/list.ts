@@ -29,13 +29,14 @@ export interface Listing<Entry = ListEntry> extends AsyncIterable<Entry> {
   toArray(): Promise<Entry[]>;
 }
 
-interface ListPage extends ScanPage<ListEntry> {
+export interface ListPage extends ScanPage<ListEntry> {
   readonly count: number;
 }
 
 type ListBody = RequestOf<typeof LIST_RPC>;
 type ListReply = ReplyOf<typeof LIST_RPC>;
-type Send = (call: Call<ListBody, ListReply>) => Promise<ListPage>;
+export type ListCall = Call<ListBody, ListReply>;
+type Send = (call: ListCall) => Promise<ListPage>;
 
 export function listKeys(send: Send, options: ListOptions): Listing {
   return {
@@ -58,13 +59,20 @@ export async function countKeys(send: Send, options: CountOptions): Promise<numb
   return count;
 }
 
-async function* listEntries(send: Send, options: ListOptions): AsyncGenerator<ListEntry, void, undefined> {
+/** Checks the options of a listing. @throws KvError `BAD_REQUEST` */
+export function listQueryOf(options: ListOptions) {
   checkNames(options, 'list');
   const reverse = flagOf(options.reverse, 'reverse');
   const range = boundsPast(rangeOf(options), boundOf(options.after), reverse === true);
   const returns = flagOf(options.values, 'values') ? 'values' : 'keys';
   const pageSize = pageSizeOr(options.pageSize);
-  let left = integerOr(options.limit, Number.POSITIVE_INFINITY, 1, Number.MAX_SAFE_INTEGER, 'limit');
+  const limit = integerOr(options.limit, Number.POSITIVE_INFINITY, 1, Number.MAX_SAFE_INTEGER, 'limit');
+  return { range, reverse, returns, pageSize, limit } as const;
+}
+
+async function* listEntries(send: Send, options: ListOptions): AsyncGenerator<ListEntry, void, undefined> {
+  const { range, reverse, returns, pageSize, limit } = listQueryOf(options);
+  let left = limit;
   const fetchPage = async (cursor: Uint8Array | undefined): Promise<ListPage> => {
     const page = await send(
       pageRequest({ ...range, cursor, reverse, limit: Math.min(left, pageSize), returns }),
@@ -83,7 +91,7 @@ function boundOf(key: BytesLike | undefined): Uint8Array | undefined {
   return key === undefined ? undefined : copyBytes(keyBytes(key));
 }
 
-function pageRequest(body: ListBody): Call<ListBody, ListReply> {
+function pageRequest(body: ListBody): ListCall {
   return { rpc: LIST_RPC, body, result: (reply) => pageOf(reply, body.returns === 'values') };
 }
 

@@ -93,16 +93,17 @@ export async function* scanPages<E extends ScanEntry>(
 }
 
 function* untilCollection<E extends ScanEntry>(entries: readonly E[], method: string): Generator<E> {
-  for (const entry of entries) {
-    if (entry.collection !== undefined || entry.isTooLarge) {
-      const advice = `${method} with { anyType: true } to read collections too`;
-      throw definite('WRONG_TYPE', `${showKey(entry.key)} holds a ${entry.type}, not a string; ${advice}`);
-    }
-    yield entry;
-  }
+  for (const entry of entries) yield withoutCollection(entry, method);
 }
 
-function unreadableError(keys: readonly Uint8Array[], method: string): KvError {
+/** @throws KvError `WRONG_TYPE` if the entry carries a collection. */
+export function withoutCollection<E extends ScanEntry>(entry: E, method: string): E {
+  if (entry.collection === undefined && !entry.isTooLarge) return entry;
+  const advice = `${method} with { anyType: true } to read collections too`;
+  throw definite('WRONG_TYPE', `${showKey(entry.key)} holds a ${entry.type}, not a string; ${advice}`);
+}
+
+export function unreadableError(keys: readonly Uint8Array[], method: string): KvError {
   const others = keys.length === 1 ? '' : ` and ${keys.length - 1} others`;
   const message = `the ${method} skipped ${showKey(keys[0]!)}${others}, corrupt on too many replicas`;
   return definite('QUORUM_UNAVAILABLE', `${message}; overwrite the key, or see "kvcli repair --key"`);

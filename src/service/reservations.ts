@@ -58,9 +58,15 @@ export class Reservations {
    * @param keys at least one.
    * @param ageMs the time since the transaction began. The oldest waiter goes first, so one that asks again keeps its place.
    * @param claims the connection's, if the client asks for a claim.
+   * @param prefixes positions, under which the claim covers all keys.
    * @throws KvError `BUSY`
    */
-  async reserve(keys: readonly Uint8Array[], ageMs: number, claims?: ClientClaims): Promise<Grant> {
+  async reserve(
+    keys: readonly Uint8Array[],
+    ageMs: number,
+    claims?: ClientClaims,
+    prefixes?: readonly string[],
+  ): Promise<Grant> {
     const clock = this.#clock;
     if (this.#keys + keys.length > KEYS_MAX)
       throw definite('BUSY', 'too many transactions are waiting for their keys; retry later');
@@ -72,7 +78,7 @@ export class Reservations {
       this.#release(turn);
       return { waited: true };
     }
-    const claim = claims?.claim(keys);
+    const claim = claims?.claim(keys, prefixes);
     if (claim !== undefined) await within(clock, startMs + WAIT_MS_MAX - clock.monotonicMs(), claim.inForce);
     const id = ++this.#lastId;
     const leaseMs = this.#roundTrips.waitMs(LEASE_MS, LEASE_ROUND_TRIPS);

@@ -63,6 +63,8 @@ export class JobLoop {
     const served = yieldsFirst && job.yielding?.waitFor(job.keys.keys(), job.isReadOnly ? 'read' : 'write');
     if (served) await served;
     let step: JobStep = job.attemptKind === 'large' && job.listings !== undefined ? LIST_AGAIN : RUN;
+    if (job.listings === undefined && job.declaredListings !== undefined)
+      step = { kind: 'load listings', queries: job.declaredListings };
     for (;;) {
       try {
         if (step.kind === 'run') step = await this.#runOnce(job);

@@ -13,7 +13,7 @@ import { type JobKeys, NamedKeys } from './job-keys.ts';
 import { JobListings, type ListingParts } from './job-listings.ts';
 import type { AttemptKind, JobChange, JobState, Room } from './job-state.ts';
 import type { SizeLimits } from './limits.ts';
-import type { Lister } from './listings/listing.ts';
+import type { Lister, ListingQuery } from './listings/listing.ts';
 import type { InputSize, Program, Publisher, Sender, TransactionRequest } from './request.ts';
 import { type Finished, isRun, type RunEnd } from './run-end.ts';
 import { Runner, type RunnerParts } from './running/runner.ts';
@@ -51,6 +51,7 @@ export class Job<R> implements JobState {
   readonly isReadOnly: boolean;
   readonly returnsVersions: boolean;
   readonly hasClaim: boolean;
+  readonly declaredListings: readonly ListingQuery[] | undefined;
   readonly settles: boolean;
   readonly isSplittableDelete: boolean;
   /** It consists of several requests of a pipeline. */
@@ -125,6 +126,7 @@ export class Job<R> implements JobState {
     this.isReadOnly = request.isReadOnly === true;
     this.returnsVersions = request.returnsVersions === true;
     this.hasClaim = request.hasClaim === true;
+    this.declaredListings = request.listings;
     this.settles = request.settles === true;
     this.isSplittableDelete = request.isSplittableDelete === true;
     this.#keys = request.keyNames === undefined ? new Map() : new NamedKeys(request.keyNames);
@@ -240,9 +242,10 @@ export class Job<R> implements JobState {
 
   /**
    * Whether the job must wait for another job's claim of a pattern. It waits once at most, so it cannot starve, and never while
-   * it has a claim of its own, so two claimants cannot deadlock.
+   * it or its client has such a claim, so two claimants cannot deadlock.
    */
   get yieldsToPatterns(): boolean {
+    if (this.hasClaim && this.declaredListings !== undefined) return false;
     return !this.#hasAwaitedPattern && this.#listings?.hasClaim !== true;
   }
 

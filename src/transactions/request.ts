@@ -4,6 +4,7 @@ import type { DeletedKeys } from '../base/deleted-keys.ts';
 import { assert } from '../base/errors.ts';
 import type { EventOnKey, PublicationId } from '../ops/key-events.ts';
 import type { Watch } from '../ops/sequence.ts';
+import type { ListingQuery } from './listings/listing.ts';
 import type { TransactionId } from './protocol/intent.ts';
 import type { TransactionView } from './view.ts';
 
@@ -14,6 +15,8 @@ export interface TransactionRequest<R> {
   readonly keyNames?: ReadonlySet<string> | undefined;
   /** By stored key in Latin-1. The transaction does nothing if one of them has changed. */
   readonly watched?: ReadonlyMap<string, Watch> | undefined;
+  /** The listings that it is known to need. Loading them first saves an attempt. */
+  readonly listings?: readonly ListingQuery[] | undefined;
   /** It runs on a snapshot, and a write throws. */
   readonly isReadOnly?: boolean | undefined;
   /** Its result contains versions that it has read. On one key, it then shares its step with no earlier write. */

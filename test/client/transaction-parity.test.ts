@@ -18,7 +18,7 @@ const TTL = { ttlMs: 5 * HOUR_MS };
 
 /** By the reason why a transaction lacks them. */
 const CLIENT_ONLY = {
-  'a commit cannot validate a range': ['scan', 'list', 'count'],
+  'a commit validates only ranges in key order': ['scan'],
   'is a transaction itself': ['transaction', 'eval', 'evalBuffer', 'script'],
   'would outlast a discarded run': ['publish', 'subscribe', 'watch', 'lock', 'lease', 'election', 'close'],
   administration: ['ring', 'status', 'owners', 'repair', 'logLevel', 'changeCluster', 'planChange'],

@@ -4,7 +4,7 @@
  * the log.
  */
 
-import { type BytesLike, copyBytes, latin1 } from '../../base/bytes.ts';
+import { type BytesLike, copyBytes, distinctKeys, latin1 } from '../../base/bytes.ts';
 import { definite, KvError } from '../../base/errors.ts';
 import { CLAIMED_KEYS_MAX } from '../../base/limits.ts';
 import { decodeValue, isCollection, type ValueType } from '../../collections/collection.ts';
@@ -17,6 +17,9 @@ import type { Reply } from '../../wire/resp/reply-reader.ts';
 import * as s from '../../wire/schema.ts';
 import type { Converter } from '../collections/results.ts';
 import type { ExpiryWarning } from '../expiry-warning.ts';
+import { toArray } from '../finite-iterator.ts';
+import type { Listing } from '../list.ts';
+import type { CountOptions, ListOptions } from '../options/list-options.ts';
 import { checkNames } from '../options/option-names.ts';
 import { expiryOf, flagOf, type TransactionSetOptions } from '../options/options.ts';
 import { type AtomicTarget, CONFLICTING_EXPIRY } from '../requests/atomic-requests.ts';
@@ -31,6 +34,7 @@ import {
 } from '../requests/iterables.ts';
 import { keyBytes, valueBytes } from '../requests/operations.ts';
 import { type Commit, commandStep, type Step } from '../requests/transaction-requests.ts';
+import type { ChosenValue, ValueChoice } from '../requests/typed-value.ts';
 import { AnyEntry } from '../requests/typed-value.ts';
 import { showKey } from '../transport/errors.ts';
 import type { Request } from '../transport/request.ts';
@@ -39,10 +43,12 @@ import type { Updated } from './pending-update.ts';
 import { type LoggedStep, StepLog } from './step-log.ts';
 import type { Transaction, TransactionEntry } from './transaction.ts';
 import { TransactionAtomics } from './transaction-atomics.ts';
+import { type OwnState, type TransactionListEntry, TransactionRanges } from './transaction-ranges.ts';
 import type { TransactionReads } from './transaction-reads.ts';
 import { type Change, newExpiryOf, onText, requireChange } from './update-arguments.ts';
 
 export interface AttemptPorts {
+  readonly db: number;
   readonly clock: Clock;
   readonly expiryWarning: ExpiryWarning;
   readonly random: Random;
@@ -78,6 +84,7 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
   readonly #touched = new Map<string, TouchedKey>();
   readonly #reads: TransactionReads;
   readonly #log: StepLog;
+  readonly #ranges: TransactionRanges;
   /** Calls of `update` and `setMany` that have yet to buffer their writes. */
   #unfinished = 0;
   #hasEnded = false;
@@ -87,6 +94,15 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
     this.#reads = reads;
     this.#log = new StepLog((steps) => reads.preview(steps));
     this.#ports = ports;
+    this.#ranges = new TransactionRanges({
+      db: ports.db,
+      listPage: (call, options) => reads.listPage(call, options),
+      writtenKeys: () => [...this.#touched.values()].filter(({ writes }) => writes > 0).map(({ key }) => key),
+      stateOf: (key, hasValue) => this.#stateOf(key, hasValue),
+      requireRunning: () => {
+        if (this.#hasEnded) throw endedError();
+      },
+    });
   }
 
   async get(key: BytesLike): Promise<string | null> {
@@ -139,6 +155,21 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
   async ttl(key: BytesLike): Promise<number | null> {
     const entry = await this.#entry(key);
     return entry && Math.max(0, (entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - this.#ports.clock.wallMs());
+  }
+
+  list<Values extends boolean = false, AnyType extends boolean = false>(
+    options?: ListOptions & ValueChoice<Values, AnyType>,
+  ): Listing<TransactionListEntry & ChosenValue<Values, AnyType>>;
+  list<Values extends boolean = false, AnyType extends boolean = false>(
+    options?: ListOptions & ValueChoice<Values, AnyType>,
+  ): Listing<TransactionListEntry>;
+  list(options: ListOptions = NONE): Listing<TransactionListEntry> {
+    const entries = () => this.#ranges.entries(options);
+    return { [Symbol.asyncIterator]: entries, toArray: () => toArray(entries()) };
+  }
+
+  count(options: CountOptions = NONE): Promise<number> {
+    return this.#ranges.count(options);
   }
 
   set(key: BytesLike, value: BytesLike, options: TransactionSetOptions = NONE): void {
@@ -204,7 +235,7 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
   }
 
   /** Ends the run. A read that is still pending cannot have influenced the callback, and is left out. */
-  end(): Commit & { readonly keys: readonly Uint8Array[] } {
+  end(): Commit & { readonly keys: readonly Uint8Array[]; readonly prefixes: readonly string[] } {
     this.#hasEnded = true;
     if (this.#unfinished > 0)
       this.#fail(
@@ -217,7 +248,9 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
       if (write !== undefined) operations.push(write);
       if (condition !== undefined || write !== undefined || touched.isLogged) keys.push(touched.key);
     }
-    return { conditions, operations, keys };
+    const { conditions: ranges, prefixes } = this.#ranges.end();
+    keys.push(...distinctKeys(ranges.map(({ key }) => key!)));
+    return { conditions: [...conditions, ...ranges], operations, keys, prefixes };
   }
 
   protected runCommand<T>(build: () => Command, convert: Converter<T>): Promise<T> {
@@ -336,6 +369,15 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
     if (result === undefined)
       throw definite('PROTOCOL', 'the result of a step of the transaction is malformed');
     return result;
+  }
+
+  /** Only a step in the log can have left a collection, whose contents a node must send. */
+  async #stateOf(key: Uint8Array, hasValue: boolean): Promise<OwnState | null> {
+    if (!hasValue || this.#touch(key).written !== undefined) return this.#entry(key);
+    const entry = await this.getAny(key);
+    if (entry === null) return null;
+    const { type, value, collection, version, expiresAtMs } = entry;
+    return { type, value: value ?? collection, version, expiresAtMs };
   }
 
   /** The value is not copied. */

@@ -8,10 +8,12 @@
  * for a claim (`service/client-claims.ts`).
  */
 
+import { reasonOf } from '../../base/error-reasons.ts';
 import { definite, KvError } from '../../base/errors.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
+import { rangesUnsupported } from '../../wire/requests/range-condition.ts';
 import type { Diagnostics } from '../diagnostics/diagnostics.ts';
 import type { ExpiryWarning } from '../expiry-warning.ts';
 import { checkNames } from '../options/option-names.ts';
@@ -47,6 +49,7 @@ const DRAIN_MS_MAX = 500;
 const DRAIN_ROUND_TRIPS = 4;
 
 export interface TransactionPorts extends ReadPorts {
+  readonly db: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly expiryWarning: ExpiryWarning;
@@ -68,6 +71,8 @@ interface Shared extends TransactionPorts {
 interface Run<T> extends Commit {
   readonly outcome: { readonly result: T } | { readonly error: unknown };
   readonly keys: readonly Uint8Array[];
+  /** Of the listed ranges, as positions. */
+  readonly prefixes: readonly string[];
   /** A key that changed between two of its reads. */
   readonly changed?: Uint8Array | undefined;
 }
@@ -119,14 +124,14 @@ class TransactionLoop<T> {
   async run(): Promise<T> {
     const { pauses, random, timeouts } = this.#shared;
     let run = await this.#attempt();
-    let grant = this.#shared.isContended && run.keys.length > 0 ? await this.#reserve(run.keys) : undefined;
+    let grant = this.#shared.isContended && run.keys.length > 0 ? await this.#reserve(run) : undefined;
     // The rival that went first has probably changed what this run read.
     if (grant?.waited && run.conditions.length > 0 && this.#attemptsMax > 1) run = await this.#attempt();
     while (!(await this.#commit(run, grant))) {
       if (this.#attempts === this.#attemptsMax) throw this.#conflictError();
       await pauses.wait(Math.min(conflictDelayMs(this.#conflicts, random), this.#leftMs), this.#signal);
       const hasClaimFailed = grant?.claimed === true;
-      grant = await this.#reserve(run.keys);
+      grant = await this.#reserve(run);
       // A claim does not stop the writes in flight, which take about as long as a commit.
       if (hasClaimFailed && grant?.claimed) {
         const drainMsMax = timeouts.waitMs(DRAIN_MS_MAX, DRAIN_ROUND_TRIPS);
@@ -182,7 +187,7 @@ class TransactionLoop<T> {
    * Undefined after a failure, or after half of the remaining time. A reservation only improves the odds, so the
    * transaction then goes on without one.
    */
-  async #reserve(keys: readonly Uint8Array[]): Promise<Grant | undefined> {
+  async #reserve({ keys, prefixes }: Run<T>): Promise<Grant | undefined> {
     const { timeouts } = this.#shared;
     const leftMsMin = this.#leftMs / 2;
     const runMsMax = timeouts.waitMs(CLAIMED_RUN_MS_MAX, CLAIMED_RUN_ROUND_TRIPS);
@@ -194,7 +199,7 @@ class TransactionLoop<T> {
       let grant: Grant;
       try {
         const limits = this.#limits(timeouts.clusterDefaultMs);
-        const request = reserveRequest({ keys, ageMs: this.#ageMs, wantsClaim }, limits);
+        const request = reserveRequest({ keys, prefixes, ageMs: this.#ageMs, wantsClaim }, limits);
         grant = (await this.#shared.send(request)) as Grant;
       } catch (error) {
         if (!(error instanceof KvError)) throw error;
@@ -221,6 +226,8 @@ class TransactionLoop<T> {
       this.#changed = changed;
       this.#shared.diagnostics?.onConflict('transaction', changed, this.#conflicts + 1);
     } catch (error) {
+      if (error instanceof KvError && reasonOf(error) === 'incompleteCondition')
+        throw rangesUnsupported(error);
       // On a slow cluster, a commit can spend all its time in the node's queue behind its rivals.
       const wasQueued = error instanceof KvError && error.definite && error.code === 'QUORUM_TIMEOUT';
       const mayRepeat = this.#attempts < this.#attemptsMax && this.#leftMs > REQUEST_TIMEOUT_MS_MAX;

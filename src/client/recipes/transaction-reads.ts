@@ -4,7 +4,9 @@ import { distinctKeys, latin1 } from '../../base/bytes.ts';
 import { KvError } from '../../base/errors.ts';
 import type { Version } from '../../version/version.ts';
 import type { Preview } from '../../wire/requests/transact.ts';
-import { getRequest } from '../requests/operations.ts';
+import type { ListCall, ListPage } from '../list.ts';
+import { type OperationOptions, signalOf } from '../options/options.ts';
+import { bodyRequest, getRequest } from '../requests/operations.ts';
 import { readAnyEntry, readHeader } from '../requests/replies.ts';
 import {
   keysOfStep,
@@ -54,6 +56,14 @@ export class TransactionReads {
     const preview = await this.#send<Preview>(previewRequest(steps, keys, this.#limits()));
     for (const [i, version] of preview.versions.entries()) this.#note(keys[i]!, version);
     return preview;
+  }
+
+  /** The listing's own timeout and signal apply besides those of the transaction. */
+  listPage(call: ListCall, options: OperationOptions): Promise<ListPage> {
+    const limits = this.#limits();
+    const own = signalOf(options);
+    const signal = own && limits.signal ? AbortSignal.any([own, limits.signal]) : (own ?? limits.signal);
+    return this.#send(bodyRequest(call, { timeoutMs: options.timeoutMs, signal }, limits.timeoutMs));
   }
 
   /** Undefined until a read of the key has completed. */

@@ -3,13 +3,16 @@
 import type { BytesLike, GivenList } from '../../base/bytes.ts';
 import type { ValueType } from '../../collections/collection.ts';
 import type { Version } from '../../version/version.ts';
+import type { Listing } from '../list.ts';
 import type { AtMostOneExpiry } from '../options/expiry-types.ts';
+import type { CountOptions, ListOptions } from '../options/list-options.ts';
 import type { TransactionSetOptions } from '../options/options.ts';
 import type { KeyValues } from '../requests/iterables.ts';
 import type { Entry } from '../requests/replies.ts';
-import type { AnyEntry } from '../requests/typed-value.ts';
+import type { AnyEntry, ChosenValue, ValueChoice } from '../requests/typed-value.ts';
 import type { Updated } from './pending-update.ts';
 import type { TransactionAtomics } from './transaction-atomics.ts';
+import type { TransactionListEntry } from './transaction-ranges.ts';
 import type { Change } from './update-arguments.ts';
 
 type Public<T> = Pick<T, keyof T>;
@@ -45,6 +48,22 @@ export interface Transaction extends Public<TransactionAtomics> {
   getManyBuffers<List extends Iterable<BytesLike>>(keys: GivenList<List>): Promise<(Uint8Array | null)[]>;
   exists(key: BytesLike): Promise<boolean>;
   ttl(key: BytesLike): Promise<number | null>;
+  /**
+   * Lists a range in key order, with the writes that this transaction made before the iteration began. The transaction conflicts with
+   * any change to the keys in the range, including new, deleted and expired ones. After a `limit` or a `break`, only the part up to
+   * the last key counts.
+   *
+   * @throws KvError `TOO_LARGE` once the transaction has listed or counted 100,000 keys or 1,000 ranges. Each listed
+   *   key, with about 30 bytes for its version, also counts towards the 16 MiB of the commit.
+   */
+  list<Values extends boolean = false, AnyType extends boolean = false>(
+    options?: ListOptions & ValueChoice<Values, AnyType>,
+  ): Listing<TransactionListEntry & ChosenValue<Values, AnyType>>;
+  list<Values extends boolean = false, AnyType extends boolean = false>(
+    options?: ListOptions & ValueChoice<Values, AnyType>,
+  ): Listing<TransactionListEntry>;
+  /** Counts the keys that {@link list} would return, with the same conflicts and limits. */
+  count(options?: CountOptions): Promise<number>;
   /** Buffers a write, and copies its bytes. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
   set<Ms>(key: BytesLike, value: BytesLike, options?: AtMostOneExpiry<TransactionSetOptions, Ms>): void;
   /** Buffers the writes, and resolves with their number. It must be awaited if the source is async. */

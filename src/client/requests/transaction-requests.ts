@@ -16,6 +16,8 @@ import { type Call, callRequest } from './operations.ts';
 export type Step = Body & {
   readonly key?: Uint8Array;
   readonly value?: Uint8Array;
+  readonly range?: { readonly from: Uint8Array; readonly to: Uint8Array };
+  readonly listed?: Uint8Array;
   readonly command?: string;
   readonly args?: readonly Uint8Array[];
 };
@@ -39,6 +41,8 @@ export interface Grant {
 
 export interface Reserve {
   readonly keys: readonly Uint8Array[];
+  /** Positions, under which a claim covers all keys. */
+  readonly prefixes: readonly string[];
   /** The time since the transaction began. */
   readonly ageMs: number;
   readonly wantsClaim: boolean;
@@ -59,6 +63,8 @@ const STEP_OVERHEAD_BYTES = 64 + DATABASE_PREFIX_BYTES;
 const FRAME_OVERHEAD_BYTES = 128;
 /** What a command's name and other fields add to that. */
 const COMMAND_OVERHEAD_BYTES = 96;
+/** What the field names of a range add. */
+const RANGE_OVERHEAD_BYTES = 32;
 /** An upper bound on the MessagePack values of a step without its arguments, and of the fields around the steps. */
 const STEP_VALUES = 20;
 
@@ -120,8 +126,17 @@ export function commitRequest(commit: Commit, grant: Grant | undefined, limits: 
 }
 
 /** Resolves with a {@link Grant}. */
-export function reserveRequest({ keys, ageMs, wantsClaim }: Reserve, limits: RequestLimits): Request {
-  const body = { reserve: keys, age: Math.floor(ageMs), claim: wantsClaim || undefined };
+export function reserveRequest(
+  { keys, prefixes, ageMs, wantsClaim }: Reserve,
+  limits: RequestLimits,
+): Request {
+  const claimed = wantsClaim ? prefixes : [];
+  const body = {
+    reserve: keys,
+    age: Math.floor(ageMs),
+    claim: wantsClaim || undefined,
+    prefixes: claimed.length > 0 ? claimed : undefined,
+  };
   const steps = keys.map((key) => ({ key }));
   const request = transactRequest(
     { rpc: RESERVE_RPC, key: RESERVATIONS_KEY, body, result: grantOf },
@@ -145,7 +160,9 @@ export function transactRequest<Q, R>(
   { timeoutMs, signal }: RequestLimits,
 ): Request {
   let [bytes, values] = [FRAME_OVERHEAD_BYTES, STEP_VALUES];
-  for (const { key, value, args } of steps) {
+  for (const { key, value, range, listed, args } of steps) {
+    if (range !== undefined)
+      bytes += range.from.length + range.to.length + listed!.length + RANGE_OVERHEAD_BYTES;
     bytes += (key?.length ?? 0) + (value?.length ?? 0) + STEP_OVERHEAD_BYTES;
     if (args !== undefined) bytes += sizeOfArguments(args) + COMMAND_OVERHEAD_BYTES;
     values += (args?.length ?? 0) + STEP_VALUES;

@@ -1,7 +1,9 @@
 /** The handler of TRANSACT, which runs a conditional transaction, previews its steps, or reserves its keys. */
 
+import { REASONS } from '../../base/error-reasons.ts';
 import { definite } from '../../base/errors.ts';
 import { requireKey } from '../../base/limits.ts';
+import { RANGE_CONDITIONS_LEVEL } from '../../membership/config/feature-level.ts';
 import { conditionField } from '../../ops/keys.ts';
 import { isLeaseOperation } from '../../ops/leases.ts';
 import { unknownOperation } from '../../ops/table.ts';
@@ -14,6 +16,7 @@ import { inStep, requireStepCount, type TransactionStep } from '../../service/pr
 import type { Body } from '../../wire/body.ts';
 import { type ReplyOf, type RequestOf, readClientRequest, readStep } from '../../wire/requests/client-rpc.ts';
 import { COMMAND_CALL } from '../../wire/requests/commands.ts';
+import { RANGE_CONDITION, rangesUnsupported } from '../../wire/requests/range-condition.ts';
 import {
   COMMIT_RPC,
   CONDITION,
@@ -40,8 +43,16 @@ function commit(
   return host.service.reservations.use(reservation, () => {
     requireStepCount(conditions.length + operations.length, host.service.transactionLimits);
     const startMs = ttlStartMs(host.clock);
+    const firstRange = conditions.findLastIndex(({ range }) => range === undefined) + 1;
+    const ranges = conditions
+      .slice(firstRange)
+      .map((step, i) => inStep('conditions', firstRange + i, () => readStep(RANGE_CONDITION, step)));
+    if (ranges.length > 0 && host.service.featureLevel < RANGE_CONDITIONS_LEVEL) throw rangesUnsupported();
     const transaction = {
-      conditions: conditions.map((step, i) => inStep('conditions', i, () => conditionOf(step))),
+      ranges: ranges.length === 0 ? undefined : ranges,
+      conditions: conditions
+        .slice(0, firstRange)
+        .map((step, i) => inStep('conditions', i, () => conditionOf(step))),
       operations: operations.map((step, i) =>
         inStep('operations', i, () => operationOf(host, step, startMs)),
       ),
@@ -65,7 +76,7 @@ async function preview(
 function reserve(
   { host, store: { access } }: NativeCall,
   claims: ClientClaims,
-  { reserve: keys, age, claim }: RequestOf<typeof RESERVE_RPC>,
+  { reserve: keys, age, claim, prefixes }: RequestOf<typeof RESERVE_RPC>,
 ): Promise<ReplyOf<typeof RESERVE_RPC>> {
   requireStepCount(keys.length, host.service.transactionLimits);
   keys.forEach(requireKey);
@@ -73,13 +84,15 @@ function reserve(
     const problem = access.maySee(key) ? undefined : access.keyProblem(WRITE, key);
     if (problem !== undefined) throw problem;
   }
-  return host.service.reservations.reserve(keys, age, claim === true ? claims : undefined);
+  return host.service.reservations.reserve(keys, age, claim === true ? claims : undefined, prefixes);
 }
 
 function conditionOf(step: Body): KeyCondition {
+  if (step.range !== undefined)
+    throw definite('BAD_REQUEST', 'conditions on ranges must come after those on keys');
   const [condition, { key, value }] = [conditionField(step), readStep(CONDITION, step)];
   if ((condition === undefined) === (value === undefined))
-    throw definite('BAD_REQUEST', 'a condition needs either "if", or "value" as bytes');
+    throw definite('BAD_REQUEST', REASONS.incompleteCondition.text());
   return { key: requireKey(key), expected: condition ?? value! };
 }
 

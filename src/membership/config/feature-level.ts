@@ -27,6 +27,8 @@ export const GROUPS_LEVEL = 12;
 export const LOADING_LEVEL = 12;
 /** Members note their changes for continuous backups. An older release would refuse those messages. */
 export const INCREMENTS_LEVEL = 12;
+/** A commit may have conditions on ranges. Their validation needs every member to report its tombstone GC. */
+export const RANGE_CONDITIONS_LEVEL = 12;
 /** The highest level that this version supports. */
 export const FEATURE_LEVEL_MAX = FULL_VOTE_LEVEL;
 /** The highest number that is valid as a level, in any version. */

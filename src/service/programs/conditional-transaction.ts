@@ -4,11 +4,15 @@
  */
 
 import { equalBytes } from '../../base/bytes.ts';
+import { definite } from '../../base/errors.ts';
+import { TRANSACTION_RANGES_MAX } from '../../base/limits.ts';
 import type { FoundKey } from '../../ops/key-view.ts';
 import { type Condition, holds, isCondition } from '../../ops/keys.ts';
 import { parseOperation } from '../../ops/table.ts';
+import { rangeQuery } from '../../transactions/listings/listing.ts';
 import type { TransactionView } from '../../transactions/view.ts';
 import type { Body } from '../../wire/body.ts';
+import { encodeListed, RANGE_CONDITION, type RangeCondition } from '../../wire/requests/range-condition.ts';
 import * as s from '../../wire/schema.ts';
 import type { ServiceSession } from '../session.ts';
 import { COLLECTION_PROGRAM, loadCollectionTransaction } from './collection-transaction.ts';
@@ -32,6 +36,8 @@ export interface KeyCondition {
 
 export interface ConditionalTransaction {
   readonly conditions: readonly KeyCondition[];
+  /** Further conditions, which are counted after the others. */
+  readonly ranges?: readonly RangeCondition[] | undefined;
   readonly operations: readonly TransactionStep[];
   /** Its client has claimed the keys (`client-claims.ts`). */
   readonly hasClaim?: boolean | undefined;
@@ -56,6 +62,8 @@ const PROGRAM_STEP = s.map({
 });
 const PROGRAM_INPUT = s.map({
   conditions: s.array(s.map({ key: s.bytes, expected: expectation })),
+  /** Only for the worker. A job that starts with listings runs alone, and is never forwarded. */
+  ranges: s.optional(s.array(RANGE_CONDITION)),
   operations: s.array(PROGRAM_STEP),
 });
 
@@ -70,10 +78,13 @@ const CONDITIONAL_PROGRAM: ProgramKind<s.Infer<typeof PROGRAM_INPUT>, Conditiona
   ),
 };
 
-export const CONDITIONAL_LOADER = loaderOf(CONDITIONAL_PROGRAM, ({ conditions, operations: steps }) => {
-  const operations = steps.map(loadStep);
-  return (view) => evaluate(view, { conditions, operations });
-});
+export const CONDITIONAL_LOADER = loaderOf(
+  CONDITIONAL_PROGRAM,
+  ({ conditions, ranges, operations: steps }) => {
+    const operations = steps.map(loadStep);
+    return (view) => evaluate(view, { conditions, ranges, operations });
+  },
+);
 
 /** @param timeoutMs 0 for the default. @throws KvError */
 export async function runConditional(
@@ -82,17 +93,21 @@ export async function runConditional(
   timeoutMs: number,
   context = session.context(),
 ): Promise<ConditionalOutcome> {
-  const { conditions, operations } = transaction;
+  const { conditions, ranges, operations } = transaction;
+  if (ranges !== undefined && ranges.length > TRANSACTION_RANGES_MAX)
+    throw definite('TOO_LARGE', `a transaction may list at most ${TRANSACTION_RANGES_MAX} ranges; split it`);
   const caller = { access: session.access, database: context.database };
   for (const [i, { key }] of conditions.entries())
     inStep('conditions', i, () => authorizeCondition(caller, key));
   for (const [i, step] of operations.entries()) inStep('operations', i, () => authorizeStep(caller, step));
   const inputOf = () => ({
     conditions: conditions.map(({ key, expected }) => ({ key, expected })),
+    ranges,
     operations: operations.map(encodeStep),
   });
   const request = {
     keys: [...conditions.map(({ key }) => key), ...operations.flatMap(keysOf)],
+    listings: ranges?.map(({ range }) => rangeQuery(range)),
     isReadOnly: operations.every(isRead),
     returnsVersions: operations.some((step) => 'key' in step && step.operation.op === 'get'),
     hasClaim: transaction.hasClaim,
@@ -131,6 +146,9 @@ function evaluate(view: TransactionView, transaction: ConditionalTransaction): C
       !isMet(expected, expected instanceof Uint8Array ? view.readWhole(key) : view.read(key)),
   );
   if (failed >= 0) return { failed };
+  const { conditions, ranges = [] } = transaction;
+  const changed = ranges.findIndex((range) => hasChanged(view, range));
+  if (changed >= 0) return { failed: conditions.length + changed };
   const runner = new StepRunner(view);
   const savepoint = view.savepoint();
   const differing = transaction.operations.findIndex(
@@ -138,7 +156,13 @@ function evaluate(view: TransactionView, transaction: ConditionalTransaction): C
   );
   if (differing < 0) return { results: runner.finish() };
   view.rollBack(savepoint);
-  return { failed: transaction.conditions.length + differing };
+  return { failed: conditions.length + ranges.length + differing };
+}
+
+/** A run that lacks the listing is void, and goes on to find the others that it needs. */
+function hasChanged(view: TransactionView, { range, listed }: RangeCondition): boolean {
+  const keys = view.keyspace.versionsIn(range);
+  return keys !== undefined && !equalBytes(encodeListed(keys), listed);
 }
 
 function isMet(expected: KeyCondition['expected'], found: FoundKey): boolean {

@@ -16,6 +16,12 @@ export interface Filter {
   readonly pattern: string;
 }
 
+/** Covers the keys that start with this position. It shortens a long prefix, so that its pattern stays within the limit. */
+export function prefixFilter(position: string): Filter & { readonly prefix: string } {
+  const prefix = position.slice(1, PATTERN_BYTES_MAX / 2);
+  return { database: position.charCodeAt(0), pattern: `${prefix.replace(/[*?[\\]/g, '\\$&')}*`, prefix };
+}
+
 /** Distinct patterns that cover the filters. */
 export function patternsOf(filters: readonly Filter[]): Pattern[] {
   const distinct = (globOf: (pattern: string) => string): Pattern[] => {

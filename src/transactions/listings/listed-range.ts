@@ -60,9 +60,9 @@ export class ListedRange {
     this.query = query;
   }
 
-  /** The keys that runs see by name. */
+  /** The keys that runs see by name, and may go on to use. */
   get keyCount(): number {
-    return this.query.kind === 'size' ? 0 : this.#shown.length;
+    return this.query.kind === 'size' || this.query.kind === 'range' ? 0 : this.#shown.length;
   }
 
   /**
@@ -148,6 +148,7 @@ export class ListedRange {
       to,
       names: shown.map((index) => this.#names[index]!),
       positions: shown.map((index) => this.#positions[index]!),
+      ...(this.query.kind === 'range' && { versions: shown.map((index) => this.#versionAt(index)) }),
     };
     return this.#listing;
   }
@@ -182,11 +183,12 @@ export class ListedRange {
   /** Whether this is the version that clients saw at the first pass. */
   #isKept(index: number, kept: Version | undefined): boolean {
     if (kept === undefined) return false;
-    const { time, node } = this.#keptVersions.get(index) ?? {
-      time: this.#times[index],
-      node: this.#nodes[index],
-    };
+    const { time, node } = this.#versionAt(index);
     return kept.time === time && kept.node === node;
+  }
+
+  #versionAt(index: number): Version {
+    return this.#keptVersions.get(index) ?? { time: this.#times[index]!, node: this.#nodes[index]! };
   }
 
   #isShown(index: number | undefined): boolean {

@@ -1,4 +1,7 @@
 /** What a run may ask about the keys of a database, and the answers. Both are plain data (`ports/worker.ts`). */
+import { type KeyRange, sharedPrefix } from '../../base/key-range.ts';
+import type { Version } from '../../version/version.ts';
+import { prefixFilter } from '../contention/patterns.ts';
 import type { PageRecord, RecordPage } from './record-page.ts';
 
 /** Texts are Latin-1. */
@@ -11,9 +14,14 @@ export interface KeyFilter {
   readonly type?: string | undefined;
 }
 
-/** For `all` matching keys, for a `part` of them, only for the `size` of the database, or for the `cursor` behind another node's scan handle. */
+/**
+ * For `all` matching keys, for a `part` of them, for the versions in a `range`, only for the `size` of the database, or for the `cursor` behind
+ * another node's scan handle.
+ */
 export interface ListingQuery extends KeyFilter {
-  readonly kind: 'all' | 'part' | 'size' | 'cursor';
+  readonly kind: 'all' | 'part' | 'range' | 'size' | 'cursor';
+  /** Only for a query of a range. Its pattern covers the range, and serves only for claims. */
+  readonly range?: KeyRange;
   /** A position of `ring/scan-position.ts`, which the listing must cover, or the handle. */
   readonly from: number;
   /** About how many keys a part should have. */
@@ -30,6 +38,8 @@ export interface Listing extends Span {
   /** Stored keys in Latin-1. Those of a part are ordered by position. */
   readonly names: readonly string[];
   readonly positions: readonly number[];
+  /** Only for a query of a range, whose names are in key order. As a read shows them. */
+  readonly versions?: readonly Version[];
   /** Only for a query of the size. It omits the transaction's own keys. */
   readonly size?: number;
   /** Only for a query of a cursor; null if no member knows the handle. */
@@ -83,8 +93,14 @@ export interface ListingSource {
   randomPosition(): number;
 }
 
+/** @param range not empty. */
+export function rangeQuery(range: KeyRange): ListingQuery {
+  return { ...prefixFilter(sharedPrefix(range)), kind: 'range', range, from: 0, count: 0 };
+}
+
 /** Equal for the queries that can share their listings. */
-export function subjectOf({ kind, database, type, pattern }: ListingQuery): string {
+export function subjectOf({ kind, database, type, pattern, range }: ListingQuery): string {
+  if (range !== undefined) return `${kind} ${range.from.length} ${range.from} ${range.to}`;
   return `${kind} ${database} ${type?.length} ${type} ${pattern}`;
 }
 

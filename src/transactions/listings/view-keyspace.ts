@@ -5,16 +5,19 @@
 import { latin1, latin1Bytes } from '../../base/bytes.ts';
 import { databaseOf, storedKey, userKey } from '../../base/databases.ts';
 import { Glob } from '../../base/glob.ts';
+import { type KeyRange, positionOf } from '../../base/key-range.ts';
 import { lowerBound } from '../../base/lower-bound.ts';
 import { spend, spendOnScan } from '../../base/work-meter.ts';
 import { typeOf } from '../../collections/collection.ts';
-import type { KeyState } from '../../ops/key-view.ts';
+import type { FoundKey, KeyState } from '../../ops/key-view.ts';
+import type { ListedKey } from '../../wire/requests/range-condition.ts';
 import {
   covering,
   type KeyFilter,
   type Listing,
   type ListingQuery,
   type ListingSource,
+  rangeQuery,
   subjectOf,
 } from './listing.ts';
 
@@ -23,7 +26,7 @@ const KEY_STEPS = 30;
 const PLACING_STEPS = 200;
 const WANTED_MAX = 1024;
 
-type States = Pick<ReadonlyMap<string, KeyState>, 'get'>;
+type States = Pick<ReadonlyMap<string, FoundKey>, 'get'>;
 
 export interface KeyspaceOptions {
   readonly source: ListingSource;
@@ -90,6 +93,22 @@ export class ViewKeyspace {
     return Math.max(0, size);
   }
 
+  /** The keys of a range before the run's writes, in order. Undefined in a run that has yet to find out. */
+  versionsIn(range: KeyRange): ListedKey[] | undefined {
+    const query = rangeQuery(range);
+    const listing = this.#find(query, subjectOf(query));
+    if (listing === undefined) return undefined;
+    spend(listing.names.length * KEY_STEPS);
+    const byName = new Map(listing.names.map((name, i) => [name, listing.versions![i]!]));
+    for (const [name, { value, version }] of this.#ownMatches(query)) {
+      const position = positionOf(latin1Bytes(name));
+      if (value === undefined) byName.delete(name);
+      else if (range.from <= position && position < range.to) byName.set(name, version);
+    }
+    const skipped = storedKey(query.database, new Uint8Array(0)).length;
+    return [...byName.keys()].sort().map((name) => [name.slice(skipped), byName.get(name)!]);
+  }
+
   /** Null if no member knows the scan handle, and undefined in a run that has yet to find out. */
   cursorOf(handle: number): string | null | undefined {
     return this.#candidates({ ...everyKeyOf(0), kind: 'cursor', from: handle, count: 0 })?.cursor;
@@ -124,16 +143,20 @@ export class ViewKeyspace {
     const earlier = this.#bySubject.get(subject) ?? [];
     const known = covering(earlier, query.from);
     if (known !== undefined) return known;
-    const listing = this.wanted.has(subject) ? undefined : this.#options.source.find(query);
-    if (listing === undefined) {
-      if (this.#options.onMiss() && this.wanted.size < WANTED_MAX && !this.wanted.has(subject))
-        this.wanted.set(subject, query);
-      return undefined;
-    }
+    const listing = this.#find(query, subject);
+    if (listing === undefined) return undefined;
     const candidates = this.#merge(listing, query);
     this.#bySubject.set(subject, [...earlier, candidates]);
     this.listedCount += listing.names.length;
     return candidates;
+  }
+
+  #find(query: ListingQuery, subject: string): Listing | undefined {
+    const listing = this.wanted.has(subject) ? undefined : this.#options.source.find(query);
+    if (listing !== undefined) return listing;
+    if (this.#options.onMiss() && this.wanted.size < WANTED_MAX && !this.wanted.has(subject))
+      this.wanted.set(subject, query);
+    return undefined;
   }
 
   /** A run that counts writes only the transaction's own keys, so this need not be repeated after a write. */
@@ -152,7 +175,7 @@ export class ViewKeyspace {
     return { ...(own.size === 0 ? listing : this.#withKeys(listing, [...own])), excluded };
   }
 
-  *#ownMatches({ database, pattern, prefix }: KeyFilter): Iterable<[string, KeyState]> {
+  *#ownMatches({ database, pattern, prefix }: KeyFilter): Iterable<[string, FoundKey]> {
     const { source, states } = this.#options;
     const glob = new Glob(latin1Bytes(pattern));
     const storedPrefix = latin1(storedKey(database, latin1Bytes(prefix)));

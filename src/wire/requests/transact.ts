@@ -6,6 +6,7 @@ import type { Body } from '../body.ts';
 import { TRANSACT } from '../message-type.ts';
 import * as s from '../schema.ts';
 import { budget } from './fields.ts';
+import { POSITION } from './range-condition.ts';
 
 const VERSION = s.convert(
   s.tuple(s.count, s.count),
@@ -67,6 +68,8 @@ export const RESERVE_RPC = {
     ),
     age: s.fallback(s.count, 0),
     claim: s.flag,
+    /** The claim also covers the keys that start with these positions. */
+    prefixes: s.lenient(s.array(POSITION)),
   }),
   reply: s.map({ reservation: s.lenient(s.count), waited: s.boolean, claimed: s.flag }),
 };

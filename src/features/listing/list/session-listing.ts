@@ -5,7 +5,8 @@
 
 import { latin1Bytes } from '../../../base/bytes.ts';
 import { definite } from '../../../base/errors.ts';
-import { type KeyRange, storedKeyAt } from '../../../base/key-range.ts';
+import { rangeOf } from '../../../base/key-bounds.ts';
+import { type KeyRange, sharedPrefix, storedKeyAt } from '../../../base/key-range.ts';
 import { typeOf } from '../../../collections/collection.ts';
 import type { Payer } from '../../../scheduling/request-terms.ts';
 import type { CallerAccess } from '../../../service/access/caller-access.ts';
@@ -19,9 +20,7 @@ import {
   type ListPage,
   type ListPagesRequest,
   type ListRequest,
-  rangeOf,
   remainderOf,
-  sharedPrefix,
 } from './request.ts';
 
 const NO_VALUE = new Uint8Array(0);

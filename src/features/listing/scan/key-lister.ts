@@ -7,7 +7,7 @@ import { latin1, latin1Bytes } from '../../../base/bytes.ts';
 import { isUnderPrefix, storedKey, userKey } from '../../../base/databases.ts';
 import { requireKvError } from '../../../base/errors.ts';
 import { Glob } from '../../../base/glob.ts';
-import { type KeyRange, prefixRange, rangesPast } from '../../../base/key-range.ts';
+import { type KeyRange, prefixRange, rangesPast, sharedPrefix } from '../../../base/key-range.ts';
 import { isSystemKey } from '../../../base/system-keys.ts';
 import { spend } from '../../../base/work-meter.ts';
 import type { Log } from '../../../ports/log.ts';
@@ -68,7 +68,8 @@ export class KeyLister implements Lister {
   }
 
   async list(query: ListingQuery, effort: number, pass: Pass): Promise<Source> {
-    const readRest = (next: Pass) => this.#readRest(query, next);
+    const readRest = (next: Pass) =>
+      query.kind === 'range' ? this.#readRange(query, next) : this.#readRest(query, next);
     if (query.kind !== 'part') {
       await readRest(pass);
       return { to: END, readAgain: readRest };
@@ -95,6 +96,20 @@ export class KeyLister implements Lister {
   async #readRest(query: ListingQuery, pass: Pass): Promise<void> {
     if (await this.#readByKey(query, pass, END)) return;
     await this.#readSlots(query, { to: END, limit: PAGE_KEYS }, pass);
+  }
+
+  /** As with a listing outside a transaction, it needs the key index, and access to the whole range. */
+  async #readRange(query: ListingQuery, pass: Pass): Promise<void> {
+    const { access, authorize, clusterReads } = this.#parts;
+    const range = query.range!;
+    for (let ranges = [range]; ranges.length > 0;) {
+      authorize(query);
+      if (!mayReadRange(access, range)) throw access.denyRange(sharedPrefix(range).slice(1));
+      const page = await clusterReads.listRecords(ranges);
+      const matches = page.records.map(({ key, record }) => ({ name: latin1(key), position: 0, record }));
+      if (!(await pass.add({ ...page, matches })) || page.boundary === undefined) return;
+      ranges = rangesPast(ranges, page.boundary, false);
+    }
   }
 
   /** @returns false if the prefix has more keys than this, or cannot be read in key order. The pass has then restarted. */

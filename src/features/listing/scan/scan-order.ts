@@ -6,6 +6,7 @@
 import { latin1 } from '../../../base/bytes.ts';
 import { DATABASE_COUNT } from '../../../base/databases.ts';
 import { definite, requireKvError } from '../../../base/errors.ts';
+import { rangeOf } from '../../../base/key-bounds.ts';
 import { type KeyRange, positionOf, prefixRange, rangesPast } from '../../../base/key-range.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Placement } from '../../../replication/peer.ts';
@@ -13,7 +14,6 @@ import { SLOT_COUNT, slotOf } from '../../../ring/slot.ts';
 import type { Executor } from '../../../service/execution/executor.ts';
 import { engineKey } from '../../../storage/keyspace.ts';
 import type { ClusterReads } from '../cluster-reads.ts';
-import { rangeOf } from '../list/request.ts';
 import { pageOf } from '../list/session-listing.ts';
 import type { ScanPage, ScanPageRequest } from '../ranges/by-slot/scan-page.ts';
 import { exceedsDefaultQuorum } from '../ranges/by-slot/scan-quorum.ts';

@@ -1,9 +1,9 @@
 /** `GET /v1/keys`: lists a range in key order, optionally as folders. `GET /v1/keys/count` counts one. */
 import { definite } from '../../../base/errors.ts';
+import type { ListRange } from '../../../base/key-bounds.ts';
 import { boundsPast } from '../../../base/key-bounds.ts';
 import { jsonBytes } from '../../../base/text-bytes.ts';
 import { type FolderRow, folderPages } from '../../../features/listing/list/folders.ts';
-import type { ListRange } from '../../../features/listing/list/request.ts';
 import type { HttpResponse } from '../../../ports/http.ts';
 import { versionText } from '../../../version/version-text.ts';
 import { LIST_LIMIT_MAX } from '../../../wire/requests/list.ts';
