@@ -21,6 +21,8 @@
  * keeps the value a small integer, which V8 stores unboxed.
  */
 
+import { definite } from '../base/errors.ts';
+
 /** 2020-01-01T00:00:00Z in milliseconds since 1970. */
 export const VERSION_EPOCH_MS = 1577836800000;
 
@@ -150,10 +152,25 @@ export function nextInChain({ time, node }: Version): Version | undefined {
   return (node & LAST_IN_CHAIN) === LAST_IN_CHAIN ? undefined : { time, node: node + 2 };
 }
 
-/** For example, `2026-11-20T21:51:52.123Z+7@1a2b3c4d`. */
+/** For example, `2026-11-20T21:51:52.123Z+7@1a2b3c4e`. */
 export function formatVersion(version: Version): string {
   if (version.time === 0) return 'none';
   const at = new Date(timeToWallMs(version.time)).toISOString();
   const expired = version.node & EXPIRED_BIT ? ' (expired)' : '';
   return `${at}+${version.time % COUNTER_LIMIT}@${versionNode(version.node).toString(16).padStart(8, '0')}${expired}`;
+}
+
+/** The inverse of {@link formatVersion}, as for a version that has passed through a form. @throws KvError `BAD_REQUEST` */
+export function parseVersion(text: string): Version {
+  if (text === 'none') return { ...NO_VERSION };
+  const [, at = '', counter, node = '', expired] =
+    /^(.{24})\+(\d+)@([\da-f]{8})( \(expired\))?$/.exec(text) ?? [];
+  const time = (Date.parse(at) - VERSION_EPOCH_MS) * COUNTER_LIMIT + Number(counter);
+  const version = { time, node: Number.parseInt(node, 16) + (expired === undefined ? 0 : EXPIRED_BIT) };
+  if (time > 0 && time <= VERSION_TIME_MAX && formatVersion(version) === text) return version;
+  const example = '2026-11-20T21:51:52.123Z+7@1a2b3c4e';
+  throw definite(
+    'BAD_REQUEST',
+    `expected a version such as ${example}, not ${JSON.stringify(String(text).slice(0, 64))}`,
+  );
 }

@@ -1,5 +1,11 @@
 import t from 'tap';
-import { VERSION_TIME_MAX, type Version } from '../../src/version/version.ts';
+import {
+  formatVersion,
+  NO_VERSION,
+  parseVersion,
+  VERSION_TIME_MAX,
+  type Version,
+} from '../../src/version/version.ts';
 import { parseVersionText, versionText } from '../../src/version/version-text.ts';
 
 t.test('every version round-trips through its text', async (t) => {
@@ -9,6 +15,8 @@ t.test('every version round-trips through its text', async (t) => {
     { time: VERSION_TIME_MAX, node: 0xffffffff },
   ];
   for (const version of versions) t.strictSame(parseVersionText(versionText(version)), version);
+  for (const version of [...versions, NO_VERSION])
+    t.strictSame(parseVersion(formatVersion(version)), version);
   t.equal(versionText(versions[1]!), '7mz4ftxxc1-1a2b3c4e');
 });
 
@@ -27,4 +35,16 @@ t.test('any other text is rejected', async (t) => {
     'zzzzzzzzzzz-1',
   ])
     t.equal(parseVersionText(text), undefined, JSON.stringify(text));
+});
+
+t.test('parseVersion accepts only what formatVersion writes', async (t) => {
+  for (const text of [
+    '',
+    '2026-02-30T21:51:52.123Z+7@1a2b3c4e',
+    '2019-11-20T21:51:52.123Z+7@1a2b3c4e',
+    '2026-11-20T21:51:52.123Z+4096@1a2b3c4e',
+    '2026-11-20T21:51:52.123Z 7@1a2b3c4e',
+    '2026-11-20T21:51:52.123Z+7@1a2b3c4d',
+  ])
+    t.throws(() => parseVersion(text), { code: 'BAD_REQUEST' }, text);
 });
