@@ -115,7 +115,7 @@ t.test('a failing command aborts the transaction, whether it is awaited, caught 
   const cases: [Callback, RegExp][] = [
     [(tx) => tx.setAdd('text', 'a'), /^WRONG_TYPE: /],
     [(tx) => tx.setLength('text').catch(() => 0), /^WRONG_TYPE: /],
-    [(tx) => void tx.setAdd('text', 'a'), /^WRONG_TYPE: .*nothing was written/],
+    [(tx) => void tx.setAdd('text', 'a'), /^WRONG_TYPE: SADD "text": .*nothing was written/],
     [(tx) => void tx.setAdd('k', Number.NaN), /^BAD_REQUEST: argument 2/],
     [(tx) => tx.hashIncrement('counter', 'n').catch(() => 0), /^TOO_LARGE: .*not a safe integer/],
   ];

@@ -25,6 +25,7 @@ import {
   type Grant,
   type RequestLimits,
   reserveRequest,
+  withStepNamed,
 } from '../requests/transaction-requests.ts';
 import { AbortWatch } from '../timing/abort-watch.ts';
 import { Pauses } from '../timing/pauses.ts';
@@ -231,7 +232,7 @@ class TransactionLoop<T> {
       // On a slow cluster, a commit can spend all its time in the node's queue behind its rivals.
       const wasQueued = error instanceof KvError && error.definite && error.code === 'QUORUM_TIMEOUT';
       const mayRepeat = this.#attempts < this.#attemptsMax && this.#leftMs > REQUEST_TIMEOUT_MS_MAX;
-      if (!wasQueued || !mayRepeat) throw error;
+      if (!wasQueued || !mayRepeat) throw withStepNamed(error, commit);
     }
     this.#commitMs = Math.min(2 * (this.#ageMs - sentAtMs), this.#shared.timeouts.clusterDefaultMs);
     this.#conflicts++;

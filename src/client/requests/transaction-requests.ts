@@ -2,12 +2,13 @@
 
 import { copyBytes, toBytes } from '../../base/bytes.ts';
 import { DATABASE_PREFIX_BYTES } from '../../base/databases.ts';
-import { definite } from '../../base/errors.ts';
+import { definite, KvError } from '../../base/errors.ts';
 import { FRAME_BYTES_MAX } from '../../base/limits.ts';
 import type { Body } from '../../wire/body.ts';
 import { VALUES_MAX } from '../../wire/body-shape.ts';
 import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
 import { COMMIT_RPC, PREVIEW_RPC, type Preview, RESERVE_RPC } from '../../wire/requests/transact.ts';
+import { showKey, showName } from '../transport/errors.ts';
 import type { Request } from '../transport/request.ts';
 import { type Command, commandKeyIndexes, onlyKeyOf, sizeOfArguments } from './command-request.ts';
 import { type Call, callRequest } from './operations.ts';
@@ -84,6 +85,21 @@ export function commandStep(command: Command, seed: number): Step {
 
 export function keysOfStep({ key, command, args }: Step): Uint8Array[] {
   return key === undefined ? commandKeyIndexes(command!, args!).map((i) => args![i]!) : [key];
+}
+
+/** Such as `INCREMENT "visits"`. A condition stands for a read. */
+export function showStep(step: Step): string {
+  return [showName(step.command ?? step.op ?? 'get'), ...keysOfStep(step).slice(0, 1).map(showKey)].join(' ');
+}
+
+/** A node names the step that has failed by its position, such as `operations[1]`, which the application has never seen. */
+export function withStepNamed(error: unknown, commit: Commit): unknown {
+  if (!(error instanceof KvError)) return error;
+  const [position, list, index] = /^(conditions|operations)\[(\d+)\]/.exec(error.message) ?? [];
+  const step = position && commit[list as 'conditions' | 'operations'][Number(index)];
+  if (!step) return error;
+  const message = showStep(step) + error.message.slice(position.length);
+  return new KvError(error.code, message, { definite: error.definite, cause: error });
 }
 
 /** Resolves with a {@link Preview}. @param keys the distinct keys of the steps. */

@@ -35,6 +35,11 @@ function showText(text: string, isTruncated: boolean): string {
   return `${JSON.stringify(characters.slice(0, KEY_CHARACTERS_SHOWN).join(''))}…`;
 }
 
+/** The name of a command or an operation, as the application knows it. */
+export function showName(name: unknown): string {
+  return name === 'incrementExpiring' ? 'INCREMENT' : String(name).toUpperCase();
+}
+
 /** Formats an operation for messages, such as `SET "user:7"` or `INCREMENT "visits"`. */
 export function showRequest(request: Request): string {
   if (request.type === TRANSACT) return 'the transaction';
@@ -48,7 +53,7 @@ export function showRequest(request: Request): string {
 export function requestName(request: Request): string {
   const { command, op } = request.body ?? {};
   const hasName = [CHANGE, COMMAND, BLOCK].includes(request.type);
-  return hasName ? String(command ?? op).toUpperCase() : typeName(request.type);
+  return hasName ? showName(command ?? op) : typeName(request.type);
 }
 
 /** Parses a node's ERROR reply and adds the request as context; undefined if the body is malformed. */
