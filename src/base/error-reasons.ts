@@ -63,7 +63,7 @@ export const REASONS = {
   incompleteCondition: {
     code: 'BAD_REQUEST',
     text: () => 'a condition needs either "if", or "value" as bytes',
-    pattern: /^conditions\[\d+\]: a condition needs either "if"/,
+    pattern: /^(conditions\[\d+\]: )?a condition needs either "if"/,
   },
 
   // kvcli decides on these refusals of a connection.

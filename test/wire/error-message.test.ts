@@ -83,6 +83,7 @@ t.test('an error with a reason keeps its pinned code and text', async (t) => {
     errorFor('invalidCursor'),
     errorFor('groupExists'),
     errorFor('unknownOperation', 'x'),
+    errorFor('incompleteCondition'),
     errorFor('tlsRequired'),
     errorFor('certificateRequired', 'peers', 'none was presented'),
     errorFor('replicaShortage', 'only 2 members would store data, too few for 3 replicas of each key'),

@@ -1,7 +1,6 @@
 /** The handler of TRANSACT, which runs a conditional transaction, previews its steps, or reserves its keys. */
 
-import { REASONS } from '../../base/error-reasons.ts';
-import { definite } from '../../base/errors.ts';
+import { definite, errorFor } from '../../base/errors.ts';
 import { requireKey } from '../../base/limits.ts';
 import { RANGE_CONDITIONS_LEVEL } from '../../membership/config/feature-level.ts';
 import { conditionField } from '../../ops/keys.ts';
@@ -91,8 +90,7 @@ function conditionOf(step: Body): KeyCondition {
   if (step.range !== undefined)
     throw definite('BAD_REQUEST', 'conditions on ranges must come after those on keys');
   const [condition, { key, value }] = [conditionField(step), readStep(CONDITION, step)];
-  if ((condition === undefined) === (value === undefined))
-    throw definite('BAD_REQUEST', REASONS.incompleteCondition.text());
+  if ((condition === undefined) === (value === undefined)) throw errorFor('incompleteCondition');
   return { key: requireKey(key), expected: condition ?? value! };
 }
 
