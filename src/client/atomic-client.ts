@@ -21,6 +21,7 @@ import { checkNames } from './options/option-names.ts';
 import {
   type ExpireOptions,
   flagOf,
+  type IncrementOptions,
   type LockOptions,
   type OperationOptions,
   type ReadOptions,
@@ -125,16 +126,23 @@ export abstract class AtomicClient extends WatchClient {
    * Adds to an integer and resolves with the sum. An absent key counts as 0, and the expiry is kept. Pass a bigint to
    * get a bigint result with the full 64-bit range.
    *
+   * An expiry in the options applies only if the key has none, which gives a rate limit its fixed window:
+   * `if ((await kv.increment('calls:ada', 1, { ttlMs: 60_000 })) > 100) refuse()`. It fails until all nodes run 0.9.0 or later.
+   *
    * @param by 1 by default; negative to subtract.
    * @throws KvError `BAD_REQUEST` if the value is not an integer or the sum overflows 64 bits; the key is unchanged.
    *   `TOO_LARGE` (indeterminate) if the sum was stored but is not a safe JavaScript integer.
    */
-  increment(key: BytesLike, by?: number, options?: OperationOptions): Promise<number>;
-  increment(key: BytesLike, by: bigint, options?: OperationOptions): Promise<bigint>;
+  increment<Ms>(
+    key: BytesLike,
+    by?: number,
+    options?: AtMostOneExpiry<IncrementOptions, Ms>,
+  ): Promise<number>;
+  increment<Ms>(key: BytesLike, by: bigint, options?: AtMostOneExpiry<IncrementOptions, Ms>): Promise<bigint>;
   async increment(
     key: BytesLike,
     by: number | bigint = 1,
-    options: OperationOptions = NONE,
+    options: IncrementOptions = NONE,
   ): Promise<number | bigint> {
     const sum = await this.runRequest<string>(() => incrementRequest(this.targetOf(key, options), by));
     return sumLike(by, BigInt(sum), key);

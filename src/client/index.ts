@@ -27,7 +27,7 @@ export type { CollectionContents, CollectionJson } from '../collections/json.ts'
 export type { StreamContents } from '../collections/stream/to-json.ts';
 export type { ChangePlan, MemberPlan } from '../membership/changes/change-plan.ts';
 export type { ClusterConfig, Member } from '../membership/config/cluster-config.ts';
-export { formatVersion, type Version } from '../version/version.ts';
+export { formatVersion, parseVersion, type Version } from '../version/version.ts';
 export type { Versioned } from './atomic-client.ts';
 export { type KeyFailure, KvBatchError } from './batch.ts';
 export type { Elements, ExpiryOptions } from './collections/arguments.ts';
@@ -99,6 +99,7 @@ export type {
 export type {
   ConnectOptions,
   ExpireOptions,
+  IncrementOptions,
   LockOptions,
   LogLevelOptions,
   OperationOptions,

@@ -5,8 +5,9 @@ import { VALUE_BYTES_MAX } from '../base/limits.ts';
 import { spendOnCopy, spendOnScan } from '../base/work-meter.ts';
 import { stringField } from '../wire/body.ts';
 import { addDecimals, formatDecimal, parseDecimal } from './decimal.ts';
+import { EXPIRE } from './expiry.ts';
 import { isInt64, NOT_AN_INTEGER, parseInt64, requireInt64, requireInteger, valueField } from './fields.ts';
-import type { FoundKey, FoundString } from './key-view.ts';
+import { ABSENT, type FoundKey, type FoundString } from './key-view.ts';
 import {
   type Exists,
   type OperationType,
@@ -43,6 +44,21 @@ const INCREMENT: StringOperation<Addend, Sum> = {
     const sum = current + BigInt(by);
     if (!isInt64(sum)) throw definite('BAD_REQUEST', 'increment or decrement would overflow');
     return storeSum(String(sum), found);
+  },
+};
+
+/**
+ * INCRBY and then PEXPIREAT NX, as for the fixed window of a rate limit. It has a name of its own, because an older node would ignore
+ * the expiry of an `increment`.
+ */
+const INCREMENT_EXPIRING: StringOperation<Addend & { readonly expiry: number }, Sum> = {
+  ...INCREMENT,
+  events: (_args, { expiryMs }) => (expiryMs === 0 ? ['incrby', 'expire'] : ['incrby']),
+  parse: (body, nowMs) => ({ ...INCREMENT.parse(body, nowMs), expiry: EXPIRE.parse(body, nowMs).expiry }),
+  apply({ by, expiry }, found, nowMs) {
+    const { next, result } = INCREMENT.apply({ by }, found, nowMs);
+    if (found.expiryMs !== 0) return { next, result };
+    return { next: expiry <= nowMs ? ABSENT : { value: next!.value, expiryMs: expiry }, result };
   },
 };
 
@@ -100,6 +116,7 @@ export const GET_RANGE: OperationType<Range, Exists & { readonly value: Uint8Arr
 
 export const STRING_OPERATIONS = {
   increment: onString(INCREMENT),
+  incrementExpiring: onString(INCREMENT_EXPIRING),
   add: onString(ADD),
   append: APPEND,
   overwrite: OVERWRITE,

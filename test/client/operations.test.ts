@@ -239,7 +239,8 @@ t.test('an option of another operation is rejected if it would control what is s
     ['if', () => kv.setMany([['k', 'v']], wrong({ if: 'NX' }))],
     ['if', () => kv.delete('k', wrong({ if: 'XX' }))],
     ['if', () => kv.setIfPresent('k', 'v', wrong({ if: 'GT' }))],
-    ['ttlMs', () => kv.increment('k', 1, wrong({ ttlMs: 60_000 }))],
+    ['ttlMs', () => kv.append('k', 'v', wrong({ ttlMs: 60_000 }))],
+    ['keepExpiry', () => kv.increment('k', 1, wrong({ keepExpiry: true }))],
     ['expiresAtMs', () => kv.append('k', 'v', wrong({ expiresAtMs: 1 }))],
     ['if', () => kv.getAndDelete('k', wrong({ if: 'XX' }))],
   ] as const) {

@@ -13,6 +13,7 @@ import type { EvalOptions, SubscribeOptions } from './messaging-options.ts';
 import type {
   ConnectOptions,
   ExpireOptions,
+  IncrementOptions,
   LockOptions,
   LogLevelOptions,
   OperationOptions,
@@ -38,6 +39,7 @@ const SET: Names<SetOptions> = { ...WRITE, ttlMs: true, expiresAtMs: true };
 const REPLACE: Names<ReplaceOptions> = { ...OPERATION, ttlMs: true, expiresAtMs: true, keepExpiry: true };
 const SET_COLLECTION: Names<SetCollectionOptions> = { ...REPLACE, if: true };
 const EXPIRE: Names<ExpireOptions> = { ttlMs: true, expiresAtMs: true, if: true, ...OPERATION };
+const INCREMENT: Names<IncrementOptions> = { ...OPERATION, ttlMs: true, expiresAtMs: true };
 const LOCK: Names<LockOptions> = { ttlMs: true, waitMs: true, renew: true, ...OPERATION };
 const LEASE: Names<LeaseOptions> = { ttlMs: true, timeoutMs: true };
 const TRANSACTION: Names<TransactionOptions> = { attempts: true, ...OPERATION };
@@ -105,6 +107,7 @@ const NAMES = {
   subscribeTopics: { channels: true, patterns: true, ...SUBSCRIBE },
   eval: EVAL,
   script: { readOnly: true },
+  increment: INCREMENT,
   add: OPERATION,
   remove: OPERATION,
   ask: OPERATION,
@@ -115,6 +118,7 @@ const REJECTED: Partial<Record<keyof typeof NAMES, readonly string[]>> = {
   set: ['if', 'keepExpiry'],
   delete: ['if'],
   replace: ['if'],
+  increment: ['if', 'keepExpiry'],
   add: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
   remove: ['if'],
   list: ['allDatabases'],

@@ -112,6 +112,14 @@ export interface SetCollectionOptions extends ReplaceOptions {
   readonly if?: 'absent' | 'present' | Version | undefined;
 }
 
+/** The expiry applies only if the key has none yet, so later increments do not extend it. */
+export interface IncrementOptions extends OperationOptions {
+  /** The time to live in milliseconds, such as the window of a rate limit. */
+  readonly ttlMs?: number | undefined;
+  /** The expiry in milliseconds since 1970. */
+  readonly expiresAtMs?: number | undefined;
+}
+
 /** Options of `expire`. Specify exactly one of `ttlMs` and `expiresAtMs`. */
 export interface ExpireOptions extends OperationOptions {
   /** Time to live from now in ms, at least 1, measured by the clock of the node that receives the request. */

@@ -10,6 +10,7 @@ import { CollectionMethods } from '../collections/collection-methods.ts';
 import type { AtMostOneExpiry, OneExpiry } from '../options/expiry-types.ts';
 import type {
   ExpireOptions,
+  IncrementOptions,
   ReadOptions,
   SetCollectionOptions,
   TransactionSetOptions,
@@ -41,10 +42,22 @@ type Stored = true | null;
 const NONE = {};
 
 export abstract class TransactionAtomics extends CollectionMethods<StepOptions, StepOptions> {
-  /** Adds to an integer, keeps its expiry, and resolves with the sum. */
-  increment(key: BytesLike, by?: number, options?: StepOptions): Promise<number>;
-  increment(key: BytesLike, by: bigint, options?: StepOptions): Promise<bigint>;
-  increment(key: BytesLike, by: number | bigint = 1, options: StepOptions = NONE): Promise<number | bigint> {
+  /** Adds to an integer, and resolves with the sum. An expiry in the options applies only if the key has none. */
+  increment<Ms>(
+    key: BytesLike,
+    by?: number,
+    options?: AtMostOneExpiry<StepOptions & IncrementOptions, Ms>,
+  ): Promise<number>;
+  increment<Ms>(
+    key: BytesLike,
+    by: bigint,
+    options?: AtMostOneExpiry<StepOptions & IncrementOptions, Ms>,
+  ): Promise<bigint>;
+  increment(
+    key: BytesLike,
+    by: number | bigint = 1,
+    options: IncrementOptions = NONE,
+  ): Promise<number | bigint> {
     return this.runOperation(
       () => incrementRequest(this.targetOf(key, options), by),
       (sum: string) => sumLike(by, BigInt(sum), key),

@@ -11,6 +11,7 @@ import {
   type ExpireOptions,
   expiryOf,
   flagOf,
+  type IncrementOptions,
   type OperationOptions,
   type ReplaceOptions,
   type SetCollectionOptions,
@@ -122,9 +123,14 @@ export function removeRequest(
   return atomicRequest(target, fields, parseResult);
 }
 
-export function incrementRequest(target: AtomicTarget, by: number | bigint): Request {
-  checkNames(target.options, 'add');
-  return atomicRequest(target, { op: 'increment', by: incrementText(by) }, readSum);
+export function incrementRequest(
+  target: AtomicTarget & { readonly options: IncrementOptions },
+  by: number | bigint,
+): Request {
+  checkNames(target.options, 'increment');
+  const expiry = expiryFields(target.options);
+  const op = expiry === undefined ? 'increment' : 'incrementExpiring';
+  return atomicRequest(target, { op, by: incrementText(by), ...expiry }, readSum);
 }
 
 export function incrementText(by: number | bigint): string {

@@ -109,9 +109,8 @@ export function permissionOf(operation: Operation): Permission {
 
 /** A command that also sets the key's expiry needs the permission for that too. */
 export function secondPermissionOf(operation: Operation): Permission | undefined {
-  return operation.op === 'changeCollection' && operation.expiry !== undefined
-    ? OF_OPERATION.expire
-    : undefined;
+  const mayExpire = operation.op === 'changeCollection' || operation.op === 'incrementExpiring';
+  return mayExpire && operation.expiry !== undefined ? OF_OPERATION.expire : undefined;
 }
 
 /** Operations with the same command share one permission. */
