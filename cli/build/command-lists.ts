@@ -5,6 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
+import { isOneOperation, isOnKeys } from '../../src/gateway/redis/catalog/command.ts';
 import { COMMANDS } from '../../src/gateway/redis/commands/all.ts';
 import { COLLECTION_COMMANDS } from '../../src/ops/collections/all.ts';
 import { ROOT } from './paths.ts';
@@ -20,9 +21,23 @@ function libraryTable(): string {
   const severalKeys = commands.flatMap(({ name, keys }) =>
     keys === undefined ? [] : [`['${name}', ${inspect(keys)}],`],
   );
+  const others = COMMANDS.all().filter((each) => isOnKeys(each) && !COLLECTION_COMMANDS.has(each.fullName));
+  // The subcommands of a container agree in their key and their access.
+  const rows = others.map((command) => {
+    const { first, last, step, countAt } = command.keys!;
+    const use = command.flags.includes('readonly') ? 'read' : isOneOperation(command) ? 'change' : 'write';
+    const fields = {
+      ...(first !== 1 && { first }),
+      last,
+      ...(step !== 1 && { step }),
+      ...(countAt && { countAt }),
+      use,
+    };
+    return `['${command.fullName.split('|')[0]}', ${inspect(fields)}],`;
+  });
   return `/**
  * ${NOTICE} The commands on collections that only read, and those that can have several
- * keys. Any other name is sent as a write to one key. The node checks the name and the arguments.
+ * keys. A name in none of these tables is sent as a write to one key. The node checks the name and the arguments.
  */
 
 export const READ_COMMANDS: ReadonlySet<string> = ${setOf(reads)};
@@ -32,6 +47,14 @@ export const SEVERAL_KEYS = new Map<
   { first?: number; last?: number; countAt?: number; followsStreams?: boolean; use: string }
 >([
   ${severalKeys.join('\n  ')}
+]);
+
+/** The commands on keys that are not on collections. A \`change\` is one atomic operation on the first argument. */
+export const OTHER_COMMANDS = new Map<
+  string,
+  { first?: number; last: number; step?: number; countAt?: number; use: 'read' | 'change' | 'write' }
+>([
+  ${[...new Set(rows)].sort().join('\n  ')}
 ]);
 `;
 }

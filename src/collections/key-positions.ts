@@ -7,6 +7,8 @@ export interface KeyPositions {
   readonly first?: number;
   /** The position of the last key; −1 for the last argument, −2 for the one before. */
   readonly last?: number;
+  /** The distance between keys. Default: 1. */
+  readonly step?: number;
   /** The position of an argument that gives the number of keys after it. */
   readonly countAt?: number;
   /** The keys are the first half of the arguments after STREAMS. */
@@ -29,12 +31,15 @@ const OPTION_LENGTHS = new Map([
  * @returns indexes in `args`.
  */
 export function keyIndexesIn(
-  { first = 1, last = -1, countAt, followsStreams }: KeyPositions,
+  { first = 1, last = -1, step = 1, countAt, followsStreams }: KeyPositions,
   args: readonly Uint8Array[],
 ): number[] {
   const indexes = [...args.keys()];
   if (followsStreams) return indexes.slice(...streamKeyRange((i) => args[i]!, 0, args.length));
-  if (countAt === undefined) return indexes.slice(first - 1, last < 0 ? args.length + last + 1 : last);
+  if (countAt === undefined)
+    return indexes
+      .slice(first - 1, last < 0 ? args.length + last + 1 : last)
+      .filter((_, i) => i % step === 0);
   const text = latin1(args[countAt - 1]?.subarray(0, COUNT_DIGITS_MAX) ?? new Uint8Array(0));
   const count = /^[1-9]\d*$/.test(text) && countAt + Number(text) <= args.length ? Number(text) : 0;
   return indexes.slice(first - 1, countAt + count).filter((i) => i !== countAt - 1);

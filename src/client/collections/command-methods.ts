@@ -26,7 +26,7 @@ export type CommandArguments<Options = ReadOptions> =
 
 export abstract class CommandMethods<Read extends object> {
   /**
-   * Runs any of Redis's commands on hashes, sets, sorted sets, lists and streams. The last argument may be options. A blocking
+   * Runs any of Redis's commands on keys, such as PFADD, RENAME or FCALL. The last argument may be options. A blocking
    * command waits as with `waitMs`, except in a transaction. Unlike the typed methods, a read lists a small hash or set in Redis's order.
    *
    * `await kv.command('ZUNIONSTORE', 'total', 2, 'monday', 'tuesday')`
@@ -34,8 +34,11 @@ export abstract class CommandMethods<Read extends object> {
    * A write to one key takes effect at most once, although it is retried. A command that can have several keys is a
    * transaction, which is not sent again after an error that is not `definite`.
    *
+   * Commands on the connection or the server, such as SELECT or MULTI, are refused. A transaction also refuses those that may use
+   * keys which it cannot track: scripts and functions, MOVE, COPY with DB, SORT with a pattern, and any with the option STORE.
+   *
    * @typeParam T the expected result, which is not checked.
-   * @throws KvError `BAD_REQUEST` with Redis's message; `TOO_LARGE` if the reply exceeds 16 MiB, and then nothing is changed.
+   * @throws KvError `BAD_REQUEST` with Redis's message; `SCRIPT_FAILED` for a script's error; `TOO_LARGE` if the reply exceeds 16 MiB.
    * Outside a transaction, a range or all elements of one key may have any size.
    */
   command<T extends CommandReply = CommandReply>(name: string, ...given: CommandArguments<Read>): Promise<T> {

@@ -8,8 +8,8 @@ import { definite } from '../../base/errors.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
 import type { Body } from '../../wire/body.ts';
 import { type Preview, replyCrcOf } from '../../wire/requests/transact.ts';
-import { keysOfStep, type Step } from '../requests/transaction-requests.ts';
-import { showKey } from '../transport/errors.ts';
+import { OTHER_COMMANDS } from '../requests/command-table.ts';
+import { keysOfStep, type Step, showStep } from '../requests/transaction-requests.ts';
 import { knownCode } from '../transport/retry.ts';
 import { generatesId, withIdOf } from './entry-ids.ts';
 
@@ -111,16 +111,11 @@ export class StepLog {
 
 /** A TTL counts from the arrival of the commit, which may then wait for locks. */
 function mayExpireByCommit({ expiry, ttl, command }: Step): boolean {
-  if (FIELD_DEADLINE_COMMANDS.has(command)) return true;
+  // Only a node parses the options of a command such as SET or GETEX.
+  if (FIELD_DEADLINE_COMMANDS.has(command) || OTHER_COMMANDS.has(command!)) return true;
   return expiry !== undefined || (typeof ttl === 'number' && ttl <= REQUEST_TIMEOUT_MS_MAX);
 }
 
 function quietly({ step }: LoggedStep): Step {
   return { ...step, quiet: true };
-}
-
-function showStep(step: Step): string {
-  return [String(step.command ?? step.op).toUpperCase(), ...keysOfStep(step).slice(0, 1).map(showKey)].join(
-    ' ',
-  );
 }

@@ -1,5 +1,5 @@
 /**
- * Builds the request for a command on collections. A write to one key is a CHANGE, whose request id makes it safe to
+ * Builds the request for a Redis command on keys. A write to one key is a CHANGE, whose request id makes it safe to
  * retry. Any other command is a COMMAND, or a BLOCK if it waits. Neither has an id.
  */
 
@@ -19,7 +19,7 @@ import { quorumOr, type ReadOptions } from '../options/options.ts';
 import type { ClientNode } from '../transport/client-node.ts';
 import type { Request } from '../transport/request.ts';
 import { expiryFields } from './atomic-requests.ts';
-import { READ_COMMANDS, SEVERAL_KEYS } from './command-table.ts';
+import { OTHER_COMMANDS, READ_COMMANDS, SEVERAL_KEYS } from './command-table.ts';
 import { bodyRequest, changeRequest, isBytesLike, keyBytes } from './operations.ts';
 
 /** Numbers are sent as decimal text. */
@@ -82,7 +82,10 @@ export function checkCommand(given: GivenCommand, options: object, ownOptions?: 
     );
   if (given.args.length > ARGUMENTS_MAX) throw tooLarge(`${given.args.length} arguments`, ARGUMENTS_MAX);
   const [name, args] = withSubcommand(given.name.toLowerCase(), given.args.map(argumentBytes));
-  const [isRead, isEmpty] = [READ_COMMANDS.has(name), given.isEmpty === true];
+  const [isRead, isEmpty] = [
+    READ_COMMANDS.has(name) || OTHER_COMMANDS.get(name)?.use === 'read',
+    given.isEmpty === true,
+  ];
   checkNames(options, isRead ? 'get' : 'add', ownOptions);
   const expiry =
     ownOptions?.includes('ttlMs') && given.isOnFields !== true ? expiryFields(options) : undefined;
@@ -106,9 +109,9 @@ function withSubcommand(name: string, args: Uint8Array[]): [string, Uint8Array[]
   return [`${name}|${latin1(args[0]!.subarray(0, SUBCOMMAND_BYTES_MAX)).toLowerCase()}`, args.slice(1)];
 }
 
-/** Undefined for a command that can have several keys, or that lacks its key. */
+/** The key that a step has apart from its arguments. Only a command on one collection has one. */
 export function onlyKeyOf({ name, keys }: Command): Uint8Array | undefined {
-  return SEVERAL_KEYS.has(name) ? undefined : keys[0];
+  return SEVERAL_KEYS.has(name) || OTHER_COMMANDS.has(name) ? undefined : keys[0];
 }
 
 /** Resolves with a {@link Reply}, or for a read of one key possibly a {@link FirstPiece}. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
@@ -117,7 +120,12 @@ export function commandRequest(checked: Command, timeoutMs: number): Request {
   const [key] = keys;
   const bodyBytes = requestSizeOf(args);
   let request: Request;
-  if (isRead || SEVERAL_KEYS.has(command) || key === undefined) {
+  if (
+    isRead ||
+    SEVERAL_KEYS.has(command) ||
+    OTHER_COMMANDS.get(command)?.use === 'write' ||
+    key === undefined
+  ) {
     const body = { command, args, redisOrder, r: isRead ? quorumOr(options.r, 'r') : undefined };
     const result = ({ reply, transfer }: ReplyOf<typeof COMMAND_RPC>): Reply | FirstPiece | undefined =>
       transfer === undefined
@@ -149,7 +157,7 @@ export function blockRequest(
 
 /** @param args those after the name. */
 export function commandKeyIndexes(command: string, args: readonly Uint8Array[]): number[] {
-  return keyIndexesIn(SEVERAL_KEYS.get(command) ?? ONE_KEY, args);
+  return keyIndexesIn(SEVERAL_KEYS.get(command) ?? OTHER_COMMANDS.get(command) ?? ONE_KEY, args);
 }
 
 export function argumentBytes(given: CommandArgument, index: number): Uint8Array {

@@ -24,6 +24,7 @@ import type { RequestOf } from '../../wire/requests/client-rpc.ts';
 import type { LIST_RPC } from '../../wire/requests/list.ts';
 import type { Request } from '../transport/request.ts';
 import { commandKeyIndexes } from './command-request.ts';
+import { OTHER_COMMANDS } from './command-table.ts';
 import type { Step } from './transaction-requests.ts';
 
 const NO_PREFIX = new Uint8Array(0);
@@ -76,7 +77,7 @@ type KeyMapper = (key: Uint8Array) => Uint8Array;
 function enterBody(
   request: Request,
   db: number,
-  storedBody: (body: Body, stored: KeyMapper) => Body,
+  storedBody: (body: Body, stored: KeyMapper, db: number) => Body,
 ): KvError | undefined {
   let problem: KvError | undefined;
   const stored = (given: Uint8Array): Uint8Array => {
@@ -85,14 +86,14 @@ function enterBody(
     return key;
   };
   request.key = storedKey(db, request.key);
-  request.body = storedBody(request.body!, stored);
+  request.body = storedBody(request.body!, stored, db);
   return problem;
 }
 
-function storedTransaction(body: Body, stored: KeyMapper): Body {
+function storedTransaction(body: Body, stored: KeyMapper, db: number): Body {
   const steps = (list: unknown) =>
     (list as readonly Step[]).map((step) =>
-      step.key === undefined ? storedCommand(step, stored) : { ...step, key: stored(step.key) },
+      step.key === undefined ? storedCommand(step, stored, db) : { ...step, key: stored(step.key) },
     );
   if (body.reserve !== undefined)
     return { ...body, reserve: (body.reserve as readonly Uint8Array[]).map(stored) };
@@ -100,7 +101,9 @@ function storedTransaction(body: Body, stored: KeyMapper): Body {
   return { ...body, conditions: steps(body.conditions), operations: steps(body.operations) };
 }
 
-function storedCommand(body: Body, stored: KeyMapper): Body {
+function storedCommand(body: Body, stored: KeyMapper, db: number): Body {
+  // Such a command may derive keys from its arguments, as a script does.
+  if (OTHER_COMMANDS.has(body.command as string)) return { ...body, db };
   const args = [...(body.args as readonly Uint8Array[])];
   for (const i of commandKeyIndexes(body.command as string, args)) args[i] = stored(args[i]!);
   return { ...body, args };

@@ -1,6 +1,5 @@
 /** Commands on collections in the native protocol: the handlers of COMMAND and BLOCK, and the operation `command`. */
 import { definite, overloadedError } from '../../base/errors.ts';
-import { FRAME_BYTES_MAX } from '../../base/limits.ts';
 import type { Blocked } from '../../features/notify/blocking/waiter.ts';
 import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
 import type { CollectionCommand } from '../../ops/collections/command.ts';
@@ -25,9 +24,10 @@ import { INVALID_KEY } from '../../wire/requests/transact.ts';
 import type { Infer } from '../../wire/schema.ts';
 import type { GatewayHost } from '../host.ts';
 import type { NativeCall } from './call.ts';
+import { openSession } from './hosted.ts';
+import { needsRedisGateway, REPLY_BYTES_MAX, runRedisCommand } from './redis-command.ts';
 
-/** Leaves room in the frame for the other fields of the reply. */
-const REPLY_LIMIT = { replyBytesMax: FRAME_BYTES_MAX - 1024 };
+const REPLY_LIMIT = { replyBytesMax: REPLY_BYTES_MAX };
 const SORTED = { isSorted: true };
 /** The commands whose replies can list a whole hash or set in an order of Redis's own. */
 const LISTING_COMMANDS: ReadonlySet<string> = new Set([
@@ -46,6 +46,11 @@ export async function command(
   mayStream: boolean,
 ): Promise<ReplyOf<typeof COMMAND_RPC>> {
   const { args, r = 0, budget: timeoutMs = 0 } = request;
+  if (needsRedisGateway(request.command)) {
+    if (r === null) throw definite('BAD_REQUEST', INVALID_QUORUM);
+    const session = openSession({ host, store, context }, request.db ?? 0);
+    return { reply: (await runRedisCommand(session, request, { r, timeoutMs })).reply };
+  }
   const definition = definitionOf(request);
   const denial = store.access.commandProblem(permissionOfCommand(definition));
   if (denial !== undefined) throw denial;

@@ -8,26 +8,23 @@ import { latin1Bytes } from '../../base/bytes.ts';
 import { storedKey } from '../../base/databases.ts';
 import { definite, KvError } from '../../base/errors.ts';
 import { VALUE_BYTES_MAX } from '../../base/limits.ts';
-import { FROM_REDIS } from '../../base/origin.ts';
 import { READ, READ_WRITE } from '../../service/access/key-access.ts';
 import type { CallContext } from '../../service/call-context.ts';
 import type { ServiceSession } from '../../service/session.ts';
 import { isStopped } from '../../transactions/long/allowance.ts';
 import type { TransactionView } from '../../transactions/view.ts';
-import { Flusher } from '../../wire/outbox.ts';
 import type { ReplyOf, RequestOf } from '../../wire/requests/client-rpc.ts';
 import type { EVAL_RPC } from '../../wire/requests/commands.ts';
 import { RequestArguments } from '../../wire/resp/request-parser.ts';
-import { HostedSession } from '../redis/connection/hosted-session.ts';
 import { errorTextOf, ReplyError } from '../redis/errors.ts';
 import type { RunnableCommand, Session } from '../redis/execution/command-context.ts';
 import { transactCounted } from '../redis/execution/counted-transaction.ts';
 import { scriptProgram } from '../redis/execution/list-program.ts';
 import { limitedReply, scriptRequest } from '../redis/execution/script-request.ts';
-import type { RedisHost } from '../redis/host.ts';
 import { bytesOfReply, errorReply } from '../redis/replies.ts';
 import { MissingScript } from '../redis/scripts/scripts.ts';
 import type { NativeCall } from './call.ts';
+import { openSession } from './hosted.ts';
 
 type EvalRequest = RequestOf<typeof EVAL_RPC>;
 type EvalReply = ReplyOf<typeof EVAL_RPC>;
@@ -36,13 +33,10 @@ const ERROR_BYTES_MAX = 1024;
 const ERROR_MARK = '-'.charCodeAt(0);
 const decoder = new TextDecoder();
 
-export async function evaluate(
-  { host, store, context }: NativeCall,
-  request: EvalRequest,
-): Promise<EvalReply> {
+export async function evaluate(call: NativeCall, request: EvalRequest): Promise<EvalReply> {
   if ((request.source === undefined) === (request.sha === undefined))
     throw definite('BAD_REQUEST', 'malformed EVAL request: it takes either source or sha');
-  const session = openSession(host, store, { database: request.db ?? 0, terms: context.terms });
+  const session = openSession(call, request.db ?? 0);
   try {
     return await run(session, request, session.store.context());
   } catch (error) {
@@ -50,21 +44,6 @@ export async function evaluate(
     if (error instanceof MissingScript) return { missing: true };
     throw scriptError(bytesOfReply(errorReply(errorTextOf(error)), 3), true);
   }
-}
-
-function openSession(host: RedisHost, store: ServiceSession, { database, terms }: CallContext): Session {
-  store.requireDatabase(database);
-  const { principal, address } = store.access;
-  const session = new HostedSession(
-    host,
-    new Flusher(host.clock),
-    { principal, address, origin: FROM_REDIS },
-    store.faults,
-  );
-  session.protocol = 3;
-  session.store.terms = terms.with({ origin: FROM_REDIS, stage: 'admitted' });
-  session.store.database = database;
-  return session;
 }
 
 /** @throws ReplyError if the script is missing, does not compile or is stopped. It has then written nothing. */
@@ -114,8 +93,10 @@ function authorize(
   if (denial !== undefined) throw denial;
 }
 
-function scriptError(reply: Uint8Array, isDefinite: boolean): KvError {
-  return new KvError('SCRIPT_FAILED', decoder.decode(reply.subarray(1, ERROR_BYTES_MAX)).trimEnd(), {
-    definite: isDefinite,
-  });
+export function scriptError(reply: Uint8Array, isDefinite: boolean): KvError {
+  return new KvError('SCRIPT_FAILED', errorTextIn(reply), { definite: isDefinite });
+}
+
+export function errorTextIn(reply: Uint8Array): string {
+  return decoder.decode(reply.subarray(1, ERROR_BYTES_MAX)).trimEnd();
 }

@@ -5,6 +5,8 @@ import { mayGrow } from '../../ops/table.ts';
 import { arrayField, type Body, frameBody, integerField, isMap } from '../../wire/body.ts';
 import type { Frame } from '../../wire/frame.ts';
 import { CHANGE, COMMAND, DELETE, EVAL, GET, SET } from '../../wire/message-type.ts';
+import { keyIndexes } from '../redis/catalog/command.ts';
+import { findOnKeys, needsRedisGateway } from './redis-command.ts';
 import { commandIn } from './request-trace.ts';
 
 const isBytes = (value: unknown): value is Uint8Array => value instanceof Uint8Array;
@@ -21,12 +23,29 @@ export function growingKeys(frame: Frame): Uint8Array[] {
 }
 
 function keysOfStep(step: Body, key: unknown): Uint8Array[] {
+  if (needsRedisGateway(step.command)) return keysOfRedisCommand(step, key);
   const command = commandIn(step);
   if (!mayGrow(step.op) && command?.grows !== true) return [];
   if (isBytes(key)) return [key];
   const args = (arrayField(step, 'args') ?? []).filter(isBytes);
   const indexes = command?.keys === undefined ? [0] : keyIndexesIn(command.keys, args);
   return indexes.map((i) => args[i]).filter(isBytes);
+}
+
+function keysOfRedisCommand(step: Body, key: unknown): Uint8Array[] {
+  const found = findOnKeys({
+    command: String(step.command),
+    args: (arrayField(step, 'args') ?? []).filter(isBytes),
+  });
+  if (found === undefined) return [];
+  const { command, args } = found;
+  const mayWrite = command.group === 'scripting' && !command.flags.includes('readonly');
+  if (!mayWrite && !command.flags.includes('denyoom')) return [];
+  if (isBytes(key)) return [key];
+  const database = integerField(step, 'db', 0, DATABASE_COUNT - 1) ?? 0;
+  return keyIndexes(command, args)
+    .filter((i) => i < args.count)
+    .map((i) => storedKey(database, args.copy(i)));
 }
 
 function keysOfScript(body: Body): Uint8Array[] {

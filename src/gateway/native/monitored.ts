@@ -2,12 +2,11 @@
  * What MONITOR shows of a native request: the Redis command that does the same, or else the operation and its operands. Only the
  * message types and fields that this file names appear, so a login or a restored user never does.
  */
-import { databaseOf, userKey } from '../../base/databases.ts';
+import { DATABASE_COUNT, databaseOf, userKey } from '../../base/databases.ts';
 import type { CommandFeed } from '../../features/notify/command-feed/command-feed.ts';
-import { COLLECTION_COMMANDS } from '../../ops/collections/all.ts';
 import { OPERATION_NAMES } from '../../ops/table.ts';
 import type { CallerAccess } from '../../service/access/caller-access.ts';
-import { arrayField, type Body, bytesField, frameBody, isMap } from '../../wire/body.ts';
+import { arrayField, type Body, bytesField, frameBody, integerField, isMap } from '../../wire/body.ts';
 import { readExpiryField, setValueOffset } from '../../wire/client-messages.ts';
 import type { Frame } from '../../wire/frame.ts';
 import {
@@ -32,6 +31,7 @@ import {
 import { COMMAND_CALL, EVAL_RPC } from '../../wire/requests/commands.ts';
 import { type MonitoredCommand, WORDS_SHOWN_MAX, type Word } from '../../wire/resp/monitor-line.ts';
 import { parse } from '../../wire/schema.ts';
+import { findOnKeys, needsRedisGateway } from './redis-command.ts';
 
 /** A larger body is not decoded a second time. */
 const DECODED_BYTES_MAX = 256 * 1024;
@@ -73,7 +73,7 @@ export function feedFrame(feed: CommandFeed, { isLoggedIn, address }: CallerAcce
     return add([typeName(frame.type), frame.key(), `... (${frame.bodyLength} more bytes)`]);
   const body = frameBody(frame);
   if (body === undefined) return;
-  const database = frame.type === EVAL ? parse(EVAL_RPC.request, body)?.db : undefined;
+  const database = integerField(body, 'db', 0, DATABASE_COUNT - 1);
   for (const words of describe(body, frame.key())) add(words, database);
 }
 
@@ -106,7 +106,8 @@ function operation(body: Body, key = bytesField(body, 'key')): Words {
 /** An unknown command is left out, because it could be AUTH. */
 function call(body: Body, key?: Uint8Array): Words {
   const request = parse(COMMAND_CALL, body);
-  if (request === undefined || !COLLECTION_COMMANDS.has(request.command.toLowerCase())) return [];
+  if (request === undefined || (needsRedisGateway(request.command) && findOnKeys(request) === undefined))
+    return [];
   return [...request.command.toUpperCase().split('|'), ...wordsOf(key), ...request.args];
 }
 

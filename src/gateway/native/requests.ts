@@ -1,6 +1,7 @@
 /** The handlers of the client RPCs, which `wire/requests/` declares. Each calls the service and returns the reply. */
 
 import { copyBytes, latin1 } from '../../base/bytes.ts';
+import { databaseOf, userKey } from '../../base/databases.ts';
 import { definite } from '../../base/errors.ts';
 import { isPartCursor } from '../../features/backup/take/backup-trees.ts';
 import { isCursor } from '../../features/listing/scan/cursor.ts';
@@ -38,8 +39,9 @@ import {
   type ReplyOf,
   type RequestOf,
   readClientRequest,
+  readStep,
 } from '../../wire/requests/client-rpc.ts';
-import { COMMAND_RPC, EVAL_RPC } from '../../wire/requests/commands.ts';
+import { COMMAND_CALL, COMMAND_RPC, EVAL_RPC } from '../../wire/requests/commands.ts';
 import { LIST_RPC, SCAN_RPC } from '../../wire/requests/list.ts';
 import { POST_RPC } from '../../wire/requests/messaging.ts';
 import { SPACE_RPC } from '../../wire/requests/space.ts';
@@ -47,10 +49,12 @@ import type { RedisHost } from '../redis/host.ts';
 import type { NativeCall } from './call.ts';
 import { command } from './command.ts';
 import { evaluate } from './eval.ts';
+import { openSession } from './hosted.ts';
 import { list } from './list.ts';
 import { longWrite, needsTransaction, whenToGiveUp } from './long-writes.ts';
 import { operationFrom } from './operations.ts';
 import { publish } from './publish.ts';
+import { needsRedisGateway, runRedisCommand } from './redis-command.ts';
 import { traceBody } from './request-trace.ts';
 import { scan } from './scan.ts';
 import { transact } from './transact.ts';
@@ -161,20 +165,42 @@ async function status({ overview }: RequestOf<typeof STATUS_RPC>, { store }: Nat
   return overview === undefined ? monitor.status() : monitor.overviews.extendedStatus(overview);
 }
 
+/** The receipt holds the result of the command's operation, from which a retry builds the same reply. */
+async function redisChange(
+  call: NativeRequest,
+  body: Body,
+  options: { readonly timeoutMs: number; readonly identity: Parameters<typeof replyOf>[1] },
+): Promise<Body> {
+  const [key, { command, args }] = [call.frame.key(), readStep(COMMAND_CALL, body)];
+  const session = openSession(call, databaseOf(key));
+  try {
+    const { reply, executed } = await runRedisCommand(
+      session,
+      { command, args: [userKey(key), ...args] },
+      options,
+    );
+    return executed === undefined ? { reply } : replyOf({ ...executed, result: { reply } }, options.identity);
+  } catch (error) {
+    return call.host.service.refusalOf(error);
+  }
+}
+
 async function change(call: NativeRequest): Promise<Body> {
   const { host, store, context, frame } = call;
   const [key, body] = [frame.key(), tracedBody(call)];
   if (body.op !== 'command' && !isChangeRequest(body.op)) throw unknownOperation(body);
-  const operation = operationFrom(host, body);
+  const isRedisCommand = body.op === 'command' && needsRedisGateway(body.command);
+  const operation = isRedisCommand ? undefined : operationFrom(host, body);
   // The library of 0.8.0 sends an `id` on a connection that has brought it no clock. No node deduplicates by that field, so a
   // retry would take effect twice. The refusal's clock makes the library switch to request ids.
   if (body.id !== undefined) return host.service.refusal();
   const { budget = 0, request, redirect, long } = readClientRequest(CHANGE_RPC, body);
+  const mayRedirect = redirect === true && request?.isRetry === false;
+  const identity = request && { request, mayRedirect, answerBytesMax: RESULT_BYTES_MAX };
+  if (operation === undefined) return redisChange(call, body, { timeoutMs: budget, identity });
   const mayBeLong = operation.op === 'changeCollection';
   if (mayBeLong && long === true && request === undefined)
     return longWrite(call, { key: copyBytes(key), operation }, budget);
-  const mayRedirect = redirect === true && request?.isRetry === false;
-  const identity = request && { request, mayRedirect, answerBytesMax: RESULT_BYTES_MAX };
   const options = {
     context,
     timeoutMs: budget,

@@ -24,10 +24,11 @@ import {
   RESERVE_RPC,
   STEP,
 } from '../../wire/requests/transact.ts';
-import type { GatewayHost } from '../host.ts';
 import type { NativeCall } from './call.ts';
 import { commandTransaction } from './command.ts';
+import { openSession } from './hosted.ts';
 import { operationFrom } from './operations.ts';
+import { needsRedisGateway, redisStep } from './redis-command.ts';
 
 export async function transact(call: NativeCall, claims: ClientClaims, body: Body): Promise<Body> {
   if (body.reserve !== undefined) return reserve(call, claims, readClientRequest(RESERVE_RPC, body));
@@ -53,7 +54,7 @@ function commit(
         .slice(0, firstRange)
         .map((step, i) => inStep('conditions', i, () => conditionOf(step))),
       operations: operations.map((step, i) =>
-        inStep('operations', i, () => operationOf(host, step, startMs)),
+        inStep('operations', i, () => operationOf({ host, store, context }, step, startMs)),
       ),
       hasClaim: claimed === true,
     };
@@ -67,7 +68,7 @@ async function preview(
 ): Promise<Body> {
   requireStepCount(given.length, host.service.transactionLimits);
   const startMs = ttlStartMs(host.clock);
-  const steps = given.map((step) => operationOf(host, step, startMs));
+  const steps = given.map((step) => operationOf({ host, store, context }, step, startMs));
   return PREVIEW_RPC.reply.write(await runPreview(store, steps, budget, context)) as Body;
 }
 
@@ -94,10 +95,15 @@ function conditionOf(step: Body): KeyCondition {
   return { key: requireKey(key), expected: condition ?? value! };
 }
 
-function operationOf(host: GatewayHost, step: Body, startMs: number): TransactionStep {
+function operationOf(call: NativeCall, step: Body, startMs: number): TransactionStep {
+  const { host } = call;
   if (isLeaseOperation(step)) throw unknownOperation(step);
   const { key, quiet, replyCrc } = readStep(STEP, step);
   const fields = { isQuiet: quiet === true, replyCrc };
+  if (step.op === 'command' && key === undefined && needsRedisGateway(step.command)) {
+    const given = readStep(COMMAND_CALL, step);
+    return { command: redisStep(openSession(call, given.db ?? 0), given), ...fields };
+  }
   if (step.op === 'command' && key === undefined)
     return { command: commandTransaction(host, readStep(COMMAND_CALL, step)), ...fields };
   const operation = operationFrom(host, step, startMs);

@@ -2,7 +2,13 @@
  * Error replies: Redis's texts where clients depend on them, and Quoral's error codes for failures that Redis does not
  * have.
  */
-import { type ErrorCode, requireKvError, WRONG_TYPE_MESSAGE } from '../../base/errors.ts';
+import {
+  definite as definiteError,
+  type ErrorCode,
+  type KvError,
+  requireKvError,
+  WRONG_TYPE_MESSAGE,
+} from '../../base/errors.ts';
 
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
@@ -25,6 +31,14 @@ const REDIS_CODES: Partial<Record<ErrorCode, string>> = {
   NO_SPACE: 'OOM',
 };
 
+/** The codes that {@link errorOfText} restores. The last three can come from the lookup of a script or a function. */
+const TEXT_CODES = [
+  ...Object.keys(REDIS_CODES),
+  'BUSY',
+  'QUORUM_TIMEOUT',
+  'QUORUM_UNAVAILABLE',
+] as ErrorCode[];
+
 /** Thrown by asynchronous commands. The message is the reply text, including its code. */
 export class ReplyError extends Error {}
 
@@ -37,6 +51,14 @@ export function errorText(code: ErrorCode, message: string, definite: boolean): 
   if (code === 'BAD_REQUEST' && CODED_ERROR.test(message)) return message;
   const prefix = REDIS_CODES[code] ?? code;
   return definite ? `${prefix} ${message}` : `${prefix} ${message}${MAY_HAVE_HAPPENED}`;
+}
+
+/** The inverse of {@link errorText}, for a command that has changed nothing. A script's own text must not get here. */
+export function errorOfText(text: string): KvError {
+  const prefix = errorCodeOf(text);
+  const code =
+    prefix === 'ERR' ? 'BAD_REQUEST' : TEXT_CODES.find((each) => (REDIS_CODES[each] ?? each) === prefix);
+  return definiteError(code ?? 'BAD_REQUEST', code === undefined ? text : text.slice(prefix.length + 1));
 }
 
 /** The code of an error reply. A script's error may start with anything, and then counts as `ERR`. */

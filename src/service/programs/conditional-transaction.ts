@@ -15,7 +15,11 @@ import type { Body } from '../../wire/body.ts';
 import { encodeListed, RANGE_CONDITION, type RangeCondition } from '../../wire/requests/range-condition.ts';
 import * as s from '../../wire/schema.ts';
 import type { ServiceSession } from '../session.ts';
-import { COLLECTION_PROGRAM, loadCollectionTransaction } from './collection-transaction.ts';
+import {
+  COLLECTION_PROGRAM,
+  type CollectionTransaction,
+  loadCollectionTransaction,
+} from './collection-transaction.ts';
 import { type ProgramKind, programOf } from './encoding.ts';
 import { loaderOf, malformedProgram } from './host.ts';
 import {
@@ -100,6 +104,7 @@ export async function runConditional(
   for (const [i, { key }] of conditions.entries())
     inStep('conditions', i, () => authorizeCondition(caller, key));
   for (const [i, step] of operations.entries()) inStep('operations', i, () => authorizeStep(caller, step));
+  const isPortable = operations.every((step) => 'key' in step || 'input' in step.command);
   const inputOf = () => ({
     conditions: conditions.map(({ key, expected }) => ({ key, expected })),
     ranges,
@@ -112,7 +117,7 @@ export async function runConditional(
     returnsVersions: operations.some((step) => 'key' in step && step.operation.op === 'get'),
     hasClaim: transaction.hasClaim,
     timeoutMs,
-    program: programOf(session, CONDITIONAL_PROGRAM, inputOf, context.database),
+    program: isPortable ? programOf(session, CONDITIONAL_PROGRAM, inputOf, context.database) : undefined,
     run: (view: TransactionView) => evaluate(view, transaction),
   };
   const outcome = await session.transact(request, context);
@@ -124,7 +129,7 @@ function encodeStep(step: TransactionStep): s.Infer<typeof PROGRAM_STEP> {
   const fields = { quiet: step.isQuiet || undefined, replyCrc: step.replyCrc };
   return 'key' in step
     ? { key: step.key, operation: step.operation, ...fields }
-    : { operation: step.command.input, ...fields };
+    : { operation: (step.command as CollectionTransaction).input, ...fields };
 }
 
 function loadStep({

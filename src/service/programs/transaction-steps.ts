@@ -20,8 +20,14 @@ export interface KeyOperation {
   readonly operation: Operation;
 }
 
+/** A command that its gateway has authorized, and that only this node's main thread can run. */
+export type GatewayCommand = Pick<CollectionTransaction, 'keys' | 'isReadOnly' | 'run'>;
+
 /** An operation on one key, or a command that can have several. */
-export type TransactionStep = (KeyOperation | { readonly command: CollectionTransaction }) & {
+export type TransactionStep = (
+  | KeyOperation
+  | { readonly command: CollectionTransaction | GatewayCommand }
+) & {
   /** Its result is an empty map. */
   readonly isQuiet?: boolean | undefined;
   /** The checksum of the reply that its client has previewed, and relies on. */
@@ -65,7 +71,7 @@ export function authorizeStep(caller: StepCaller, step: TransactionStep): void {
     requirePermission(caller, permissionOf(step.operation));
     requirePermission(caller, secondPermissionOf(step.operation));
     requireAccess(caller, keyAccessOf(step.operation), step.key);
-  } else {
+  } else if ('permission' in step.command) {
     const { permission, keys, access } = step.command;
     requirePermission(caller, permission);
     for (const [i, key] of keys.entries()) requireAccess(caller, access[i]!, key);

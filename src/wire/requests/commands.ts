@@ -5,7 +5,9 @@ import * as s from '../schema.ts';
 import { budget, readQuorum, timeout, u32 } from './fields.ts';
 
 const byteStrings = (name: string) => s.described(`${name} must be an array of bytes`, s.array(s.bytes));
-const call = { command: s.fallback(s.string, ''), args: byteStrings('args'), redisOrder: s.flag };
+const db = s.optional(s.integer(0, DATABASE_COUNT - 1));
+/** Only a command that is not on collections has `db`, and its keys then have no prefix. */
+const call = { command: s.fallback(s.string, ''), args: byteStrings('args'), redisOrder: s.flag, db };
 
 export const COMMAND_CALL = s.map(call);
 /** The operation `command` of a CHANGE or a TRANSACT, if it has a key. */
@@ -31,7 +33,7 @@ export const EVAL_RPC = {
     keys: byteStrings('keys'),
     args: byteStrings('args'),
     readOnly: s.optional(s.boolean),
-    db: s.optional(s.integer(0, DATABASE_COUNT - 1)),
+    db,
     budget: s.optional(timeout),
   }),
   /** It has `reply` or `missing`. */

@@ -193,6 +193,16 @@ export function ignoresKey({ group }: Pick<Definition, 'group'>, length: number)
   return group === 'scripting' && !fitsAllDatabases(length);
 }
 
+/** Whether it works on keys, and needs nothing of its connection but the user, the database and the protocol version. */
+export function isOnKeys({ keys, group }: KnownCommand): boolean {
+  return keys !== undefined && group !== 'quoral' && group !== 'transactions';
+}
+
+/** Whether it is a write of its first argument that takes one atomic operation, whatever its other arguments. */
+export function isOneOperation({ keys, flags, needsView }: KnownCommand): boolean {
+  return keys?.last === 1 && flags.includes('write') && !needsView;
+}
+
 /** Whether `count` arguments, including the name, satisfy the command's arity. */
 export function takesArguments({ arity }: KnownCommand, count: number): boolean {
   return arity >= 0 ? count === arity : count >= -arity;

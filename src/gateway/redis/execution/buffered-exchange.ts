@@ -29,12 +29,19 @@ export class BufferedExchange implements Exchange {
   readonly key = new KeyRef();
   readonly protocol: 2 | 3;
   isSilent = false;
+  readonly onError: Exchange['onError'];
   readonly #onReply: (reply: BufferedReply) => void;
 
-  constructor(command: RunnableCommand, protocol: 2 | 3, onReply: (reply: BufferedReply) => void) {
+  constructor(
+    command: RunnableCommand,
+    protocol: 2 | 3,
+    onReply: (reply: BufferedReply) => void,
+    onError?: Exchange['onError'],
+  ) {
     this.command = command;
     this.protocol = protocol;
     this.#onReply = onReply;
+    this.onError = onError;
   }
 
   /** @param refusal an error to reply with instead of running the command. */

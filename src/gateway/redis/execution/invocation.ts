@@ -42,6 +42,8 @@ export interface Exchange {
   endReply(hasFailed: boolean): void;
   /** The command may or may not have taken effect. */
   onUnknownOutcome(sendError: () => void): void;
+  /** If set, it gets the store's errors, and the command then has no reply. */
+  readonly onError?: ((error: KvError) => void) | undefined;
   /** Absent where commands never wait. */
   readonly block?: CommandContext['block'];
   /** Sends the reply, and ends the command. Absent where replies are buffered. */
@@ -215,6 +217,8 @@ export class Invocation implements CommandContext {
   }
 
   failWith(error: unknown): void {
+    if (error instanceof KvError && this.#exchange.onError !== undefined)
+      return this.#exchange.onError(error);
     this.fail(errorTextOf(error), !(error instanceof KvError) || error.definite);
   }
 

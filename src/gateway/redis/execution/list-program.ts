@@ -7,7 +7,7 @@ import type { Program } from '../../../transactions/request.ts';
 import { REDIS_PROGRAM_NAME } from '../../../wire/previous-release.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import * as s from '../../../wire/schema.ts';
-import type { Rest, ScriptCall } from '../catalog/command.ts';
+import { isOnKeys, type Rest, type ScriptCall } from '../catalog/command.ts';
 import type { Reply } from '../replies.ts';
 import { type BufferedReply, replyOfBuffered } from './buffered-exchange.ts';
 import type { CommandContext, RunnableCommand, Session } from './command-context.ts';
@@ -42,8 +42,8 @@ export const LIST_PROGRAM = {
 };
 
 /** Whether the command needs nothing of its connection but the user, the database and the protocol version. */
-export function isForwardable({ keys, order, group }: RunnableCommand): boolean {
-  return (keys !== undefined || order === 'publish') && group !== 'quoral' && group !== 'transactions';
+export function isForwardable(command: RunnableCommand): boolean {
+  return isOnKeys(command) || command.order === 'publish';
 }
 
 /** @param database that of the transaction's context. */
