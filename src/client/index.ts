@@ -129,6 +129,18 @@ export type { Entry } from './requests/replies.ts';
 export type { AnyEntry } from './requests/typed-value.ts';
 export type { OwnersView, RepairView, RingView, StatusView } from './requests/views.ts';
 export type { ScanEntry } from './scan.ts';
+export type { Codec } from './views/codecs.ts';
+export type { Key, KeyPart } from './views/key-codec.ts';
+export type { StandardSchema } from './views/standard-schema.ts';
+export type {
+  TransactionView,
+  View,
+  ViewEntry,
+  ViewListOptions,
+  ViewOptions,
+  ViewRange,
+  ViewWatch,
+} from './views/view.ts';
 export type { WatchEvent } from './watch/watch-event.ts';
 export type { Watch } from './watch/watch-stream.ts';
 

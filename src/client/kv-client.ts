@@ -110,6 +110,9 @@ import { AbortWatch } from './timing/abort-watch.ts';
 import { NodePool } from './transport/node-pool.ts';
 import type { ReplyReader, Request } from './transport/request.ts';
 import { resolveSettings, type Settings } from './transport/settings.ts';
+import { openView } from './views/bound-view.ts';
+import type { Key } from './views/key-codec.ts';
+import type { View, ViewOptions } from './views/view.ts';
 
 /** The client's I/O dependencies. The simulator supplies virtual ones. */
 export interface ClientPorts {
@@ -223,6 +226,27 @@ export class KvClient extends MessagingClient {
   /** Fetches the ring, within `connectTimeoutMs`. */
   async learn(): Promise<void> {
     await this.#ringWatch.fetch();
+  }
+
+  /**
+   * Returns a typed view of the keys that start with `name` and a colon. Its keys are tuples, and its values are JSON by default.
+   * The types come from the options, or from type arguments as in `kv.view<Order, [string, number]>('order')`.
+   *
+   * `const orders = kv.view('order', { key: [String, Number], value: z.object({ seats: z.int() }) })`
+   *
+   * @throws KvError `BAD_REQUEST` for an invalid option, or a name that contains a colon.
+   */
+  view<Value = unknown, K extends Key = Key>(
+    name: string,
+    options?: ViewOptions<Value, K> & { readonly value?: undefined },
+  ): View<Value, K>;
+  /** Returns a typed view whose schema checks the values. Writes take the schema's input type, and reads return its output. */
+  view<Value, K extends Key = Key, Input = Value>(
+    name: string,
+    options: ViewOptions<Value, K, Input>,
+  ): View<Value, K, Input>;
+  view(name: string, options: ViewOptions = NONE): View {
+    return openView(this, name, options);
   }
 
   /**

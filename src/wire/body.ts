@@ -1,7 +1,7 @@
 /**
  * MessagePack bodies, which all messages off the hot path use. This is the only file that imports the codec.
  *
- * Decoding never throws: an invalid body yields `undefined`, and the caller replies with BAD_REQUEST.
+ * Decoding a body never throws: an invalid body yields `undefined`, and the caller replies with BAD_REQUEST.
  * The codec refuses the keys `__proto__`, `constructor` and `prototype`, so names from users belong in lists, never in a map's keys.
  */
 
@@ -32,6 +32,11 @@ export function decodeBody(bytes: Uint8Array): Body | undefined {
   } catch {
     return undefined; // The caller reports the malformed body to the sender.
   }
+}
+
+/** Any one MessagePack value, whose byte strings are views of `bytes`. Unlike {@link decodeBody}, it throws if that is invalid. */
+export function decodeAny(bytes: Uint8Array): unknown {
+  return decoder.decode(bytes);
 }
 
 /** The map in the frame's body; see {@link decodeBody}. */

@@ -59,6 +59,7 @@ t.test('a plausible mistake is refused with its cause', async (t) => {
 
 const NOT_FOR_APPLICATIONS = [
   ...['call', 'runCommand', 'runOperation', 'runRequest', 'targetOf', 'stopRenewals', 'learn', 'end'],
+  'writeWhole',
   ...['top', 'space', 'pinTo', 'restoreStep', 'beginBackup', 'readParts', 'writeParts', 'compareAndExpire'],
   ...[
     'writeRevocably',

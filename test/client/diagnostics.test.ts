@@ -108,7 +108,7 @@ t.test('each call is one trace, whatever it does inside', async (t) => {
 
 t.test('every method of the client is traced, or is a known exception', async (t) => {
   const exceptions =
-    `close lease election script watch scan list hashScan hashScanBuffers setScan setScanBuffers
+    `close lease election script view watch scan list hashScan hashScanBuffers setScan setScanBuffers
     sortedSetScan sortedSetScanBuffers learn call runCommand runRequest targetOf stopRenewals tracePage top events space
     restoreStep usesMajorities pinTo beginBackup beginIncrement readParts writeParts storeLimits getHeader compareAndExpire
     setTogether getTogether existTogether writeRevocably setBounded revoke`.split(/\s+/);

@@ -21,6 +21,7 @@ const CLIENT_ONLY = {
   'a commit validates only ranges in key order': ['scan'],
   'is a transaction itself': ['transaction', 'eval', 'evalBuffer', 'script'],
   'would outlast a discarded run': ['publish', 'subscribe', 'watch', 'lock', 'lease', 'election', 'close'],
+  'joins a transaction through its method `in`': ['view'],
   administration: ['ring', 'status', 'owners', 'repair', 'logLevel', 'changeCluster', 'planChange'],
   'reports for kvcli': ['top', 'events', 'space', 'storeLimits', 'getHeader'],
   'transfers for kvcli': [

@@ -68,6 +68,7 @@ const LOG_LEVEL: Names<LogLevelOptions> = { ...OPERATION, level: true };
 const REPAIR: Names<RepairOptions> = { slot: true, acceptLoss: true, signal: true };
 const SUBSCRIBE: Names<SubscribeOptions> = { onGap: true, bufferBytesMax: true, signal: true };
 const EVAL: Names<EvalOptions> = { keys: true, args: true, readOnly: true, ...OPERATION };
+const VIEW = { key: true, value: true, codec: true } as const;
 const CONNECT: Names<ConnectOptions> = {
   timeoutMs: true,
   connectTimeoutMs: true,
@@ -108,6 +109,7 @@ const NAMES = {
   eval: EVAL,
   script: { readOnly: true },
   increment: INCREMENT,
+  view: VIEW,
   add: OPERATION,
   remove: OPERATION,
   ask: OPERATION,
@@ -130,12 +132,15 @@ const REJECTED: Partial<Record<keyof typeof NAMES, readonly string[]>> = {
   subscribe: ['channels', 'patterns', 'prefix'],
   subscribeTopics: ['prefix'],
   eval: ['if', 'keepExpiry', 'ttlMs', 'expiresAtMs'],
+  view: ['ttlMs', 'expiresAtMs', 'keys', 'values', 'prefix', 'timeoutMs', 'signal', 'r', 'w'],
   script: ['keys', 'args', 'timeoutMs', 'signal'],
 };
 
 /** The options that other operations ignore. A listing's own are left out: a `scan` that ignored `to` would return too much. */
 const KNOWN: ReadonlySet<string> = new Set(
-  Object.values(NAMES).flatMap((names) => (names === LIST || names === COUNT ? [] : Object.keys(names))),
+  Object.values(NAMES).flatMap((names) =>
+    names === LIST || names === COUNT || names === VIEW ? [] : Object.keys(names),
+  ),
 );
 
 /** Option names from other client libraries, mapped to ours for suggestions. */

@@ -85,7 +85,7 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
   readonly #reads: TransactionReads;
   readonly #log: StepLog;
   readonly #ranges: TransactionRanges;
-  /** Calls of `update` and `setMany` that have yet to buffer their writes. */
+  /** Calls of `update`, `setMany` and views that have yet to buffer their writes. */
   #unfinished = 0;
   #hasEnded = false;
 
@@ -194,7 +194,7 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
   }
 
   setMany(entries: KeyValues, options: TransactionSetOptions = NONE): Promise<number> {
-    return this.#writeWhole(() => {
+    return this.writeWhole(() => {
       const source = keyValuesOf(entries);
       let count = 0;
       const set = (entry: KeyValue): void => {
@@ -221,7 +221,7 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
     change: Change<Uint8Array, T>,
     options: TransactionSetOptions = NONE,
   ): Promise<T> {
-    return this.#writeWhole(() => {
+    return this.writeWhole(() => {
       checkNames(options, 'replace');
       requireChange(change);
       const [touched, expiry] = [this.#touch(key), newExpiryOf(options)];
@@ -239,7 +239,10 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
     this.#hasEnded = true;
     if (this.#unfinished > 0)
       this.#fail(
-        definite('BAD_REQUEST', 'the callback returned during tx.update or tx.setMany; await that call'),
+        definite(
+          'BAD_REQUEST',
+          'the callback returned during tx.update, tx.setMany or an async validation; await that call',
+        ),
       );
     const [conditions, operations, keys]: [Step[], Step[], Uint8Array[]] = [[], this.#log.writes(), []];
     for (const touched of this.#touched.values()) {
@@ -289,7 +292,7 @@ export class TransactionAttempt extends TransactionAtomics implements Transactio
   }
 
   /** Fails the transaction if `write` fails or outlasts the callback, because the commit would lack some of its writes. */
-  #writeWhole<T>(write: () => T | Promise<T>): Promise<T> {
+  writeWhole<T>(write: () => T | Promise<T>): Promise<T> {
     return this.#runStep(
       () => {
         const writing = write();

@@ -1,0 +1,37 @@
+/** Keeps the calls of views on one key in order, although an async schema delays some of them. */
+import type { MaybePromise } from './value-codec.ts';
+
+/** The result of a call that has started. The array keeps a promise from being awaited, which in a transaction is a read. */
+export type Started<T> = readonly [result: MaybePromise<T>];
+
+const orders = new WeakMap<object, CallOrder>();
+
+export class CallOrder {
+  /** For each key with a delayed call: settles when its last call has started or failed. */
+  readonly #last = new Map<string, Promise<unknown>>();
+
+  /** All views of a client, or of a transaction, share one order. */
+  static of(target: object): CallOrder {
+    return orders.getOrInsertComputed(target, () => new CallOrder());
+  }
+
+  /** Calls `start` once `argument` is ready and the earlier calls on `keys` have started; usually at once. */
+  run<A, T>(
+    keys: readonly string[],
+    argument: MaybePromise<A>,
+    start: (argument: A) => MaybePromise<T>,
+  ): MaybePromise<Started<T>> {
+    const earlier = this.#last.size === 0 ? [] : keys.flatMap((key) => this.#last.get(key) ?? []);
+    if (earlier.length === 0 && !(argument instanceof Promise)) return [start(argument)];
+    // A failed call also waits for its turn, or the next call would overtake the earlier ones.
+    const started = Promise.allSettled([argument, ...earlier]).then(
+      async (): Promise<Started<T>> => [start(await argument)],
+    );
+    const forget = (): void => {
+      for (const key of keys) if (this.#last.get(key) === last) this.#last.delete(key);
+    };
+    const last = started.then(forget, forget);
+    for (const key of keys) this.#last.set(key, last);
+    return started;
+  }
+}
