@@ -18,6 +18,7 @@ import { missingFiles, strayFiles } from './packed-files.ts';
 import { freePorts, HOST } from './ports.ts';
 import { startProgram } from './program.ts';
 import { writeRecipes } from './recipes-page.ts';
+import { checkTicketShop } from './ticket-shop.ts';
 
 const DIST = join(projectRoot(), 'dist');
 const MODULES = join(projectRoot(), 'node_modules');
@@ -46,12 +47,14 @@ t.test('the library works as a separate package', async (t) => {
   const address = `${HOST}:${port}`;
   const node = startProgram(t, 'kvd', ['--name', 'n1', '--listen', address, '--storage', 'memory']);
   await node.says(/n1 serves on /);
-  t.matchStrict(runLibraryPage(folder, address, 'quoral-client'), /^Ada\n\[ '1', '2', null \]\n/);
+  t.matchStrict(
+    runLibraryPage(folder, address, 'quoral-client'),
+    /^\[ 'ada', 42 \] 3\nAda\n\[ '1', '2', null \]\n/,
+  );
 
   mkdirSync(join(folder, 'node_modules', '@types'));
   for (const each of ['@types/node', 'undici-types'])
     symlinkSync(join(MODULES, each), join(folder, 'node_modules', each));
-  copyFileSync(join(folder, 'try.mjs'), join(folder, 'try.ts'));
   const compilerOptions = {
     strict: true,
     skipLibCheck: false,
@@ -60,7 +63,7 @@ t.test('the library works as a separate package', async (t) => {
     module: 'NodeNext',
     types: ['node'],
   };
-  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['try.ts'] }));
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['try.mts'] }));
   writeFileSync(join(folder, 'package.json'), '{"type":"module"}');
   const compiled = spawnSync(join(MODULES, '.bin/tsc'), ['-p', folder], {
     encoding: 'utf8',
@@ -115,4 +118,20 @@ t.test('the library works as a separate package', async (t) => {
     timeout: 60_000,
   });
   t.strictSame([recipes.status, recipes.stdout, recipes.stderr], [0, 'done\n', '']);
+
+  await t.test(
+    'the ticket shop has strict types, and never oversells through the kill of a node',
+    async (t) => {
+      const shop = join(folder, 'ticket-shop.mts');
+      copyFileSync(join(projectRoot(), 'cli/docs/ticket-shop.mts'), shop);
+      t.ok(readFileSync(shop, 'utf8').split('\n').length <= 150);
+      const strictest = {
+        noUncheckedIndexedAccess: true,
+        exactOptionalPropertyTypes: true,
+        skipLibCheck: true,
+      };
+      t.equal(compile('ticket-shop.mts', { ...strictest, types: ['node'], lib: ['ESNext'] }), '');
+      await checkTicketShop(t, shop as `/${string}`);
+    },
+  );
 });

@@ -99,7 +99,7 @@ async function serves(
   const statuses = await Promise.all(files.map(async (url) => (await fetch(url, { method: 'HEAD' })).status));
   t.strictSame(statuses, [200, 200, 200], 'it serves the console, with its icon, styles and script');
   if (folder === undefined) return;
-  t.matchStrict(runLibraryPage(folder, address), /^Ada\n\[ '1', '2', null \]\n/);
+  t.matchStrict(runLibraryPage(folder, address), /^\[ 'ada', 42 \] 3\nAda\n\[ '1', '2', null \]\n/);
 }
 
 /** `kvd` reports an uncaught error at the source line that it came through. */
