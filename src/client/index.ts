@@ -15,6 +15,7 @@ import { SystemClock } from '../os/system-clock.ts';
 import { systemRandom } from '../os/system-random.ts';
 import { TcpNetwork } from '../os/tcp-network.ts';
 import { loadKeyHasher } from '../ring/hash.ts';
+import { sharedClock, sharedNetwork } from './context.ts';
 import { type KvClient, openClient } from './kv-client.ts';
 import type { ConnectOptions } from './options/options.ts';
 import { resolveTarget } from './options/target.ts';
@@ -159,8 +160,8 @@ export async function connect(
 ): Promise<KvClient> {
   const target = resolveTarget(addresses, options);
   const ports = {
-    clock: new SystemClock(),
-    network: new TcpNetwork({ tls: tlsOf(target.options) }),
+    clock: sharedClock(new SystemClock()),
+    network: sharedNetwork(new TcpNetwork({ tls: tlsOf(target.options) })),
     random: systemRandom(),
     hasher: await loadKeyHasher(),
     warn: emitProcessWarning,

@@ -63,7 +63,7 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Node's own modules that do nothing but compute. All others are input and output. */
-const PURE_NODE_MODULES = new Set(['node:buffer', 'node:path', 'node:util', 'node:zlib']);
+const PURE_NODE_MODULES = new Set(['node:async_hooks', 'node:buffer', 'node:path', 'node:util', 'node:zlib']);
 
 /** Build scripts are not published, so no program may import them. */
 const BUILD_SCRIPTS = 'cli/build/';

@@ -8,6 +8,7 @@
 import type { BytesLike } from '../../base/bytes.ts';
 import { definite, KvError } from '../../base/errors.ts';
 import type { Version } from '../../version/version.ts';
+import { inCallersContext, outsideCallers } from '../context.ts';
 import type { LeaseSettings } from '../options/lease-options.ts';
 import type { OperationOptions } from '../options/options.ts';
 import type { Condition } from '../requests/atomic-requests.ts';
@@ -36,6 +37,8 @@ interface RenewalState {
 export class Tenure {
   readonly #ended = new AbortController();
   readonly signal: AbortSignal = this.#ended.signal;
+  /** The signal's listeners run in the context of the holder, whatever ends the tenure. */
+  readonly #abort = inCallersContext((reason: KvError) => this.#ended.abort(reason));
   readonly #settings: LeaseSettings;
   readonly diagnostics: LeasePorts['diagnostics'];
   readonly #ports: LeasePorts;
@@ -77,7 +80,7 @@ export class Tenure {
     const state = { sentMs, error: undefined, stop: new AbortController() };
     this.#keys.set(owned, state);
     this.#checkDeadline(owned, state);
-    void this.#keepRenewing(owned, state);
+    void outsideCallers(() => this.#keepRenewing(owned, state));
     return owned;
   }
 
@@ -98,7 +101,7 @@ export class Tenure {
     for (const owned of this.#keys.keys()) this.drop(owned);
     this.#alarm.cancel();
     this.#ports.closeListeners.delete(this.#onClientClosed);
-    this.#ended.abort(reason);
+    this.#abort(reason);
   }
 
   async #keepRenewing(owned: OwnedKey, state: RenewalState): Promise<void> {

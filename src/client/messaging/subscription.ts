@@ -11,6 +11,7 @@ import { RESULT, SUBSCRIBE } from '../../wire/message-type.ts';
 import { readMessage } from '../../wire/pubsub-messages.ts';
 import type { RequestOf } from '../../wire/requests/client-rpc.ts';
 import type { SUBSCRIBE_REQUEST } from '../../wire/requests/messaging.ts';
+import { inCallersContext } from '../context.ts';
 import type { GapReason, SubscribeOptions } from '../options/messaging-options.ts';
 import { Stream, type StreamSpec, type StreamTransport } from '../watch/stream.ts';
 
@@ -72,7 +73,7 @@ export class SubscriptionStream extends Stream<ChannelMessage> implements Subscr
 
   constructor(spec: SubscriptionSpec, transport: StreamTransport) {
     super(transport);
-    this.spec = spec;
+    this.spec = { ...spec, onGap: spec.onGap && inCallersContext(spec.onGap) };
   }
 
   /** Resolves once a node has confirmed the subscription. */

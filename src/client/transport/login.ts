@@ -1,6 +1,7 @@
 /** The credentials that each new connection presents. They are held in a closure, so printing a client cannot show them. */
 import { type BytesLike, toBytes } from '../../base/bytes.ts';
 import { definite, type KvError } from '../../base/errors.ts';
+import { inCallersContext } from '../context.ts';
 import type { ConnectOptions } from '../options/options.ts';
 
 /** The credential fields of HELLO. */
@@ -23,9 +24,10 @@ export function loginOf({ username, password }: ConnectOptions): Login | undefin
   }
   if (typeof password !== 'function' && !isBytesLike(password))
     throw definite('BAD_REQUEST', 'password must be a string, bytes, or a function that returns one of them');
+  const source = typeof password === 'function' ? inCallersContext(password) : password;
   return async () => ({
     ...(username !== undefined && { username }),
-    password: toBytes(typeof password === 'function' ? await currentPassword(password) : password),
+    password: toBytes(typeof source === 'function' ? await currentPassword(source) : source),
   });
 }
 
