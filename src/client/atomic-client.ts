@@ -108,12 +108,16 @@ export abstract class AtomicClient extends WatchClient {
       setLeased: (key, value, condition, options) =>
         this.runRequest(() => setLeasedRequest(this.targetOf(key, options), value, condition)),
     };
+    const { order } = dispatcher;
     this.#updates = new Updates({
       clock,
       random,
       pauses,
-      read: (key, timeoutMs) => this.#entry(key, { timeoutMs }),
-      store: untraced((key, version, next, timeoutMs) => this.#store(key, version, next, timeoutMs)),
+      order,
+      read: (key, timeoutMs) => order.unordered(() => this.#entry(key, { timeoutMs })),
+      store: untraced((key, version, next, timeoutMs) =>
+        order.unordered(() => this.#store(key, version, next, timeoutMs)),
+      ),
     });
   }
 

@@ -4,6 +4,7 @@
  */
 import { userKey } from '../base/databases.ts';
 import { definite, KvError } from '../base/errors.ts';
+import { inCallersContext } from './context.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { showKey } from './transport/errors.ts';
 import type { Request, RequestSink } from './transport/request.ts';
@@ -91,6 +92,8 @@ export class Batch implements RequestSink {
         }
         // Not awaited, because the source may be stalled.
         if (this.#isStopped) source.return?.().then(undefined, () => {});
+      } else if (sizeOf(items) > this.#windowMax) {
+        await this.#runCollection(items, toRequest, keyOf);
       } else {
         for (const item of items) {
           if (this.#outstanding >= this.#windowMax) await this.#waitForRoom();
@@ -103,6 +106,46 @@ export class Batch implements RequestSink {
     }
     if (this.#failures.length > 0) throw new KvBatchError(this.#failures, this.#succeeded);
     return this.#started;
+  }
+
+  /**
+   * The items beyond the window start later, but keep their place in the order of calls. They enter it only if another call is made
+   * meanwhile, because that takes memory for each.
+   */
+  async #runCollection<T>(
+    items: Iterable<T>,
+    toRequest: (item: T) => Request,
+    keyOf: (item: T) => Uint8Array,
+  ): Promise<void> {
+    const { order } = this.#dispatcher;
+    const all = [...items];
+    const entered: (Request | undefined)[] = [];
+    let next = 0;
+    const enterRest = inCallersContext(() => {
+      for (let i = next; i < all.length; i++) {
+        try {
+          entered.push(toRequest(all[i]!));
+          order.reserve(entered.at(-1)!);
+        } catch {
+          entered.push(undefined); // The item fails again when it starts.
+        }
+      }
+      entered.reverse();
+    });
+    const requestOf = (item: T) => entered.pop() ?? toRequest(item);
+    try {
+      while (next < all.length) {
+        if (this.#outstanding >= this.#windowMax) {
+          if (entered.length === 0) order.beforeNextCall = enterRest;
+          await this.#waitForRoom();
+          if (order.beforeNextCall === enterRest) order.beforeNextCall = undefined;
+        }
+        if (this.#isStopped) break;
+        this.#start(all[next++]!, requestOf, keyOf);
+      }
+    } finally {
+      for (const request of entered) if (request !== undefined) order.leave(request);
+    }
   }
 
   /**
@@ -185,6 +228,12 @@ export class Batch implements RequestSink {
       this.#wake = resolve;
     });
   }
+}
+
+/** 0 for a source such as a generator, which may be larger than memory. */
+function sizeOf(items: Iterable<unknown>): number {
+  if (Array.isArray(items)) return items.length;
+  return items instanceof Map || items instanceof Set ? items.size : 0;
 }
 
 function batchMessage(failures: readonly KeyFailure[], succeeded: number): string {

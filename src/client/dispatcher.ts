@@ -4,21 +4,26 @@
  *
  * Invariants:
  * - Every request completes exactly once, no later than its deadline. A BLOCK that has been sent has none (`waits.ts`), and a
- *   default one moves while the node reports that requests wait for a transaction.
+ *   default one moves while the node reports that requests wait for a transaction, or while the calls ahead of it succeed.
+ * - A request is admitted only after the earlier calls on its keys (`order/call-order.ts`).
  * - The in-flight limits are respected, and excess requests wait in FIFO order.
  * - A write is resent only if it definitely did not take effect, or if it has an id by which nodes deduplicate it.
  *
- * A successful request allocates only its promise, its `Request` and its bytes. It needs no timer of its own.
+ * A successful request allocates only its promise, its `Request`, its `Wave` and its bytes. It needs no timer of its own.
  */
 
 import { readU64 } from '../base/bytes.ts';
-import { assert, definite, type KvError } from '../base/errors.ts';
+import { assert, definite, KvError } from '../base/errors.ts';
+import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Random } from '../ports/random.ts';
+import type { KeyHasher } from '../ring/hash.ts';
+import type { Version } from '../version/version.ts';
 import { type Body, frameBody } from '../wire/body.ts';
 import type { Frame } from '../wire/frame.ts';
 import { BLOCK, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
 import type { Diagnostics } from './diagnostics/diagnostics.ts';
+import { CallOrder } from './order/call-order.ts';
 import { enterDatabase } from './requests/database.ts';
 import { AbortWatch } from './timing/abort-watch.ts';
 import { Alarm } from './timing/alarm.ts';
@@ -28,6 +33,7 @@ import {
   closedError,
   lostError,
   noReceiptError,
+  overtakenError,
   refusalError,
   rejectWithCallerStack,
   replyError,
@@ -39,9 +45,10 @@ import {
 import { failoverAt } from './transport/failover.ts';
 import type { Welcome } from './transport/node-connection.ts';
 import type { NodePool } from './transport/node-pool.ts';
-import type { AtomicRequest, Request } from './transport/request.ts';
+import type { Pipeline } from './transport/pipeline.ts';
+import { type AtomicRequest, RESEND, type Request } from './transport/request.ts';
 import { assignBound, lastAttemptMs, NO_BOUND, RequestIds } from './transport/request-ids.ts';
-import { COMPLETED, PARKED, PAUSED } from './transport/request-state.ts';
+import { COMPLETED, HELD, NEW, PARKED, PAUSED, STALLED } from './transport/request-state.ts';
 import { REQUESTS_MAX, RequestTable, SHARED_REQUESTS_MAX } from './transport/request-table.ts';
 import { writeRequest } from './transport/request-writer.ts';
 import {
@@ -58,6 +65,8 @@ import { WaitQueue } from './transport/wait-queue.ts';
 
 /** The most requests that wait for a transaction outside the window. A node reads up to 4096 from one connection. */
 const ASIDE_MAX = 2048;
+/** The errors of a set that say nothing about the sets that it was sent for. */
+const OWN_ERRORS: readonly string[] = ['BAD_REQUEST', 'TOO_LARGE', 'ABORTED', 'TIMEOUT'];
 
 /** Keeps the client's copy of the ring up to date. */
 export interface RingObserver {
@@ -70,6 +79,7 @@ export interface RingObserver {
 export interface DispatcherOptions {
   readonly clock: Clock;
   readonly random: Random;
+  readonly hasher: KeyHasher;
   readonly settings: Settings;
   readonly diagnostics: Diagnostics | undefined;
 }
@@ -79,11 +89,20 @@ export class Dispatcher implements NodeListener {
   pinned: ClientNode | undefined = undefined;
   readonly timeouts: Timeouts;
   readonly diagnostics: Diagnostics | undefined;
+  readonly order: CallOrder;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #settings: Settings;
   readonly #table = new RequestTable();
   readonly #waiting = new WaitQueue();
+  /** The requests that wait for earlier calls, and since when (monotonic). */
+  readonly #held = new Map<Request, number>();
+  /** A lower bound on the earliest deadline among them. */
+  #heldDueMs = Number.POSITIVE_INFINITY;
+  /** When a node last said that a request waits for a transaction (monotonic). */
+  #lastWaitingMs = Number.NEGATIVE_INFINITY;
+  /** When a request that others were held behind last succeeded (monotonic). */
+  #lastProgressMs = Number.NEGATIVE_INFINITY;
   readonly #slow = new SlowNode();
   readonly #alarm: Alarm;
   readonly #ids: RequestIds;
@@ -109,6 +128,7 @@ export class Dispatcher implements NodeListener {
     this.diagnostics = options.diagnostics;
     this.#asideMax = Math.min(ASIDE_MAX, REQUESTS_MAX - options.settings.inFlightMax);
     this.timeouts = new Timeouts(options.settings);
+    this.order = new CallOrder(options.clock, options.hasher, (request) => this.#onReady(request));
     this.#ids = new RequestIds(options.clock, options.random);
     this.#alarm = new Alarm(options.clock, () => this.#sweep());
   }
@@ -144,11 +164,12 @@ export class Dispatcher implements NodeListener {
   start(request: Request): void {
     const nowMs = this.#clock.monotonicMs();
     const { signal } = request;
+    if (request.wave === undefined) this.order.enter(request);
     const problem = enterDatabase(request, this.#settings.db);
-    if (problem !== undefined) return this.#reject(request, problem);
+    if (problem !== undefined) return this.#refuse(request, problem);
     if (this.pinned !== undefined && !request.background) request.pinned ??= this.pinned;
     if ((this.#onDrained !== undefined && request.followUp === undefined) || signal?.aborted) {
-      this.#reject(request, signal?.aborted ? abortedError(request) : closedError(request));
+      this.#refuse(request, signal?.aborted ? abortedError(request) : closedError(request));
       return;
     }
     if (signal !== undefined) this.#aborts.add(signal, request);
@@ -158,6 +179,25 @@ export class Dispatcher implements NodeListener {
       this.#unfinished++;
       this.#ring.onUse(nowMs);
     } else if (request.tried !== undefined) this.#ring.onUse(nowMs);
+    if (request.blockers === 0) return this.#enqueue(request, nowMs);
+    request.state = HELD;
+    this.#held.set(request, nowMs);
+    this.#heldDueMs = Math.min(this.#heldDueMs, request.deadlineMs);
+    this.#alarm.fireBy(this.#heldDueMs, nowMs);
+  }
+
+  #onReady(request: Request): void {
+    if (request.state !== HELD) return;
+    const nowMs = this.#clock.monotonicMs();
+    this.#extendDeadline(request);
+    this.#held.delete(request);
+    request.state = NEW;
+    if (request.signal?.aborted) this.#fail(request, abortedError(request));
+    else if (nowMs >= request.deadlineMs) this.#fail(request, timeoutError(request));
+    else this.#enqueue(request, nowMs);
+  }
+
+  #enqueue(request: Request, nowMs: number): void {
     if (request.background || (this.#waiting.first() === undefined && this.#hasRoom(request))) {
       this.#admit(request, nowMs);
     } else {
@@ -233,6 +273,7 @@ export class Dispatcher implements NodeListener {
     }
     const result = request.readReply(frame);
     if (result === undefined) return this.#onMalformed(request, connection, frame.type);
+    if (result === RESEND) return this.#sendAgain(request, connection);
     if (request.isAtomic()) return this.#onAtomicReply(request, connection, result as Body);
     if (frame.type === DONE)
       this.#ids.onOverwritten(request, connection, readU64(frame.view, frame.bodyStart));
@@ -270,6 +311,12 @@ export class Dispatcher implements NodeListener {
   }
 
   #sendAgain(request: Request, connection: ClientConnection): void {
+    const { wave } = request;
+    if (wave?.pipeline !== undefined && (wave.size > 1 || wave.pipeline.isOvertaken(request))) {
+      this.#detach(request);
+      request.avoid = undefined;
+      return this.#dispatch(request, this.#clock.monotonicMs());
+    }
     this.#table.renew(request);
     connection.inFlight--;
     this.#send(request, connection, this.#clock.monotonicMs());
@@ -338,14 +385,36 @@ export class Dispatcher implements NodeListener {
       this.#slow.steer(request, nowMs);
     }
     this.#table.add(request);
+    if (request.wave?.pipeline !== undefined) request.wave.pipeline.active++;
     this.#dispatch(request, nowMs);
   }
 
   #dispatch(request: Request, nowMs: number): void {
-    const connection = this.#pool.route(request, nowMs);
+    const pipeline = request.wave?.pipeline;
+    if (pipeline?.stalls(request, nowMs)) {
+      this.#setState(request, STALLED);
+      this.#wakeAt(request, request.deadlineMs, nowMs);
+      return this.#sendRound(pipeline);
+    }
+    // A long write has only learned that it must run as a transaction, so it would fail every time.
+    if (pipeline?.isOvertaken(request) && request.wave!.kind !== 'increment' && !request.isLongWrite)
+      return this.#fail(request, request.failures.lastError ?? overtakenError(request));
+    const connection = pipeline?.connection ?? this.#pool.route(request, nowMs);
+    if (pipeline !== undefined) pipeline.connection = connection;
     if (connection === undefined) this.#park(request, nowMs);
     else if (!assignBound(request, connection, nowMs)) this.#fail(request, NO_BOUND);
     else this.#send(request, connection, nowMs);
+  }
+
+  #sendRound(pipeline: Pipeline): void {
+    for (const request of pipeline.nextRound() as readonly Request[]) {
+      if (request.state !== STALLED) continue;
+      const nowMs = this.#clock.monotonicMs();
+      this.#setState(request, PAUSED);
+      pipeline.active++;
+      if (request.signal?.aborted) this.#fail(request, abortedError(request));
+      else this.#onDue(request, nowMs);
+    }
   }
 
   #send(request: Request, connection: ClientConnection, nowMs: number): void {
@@ -377,8 +446,19 @@ export class Dispatcher implements NodeListener {
 
   /** The node ends the requests that do not wait by their own budgets. One that has waited gets a fresh timeout there too. */
   #extendDeadline(request: Request): void {
-    if (request.connection === undefined || !this.#mayExtendDeadline(request)) return;
-    request.deadlineMs = Math.max(request.deadlineMs, request.connection.lastWaitingMs + request.timeoutMs);
+    const { connection } = request;
+    if (connection !== undefined)
+      this.#lastWaitingMs = Math.max(this.#lastWaitingMs, connection.lastWaitingMs);
+    const waitingMs = request.state === HELD ? this.#excusedUntilMs(request) : connection?.lastWaitingMs;
+    if (waitingMs === undefined) return;
+    if (this.#mayExtendDeadline(request))
+      request.deadlineMs = Math.max(request.deadlineMs, waitingMs + request.timeoutMs);
+  }
+
+  /** A held request may be behind one that waits for a transaction, or in a long line that moves. The limit bounds such a line. */
+  #excusedUntilMs(request: Request): number {
+    const limitMs = this.#held.get(request)! + REQUEST_TIMEOUT_MS_MAX - request.timeoutMs;
+    return Math.max(this.#lastWaitingMs, Math.min(this.#lastProgressMs, limitMs));
   }
 
   /** No node is connected. Waits for a connection that is being opened, or for a reconnect backoff to end. */
@@ -437,12 +517,22 @@ export class Dispatcher implements NodeListener {
   #sweep(): void {
     const nowMs = this.#clock.monotonicMs();
     for (const request of this.#waiting.expire(nowMs)) this.#fail(request, timeoutError(request));
-    let nextMs = this.#waiting.dueMs;
+    if (nowMs >= this.#heldDueMs) this.#expireHeld(nowMs);
+    let nextMs = Math.min(this.#waiting.dueMs, this.#heldDueMs);
     this.#table.forEach((request) => {
       if (request.dueMs <= nowMs) this.#onDue(request, nowMs);
       if (request.state !== COMPLETED) nextMs = Math.min(nextMs, request.dueMs);
     });
     if (nextMs < Number.POSITIVE_INFINITY) this.#alarm.fireBy(nextMs, nowMs);
+  }
+
+  #expireHeld(nowMs: number): void {
+    this.#heldDueMs = Number.POSITIVE_INFINITY;
+    for (const request of this.#held.keys()) {
+      this.#extendDeadline(request);
+      if (nowMs >= request.deadlineMs) this.#fail(request, timeoutError(request));
+      else this.#heldDueMs = Math.min(this.#heldDueMs, request.deadlineMs);
+    }
   }
 
   #onDue(request: Request, nowMs: number): void {
@@ -516,6 +606,14 @@ export class Dispatcher implements NodeListener {
   }
 
   #succeed(request: Request, result: unknown): void {
+    request.wave?.pipeline?.onSucceeded(request);
+    if (request.wave?.next !== undefined) this.#lastProgressMs = this.#clock.monotonicMs();
+    const overwritten = this.order.takeOverwritten(request);
+    if (overwritten !== undefined) {
+      // Their values were never stored, so a compare-and-set with their version must fail.
+      const { time, node } = result as Version;
+      for (const earlier of overwritten) this.#succeed(earlier, { time: time - 1, node });
+    }
     this.#release(request);
     const { receiver } = request;
     if (typeof receiver === 'function') receiver(result);
@@ -525,8 +623,25 @@ export class Dispatcher implements NodeListener {
 
   #fail(request: Request, error: KvError): void {
     this.#release(request);
+    this.#endOverwritten(request, withEarlierDoubt(request.failures, error));
     this.#reject(request, withEarlierDoubt(request.failures, error));
     this.#afterCompletion(request);
+  }
+
+  #endOverwritten(request: Request, error: KvError): void {
+    const overwritten = this.order.takeOverwritten(request);
+    if (overwritten === undefined) return;
+    if (error.definite && OWN_ERRORS.includes(error.code)) return this.order.resume(overwritten);
+    const { code, message, cause } = error;
+    for (const earlier of overwritten)
+      this.#fail(earlier, new KvError(code, message, { definite: error.definite, cause }));
+  }
+
+  /** Fails a request that has not started. */
+  #refuse(request: Request, error: KvError): void {
+    this.#endOverwritten(request, error);
+    this.#reject(request, error);
+    this.order.leave(request);
   }
 
   #reject(request: Request, error: KvError): void {
@@ -536,7 +651,10 @@ export class Dispatcher implements NodeListener {
   }
 
   #release(request: Request): void {
-    this.#detach(request);
+    const pipeline = request.wave?.pipeline;
+    if (pipeline !== undefined && request.index >= 0 && request.state !== STALLED) pipeline.active--;
+    if (request.state === HELD) this.#held.delete(request);
+    this.#leaveConnection(request);
     this.#setState(request, COMPLETED);
     if (request.isAtomic()) this.#ids.close(request);
     if (request.signal !== undefined) this.#aborts.remove(request.signal, request);
@@ -549,7 +667,13 @@ export class Dispatcher implements NodeListener {
     this.#inFlightBytes -= request.bytes;
   }
 
+  /** Ends an attempt after which another follows. */
   #detach(request: Request): void {
+    request.wave?.pipeline?.closeRound();
+    this.#leaveConnection(request);
+  }
+
+  #leaveConnection(request: Request): void {
     const { connection } = request;
     if (connection === undefined) return;
     this.#setState(request, PAUSED);
@@ -566,6 +690,8 @@ export class Dispatcher implements NodeListener {
   }
 
   #afterCompletion(request: Request): void {
+    if (request.wave?.pipeline !== undefined) this.#sendRound(request.wave.pipeline);
+    this.order.leave(request);
     if (request.background) return;
     this.#admitWaiting();
     if (this.#unfinished === 0) this.#onDrained?.();

@@ -157,6 +157,10 @@ export async function openClient(
  * replica of its key. Keys and values are strings (UTF-8) or bytes. Byte arrays are not copied, so do not modify them
  * until the promise settles. Keys are limited to 8192 bytes, and values to just under 16 MiB.
  *
+ * Calls on one key take effect in the order of the calls, even if they are not awaited. No call waits for a transaction, a listing
+ * or a call with `waitMs`, and a call that fails with an indeterminate error may still take effect after later ones. Callbacks run
+ * in the `AsyncLocalStorage` context of the call that received them.
+ *
  * A failed operation rejects with a {@link KvError}. `definite` is true if the operation did not take effect, and
  * `code` gives the cause:
  *
@@ -195,7 +199,7 @@ export class KvClient extends MessagingClient {
     const { clock, network, random, hasher } = ports;
     const { connectTimeoutMs, connectionsPerNode, login, zone } = settings;
     const diagnostics = ports.channels && new Diagnostics(ports.channels, settings);
-    const dispatcher = new Dispatcher({ clock, random, settings, diagnostics });
+    const dispatcher = new Dispatcher({ clock, random, hasher, settings, diagnostics });
     const expiryWarning = new ExpiryWarning(ports.warn);
     super(dispatcher, clock, random, settings, expiryWarning);
     this.#expiryWarning = expiryWarning;
@@ -219,6 +223,7 @@ export class KvClient extends MessagingClient {
       diagnostics,
       timeouts: dispatcher.timeouts,
       send: (request) => dispatcher.run(request),
+      nextPosition: () => dispatcher.order.nextPosition(),
       readQuorum: () => this.#majorityIfNotDefault(),
     });
   }
@@ -328,7 +333,7 @@ export class KvClient extends MessagingClient {
 
   /**
    * Stores many entries with the same options and resolves with their number. Each key is a separate pipelined write,
-   * **atomic per key only**: if some fail, the others stay written. A key that occurs twice may end up with either
+   * **atomic per key only**: if some fail, the others stay written. A key that occurs twice ends up with its last
    * value.
    *
    * The source may be an object, a Map, an array, a generator or an async iterable of any length. It is consumed with

@@ -28,7 +28,7 @@ export class MessagingClient extends CollectionClient {
   ) {
     super(dispatcher, clock, random, settings, expiryWarning);
     this.subscriptions = new Watches(clock, random);
-    this.#scriptPorts = { dispatcher, clock };
+    this.#scriptPorts = { dispatcher };
   }
 
   /**

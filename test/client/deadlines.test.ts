@@ -21,8 +21,9 @@ t.test('a request times out at its deadline and reports whether it may have take
       false,
       /SET "k" timed out after 800 ms, waiting for n1 .*it may have taken effect/,
     ],
-    [kv.delete('k', { timeoutMs: 300 }), 300, false, /DELETE "k" timed out after 300 ms/],
-    [kv.get('k', { timeoutMs: 650 }), 650, true, /GET "k" timed out after 650 ms, waiting for n1/],
+    [kv.delete('d', { timeoutMs: 300 }), 300, false, /DELETE "d" timed out after 300 ms/],
+    [kv.get('g', { timeoutMs: 650 }), 650, true, /GET "g" timed out after 650 ms, waiting for n1/],
+    [kv.delete('k', { timeoutMs: 500 }), 500, true, /after 500 ms, waiting for other calls on its key/],
     [kv.status(undefined, { timeoutMs: 40 }), 40, true, /^STATUS timed out/],
   ];
   const startMs = cluster.clock.monotonicMs();

@@ -116,8 +116,9 @@ t.test('a lost connection: reads go on elsewhere, writes in flight are indefinit
   const { cluster, kv, key, owners } = await warmed();
   cluster.stored.set(key, Buffer.from('v'));
   owners[0]!.script = hold;
+  const [other] = await cluster.keysOf(owners[0]!, 1);
   const read = kv.get(key);
-  const write = cluster.failure<KvError>(kv.set(key, 'w'));
+  const write = cluster.failure<KvError>(kv.set(other!, 'w'));
   await cluster.pass(3);
   owners[0]!.crash();
   t.equal(await cluster.run(read), 'v');
@@ -125,9 +126,9 @@ t.test('a lost connection: reads go on elsewhere, writes in flight are indefinit
   t.matchStrict(error, { code: 'CONNECTION_LOST', definite: false });
   t.matchStrict(
     error.message,
-    /read ECONNRESET .*SET "user:7" was in flight to n\d .*it may have taken effect: a read cannot rule that out/,
+    /read ECONNRESET .*SET "key \d+" was in flight to n\d .*it may have taken effect: a read cannot rule that out/,
   );
-  t.strictSame(owners[1]!.keys(SET), [], 'the write is not sent again');
+  t.equal(cluster.received.filter(({ type }) => type === SET).length, 1, 'the write is not sent again');
   t.strictSame(owners[1]!.keys(GET), [key]);
 });
 
@@ -191,8 +192,9 @@ t.test('reads leave an unresponsive node, and return once it responds', async (t
   cluster.stored.set(key, Buffer.from('v'));
   const [first, second] = owners;
   first!.isPaused = true;
+  const [other] = await cluster.keysOf(first!, 1);
   const startMs = cluster.clock.monotonicMs();
-  const write = cluster.failure<KvError>(kv.set(key, 'w'));
+  const write = cluster.failure<KvError>(kv.set(other!, 'w'));
   t.equal(await cluster.run(kv.get(key)), 'v');
   const tookMs = cluster.clock.monotonicMs() - startMs;
   t.ok(tookMs >= SILENCE_MS && tookMs < SILENCE_MS + 50, `the read took ${tookMs} ms`);

@@ -133,7 +133,7 @@ t.test('a malformed reply closes the connection and makes writes indefinite', as
       exists: () => kv.exists('k'),
       set: () => kv.set('k', 'v'),
       delete: () => kv.delete('k'),
-      scan: () => kv.scan({ values: true }).next(),
+      scan: () => kv.scan({ prefix: 'k', values: true }).next(),
       owners: () => kv.owners('k'),
       status: () => kv.status(),
       increment: () => kv.increment('k'),

@@ -4,7 +4,6 @@ import { type BytesLike, copyBytes } from '../../base/bytes.ts';
 import { fitsAllDatabases } from '../../base/databases.ts';
 import { definite, KvError, messageOf } from '../../base/errors.ts';
 import { VALUE_BYTES_MAX } from '../../base/limits.ts';
-import type { Clock } from '../../ports/clock.ts';
 import type { ReplyOf } from '../../wire/requests/client-rpc.ts';
 import { EVAL_RPC } from '../../wire/requests/commands.ts';
 import { REPLY_LIMITS, type Reply, ReplyReader } from '../../wire/resp/reply-reader.ts';
@@ -17,7 +16,7 @@ import { bufferReply, type CommandBufferReply, textReply } from '../requests/com
 import { argumentBytes, requestSizeOf } from '../requests/command-request.ts';
 import { isList, optionalListOf } from '../requests/iterables.ts';
 import { bodyRequest } from '../requests/operations.ts';
-import type { Request } from '../transport/request.ts';
+import { RESEND, type Request } from '../transport/request.ts';
 import { boundedBytes } from './arguments.ts';
 
 /** What a script returns, converted as in Redis: a number loses its fraction, `true` is 1, and `false` and `nil` are null. */
@@ -25,7 +24,6 @@ export type ScriptReply = string | number | bigint | null | ScriptReply[] | { [f
 
 export interface ScriptPorts {
   readonly dispatcher: Dispatcher;
-  readonly clock: Clock;
 }
 
 interface Evaluated {
@@ -69,7 +67,7 @@ export class Script<T = ScriptReply> {
   }
 
   async #evaluate(options: EvalOptions): Promise<Reply> {
-    const { dispatcher, clock } = this.#ports;
+    const { dispatcher } = this.#ports;
     if (isList(options)) throw definite('BAD_REQUEST', 'pass keys and arguments as { keys: […], args: […] }');
     checkNames(options, 'eval');
     const call = {
@@ -78,13 +76,7 @@ export class Script<T = ScriptReply> {
       args: optionalListOf(options.args, 'args'),
     };
     const request = this.#request(call, this.#sha);
-    let result = (await dispatcher.run(request)) as Evaluated | 'missing';
-    if (result === 'missing') {
-      const timeoutMs = Math.max(1, Math.floor(request.deadlineMs - clock.monotonicMs()));
-      const withSource = this.#request({ ...call, timeoutMs }, undefined);
-      withSource.inheritsTimeout = request.inheritsTimeout;
-      result = (await dispatcher.run(withSource)) as Evaluated;
-    }
+    const result = (await dispatcher.run(request)) as Evaluated;
     this.#sha ??= result.sha;
     return parseReply(result.reply, request.isReadOnly);
   }
@@ -96,10 +88,15 @@ export class Script<T = ScriptReply> {
     const args = Array.from(call.args!, argumentBytes);
     const readOnly = flagOf(call.readOnly, 'readOnly') ?? this.#isReadOnly;
     const body = { ...(sha === undefined ? { source: this.#source } : { sha }), keys, args, readOnly };
-    const result = (reply: ReplyOf<typeof EVAL_RPC>): Evaluated | 'missing' | undefined =>
-      sha !== undefined && reply.missing ? 'missing' : reply.reply && { reply: reply.reply, sha: reply.sha };
+    const result = (reply: ReplyOf<typeof EVAL_RPC>): Evaluated | typeof RESEND | undefined => {
+      const { sha: sent, ...rest } = request.body!;
+      if (sent === undefined || !reply.missing) return reply.reply && { reply: reply.reply, sha: reply.sha };
+      // The same request goes out again, so that it keeps its place among the calls on its keys.
+      request.body = { ...rest, source: this.#source };
+      return RESEND;
+    };
     const { requestMs } = this.#ports.dispatcher.timeouts;
-    const request = bodyRequest({ rpc: EVAL_RPC, key, body, result }, call, requestMs);
+    const request: Request = bodyRequest({ rpc: EVAL_RPC, key, body, result }, call, requestMs);
     request.isReadOnly = readOnly;
     request.bodyBytes = requestSizeOf([this.#source, ...keys, ...args]);
     return request;

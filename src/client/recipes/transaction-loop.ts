@@ -56,6 +56,8 @@ export interface TransactionPorts extends ReadPorts {
   readonly expiryWarning: ExpiryWarning;
   readonly timeouts: Timeouts;
   readonly diagnostics: Diagnostics | undefined;
+  /** A place in the order of the client's calls. */
+  readonly nextPosition: () => number;
 }
 
 type Callback<T> = (tx: Transaction) => T | Promise<T>;
@@ -102,6 +104,8 @@ class TransactionLoop<T> {
   readonly #signal: AbortSignal | undefined;
   /** Monotonic. */
   readonly #startMs: number;
+  /** Its requests wait for the calls before the transaction, but not for later ones, which its claim may be holding back. */
+  readonly #send: ReadPorts['send'];
   #attempts = 0;
   #conflicts = 0;
   /** The key of the latest conflict. */
@@ -120,6 +124,11 @@ class TransactionLoop<T> {
     this.#timeoutMs = timeoutOr(timeoutMs, TIMEOUT_MS_DEFAULT, 'timeoutMs', TIMEOUT_MS_MAX);
     this.#signal = signalOf(options);
     this.#startMs = shared.clock.monotonicMs();
+    const position = shared.nextPosition();
+    this.#send = (request) => {
+      request.position = position;
+      return shared.send(request);
+    };
   }
 
   async run(): Promise<T> {
@@ -149,7 +158,7 @@ class TransactionLoop<T> {
     this.#requireTime();
     this.#attempts++;
     const { clock } = this.#shared;
-    const reads = new TransactionReads(this.#shared, () => this.#limits());
+    const reads = new TransactionReads({ ...this.#shared, send: this.#send }, () => this.#limits());
     const attempt = new TransactionAttempt(this.#shared, reads);
     const startMs = clock.monotonicMs();
     const returned = await this.#outcomeOf(attempt);
@@ -221,7 +230,7 @@ class TransactionLoop<T> {
     const sentAtMs = this.#ageMs;
     try {
       const request = commitRequest(commit, grant, this.#limits());
-      const committed = (await this.#shared.send(request)) as Committed;
+      const committed = (await this.#send(request)) as Committed;
       const { changed } = committed === true ? commit : committed;
       if (changed === undefined) return true;
       this.#changed = changed;

@@ -1,17 +1,20 @@
 /**
  * The optimistic loop behind `update`: read, run the callback, compare-and-set, and back off and retry on a conflict.
  *
- * A client's updates of one key do not compete with each other. Those that queue up during an attempt form one batch:
+ * A client's updates of one key do not compete with each other. Those of one wave (`transport/wave.ts`) form one batch:
  * each callback receives the previous callback's result, and a single write stores the final value.
  */
-import { copyBytes, latin1, toBytes } from '../../base/bytes.ts';
+import { copyBytes, toBytes } from '../../base/bytes.ts';
 import type { Clock, Timer } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
 import type { Version } from '../../version/version.ts';
+import { inCallersContext, outsideCallers } from '../context.ts';
+import type { CallOrder, Turn } from '../order/call-order.ts';
 import { valueBytes } from '../requests/operations.ts';
 import type { Entry } from '../requests/replies.ts';
 import { AbortWatch } from '../timing/abort-watch.ts';
 import type { Pauses } from '../timing/pauses.ts';
+import type { Wave } from '../transport/wave.ts';
 import { type NewExpiry, PendingUpdate, type UpdateCall, type Updated } from './pending-update.ts';
 
 const PAUSE_MS_FIRST = 2;
@@ -22,6 +25,7 @@ export interface UpdatePorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly pauses: Pauses;
+  readonly order: CallOrder;
   readonly read: (key: Uint8Array, timeoutMs: number) => Promise<Entry | null>;
   /**
    * Stores a value (null deletes) if the key still has `version` (null: is absent). Resolves with false on a conflict.
@@ -36,8 +40,8 @@ export interface UpdatePorts {
 
 export class Updates {
   readonly #ports: UpdatePorts;
-  /** The queued updates of each key whose loop is running. */
-  readonly #waiting = new Map<string, PendingUpdate[]>();
+  /** The queued updates of each wave whose loop is running. */
+  readonly #waiting = new Map<Wave, PendingUpdate[]>();
   readonly #timers = new Map<PendingUpdate, Timer>();
   readonly #aborts = new AbortWatch<PendingUpdate>((update) => update.onAbort());
 
@@ -48,9 +52,21 @@ export class Updates {
   /** Resolves with the last result of the call's callback. */
   run(key: Uint8Array, call: UpdateCall): Promise<Updated> {
     return new Promise((resolve, reject) => {
-      const { clock } = this.#ports;
-      const onEnd = (ended: PendingUpdate): void => this.#onEnd(ended);
-      const update = new PendingUpdate(call, clock.monotonicMs() + call.timeoutMs, {
+      const { clock, order } = this.#ports;
+      const turn: Turn = {
+        position: 0,
+        wave: undefined,
+        blockers: 0,
+        onReady: () => this.#onTurn(update, turn),
+      };
+      const change = inCallersContext((value: Uint8Array | null) =>
+        order.within(turn, () => call.change(value)),
+      );
+      const onEnd = (ended: PendingUpdate): void => {
+        this.#onEnd(ended);
+        order.leave(turn);
+      };
+      const update = new PendingUpdate({ ...call, change }, clock.monotonicMs() + call.timeoutMs, {
         resolve,
         reject,
         onEnd,
@@ -61,15 +77,16 @@ export class Updates {
         clock.setTimer(call.timeoutMs, () => update.onDeadline()),
       );
       if (call.signal !== undefined) this.#aborts.add(call.signal, update);
-      const id = latin1(key);
-      const waiting = this.#waiting.get(id);
-      if (waiting !== undefined) {
-        waiting.push(update);
-        return;
-      }
-      this.#waiting.set(id, [update]);
-      void this.#processQueue(id, copyBytes(key));
+      order.enterUpdate(turn, copyBytes(key));
     });
+  }
+
+  #onTurn(update: PendingUpdate, { wave }: Turn): void {
+    if (wave === undefined) return;
+    const waiting = this.#waiting.get(wave);
+    if (waiting !== undefined) return void waiting.push(update);
+    this.#waiting.set(wave, [update]);
+    void outsideCallers(() => this.#processQueue(wave));
   }
 
   #onEnd(update: PendingUpdate): void {
@@ -80,9 +97,10 @@ export class Updates {
     if (signal !== undefined) this.#aborts.remove(signal, update);
   }
 
-  /** Processes a key's queue until it is empty. */
-  async #processQueue(id: string, key: Uint8Array): Promise<void> {
-    const waiting = this.#waiting.get(id)!;
+  /** Processes a wave's queue until it is empty. */
+  async #processQueue(wave: Wave): Promise<void> {
+    const { key } = wave;
+    const waiting = this.#waiting.get(wave)!;
     let batch: PendingUpdate[] = [];
     // Yield once, so that updates issued in the same tick join the batch.
     await Promise.resolve();
@@ -102,7 +120,7 @@ export class Updates {
       const { random, pauses } = this.#ports;
       await pauses.wait(Math.min(PAUSE_MS_MAX, PAUSE_MS_FIRST * 2 ** Math.min(attempt, 10)) * random.next());
     }
-    this.#waiting.delete(id);
+    this.#waiting.delete(wave);
   }
 
   /** Returns true if all updates that are still pending took effect. */

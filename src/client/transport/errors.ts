@@ -142,6 +142,9 @@ function describeState(request: Request): string {
       return `waiting for ${state.connection.label}${indeterminateSuffix(request)}${last}`;
     case 'new':
       return 'before it was sent';
+    case 'held':
+    case 'stalled':
+      return `waiting for other calls on its key${last}`;
     case 'queued':
       return 'queued behind other operations; see inFlightMax';
     case 'parked':
@@ -169,3 +172,8 @@ export function rejectWithCallerStack(resolve: (result: unknown) => void, error:
 
 /** After one tick the caller's promise is chained to the rejection, so V8 can follow the chain to the caller. */
 function afterOneTick(): void {}
+
+export function overtakenError(request: Request): KvError {
+  const reason = 'it had to be sent again, but a later call on its key has taken effect';
+  return definite('CONFLICT', `${showRequest(request)} did not run: ${reason}`);
+}

@@ -6,6 +6,9 @@
  *                         ▼  │                  paused: between attempts, or backing off until `dueMs`
  *                    parked, paused             sent:   awaiting a node's reply
  *
+ * A new request is first `held` if it must wait for earlier calls on its keys (`order/call-order.ts`). Before an attempt, an atomic
+ * operation is `stalled` until the next round of its pipeline (`pipeline.ts`).
+ *
  * A transition allocates nothing: all requests on a connection share its `sent` state, and the other states are constants. All states
  * have the same properties in the same order, which keeps the code that reads them monomorphic.
  */
@@ -13,7 +16,7 @@
 export type RequestState<Connection> = Unsent | Sent<Connection>;
 
 interface Unsent {
-  readonly kind: 'new' | 'queued' | 'parked' | 'paused' | 'completed';
+  readonly kind: 'new' | 'held' | 'stalled' | 'queued' | 'parked' | 'paused' | 'completed';
   readonly connection: undefined;
 }
 
@@ -23,6 +26,8 @@ export interface Sent<Connection> {
 }
 
 export const NEW: Unsent = { kind: 'new', connection: undefined };
+export const HELD: Unsent = { kind: 'held', connection: undefined };
+export const STALLED: Unsent = { kind: 'stalled', connection: undefined };
 export const QUEUED: Unsent = { kind: 'queued', connection: undefined };
 export const PARKED: Unsent = { kind: 'parked', connection: undefined };
 export const PAUSED: Unsent = { kind: 'paused', connection: undefined };

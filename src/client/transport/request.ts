@@ -20,12 +20,16 @@ import type { RequestId } from '../../wire/request-id.ts';
 import type { OpenRequest } from '../../wire/request-issuer.ts';
 import type { ClientConnection, ClientNode } from './client-node.ts';
 import { NEW, type RequestState } from './request-state.ts';
+import type { Wave } from './wave.ts';
 
 /**
  * Extracts the result from a reply; undefined if the reply is malformed or unexpected. Must copy any bytes that it
  * keeps.
  */
 export type ReplyReader<T> = (frame: Frame) => T | undefined;
+
+/** What a reader returns after it has changed a request that did not run, and that must be sent again. */
+export const RESEND = Symbol('resend');
 
 /** Extracts the result from the reply to an atomic operation; undefined if the reply is malformed. */
 export type ResultParser<T> = (reply: Body) => T | undefined;
@@ -129,6 +133,11 @@ export class Request {
   receiver: ((result: unknown) => void) | RequestSink | undefined = undefined;
   /** Identifies the request to its sink. */
   sinkIndex = 0;
+
+  // Its place in the order of calls: see `OrderedCall`.
+  position = 0;
+  wave: Wave | undefined = undefined;
+  blockers = 0;
 
   // Progress. Times are on the monotonic clock.
   state: RequestState<ClientConnection> = NEW;

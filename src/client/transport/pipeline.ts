@@ -1,0 +1,67 @@
+/**
+ * Sends the atomic operations of a wave in rounds. A round uses one connection, whose operations on a key the node applies in the
+ * order of their arrival, and in shared batches. After an attempt has failed, the requests that are still to be sent stall until no
+ * other is in flight or backing off. They then form the next round, in the order of their calls.
+ */
+import type { ClientConnection } from './client-node.ts';
+import { STALLED } from './request-state.ts';
+
+interface Piped {
+  readonly position: number;
+  readonly state: unknown;
+}
+
+/** How long a round takes further requests. A busy key must still follow the routing, and fail over in time. */
+const ROUND_MS_MAX = 100;
+const NONE: readonly Piped[] = [];
+
+export class Pipeline {
+  /** That of the current round, while further requests may join it. */
+  connection: ClientConnection | undefined = undefined;
+  /** The admitted requests that are not stalled. */
+  active = 0;
+  /** When the wave began to run (monotonic). */
+  readonly startMs: number;
+  #stalled: Piped[] = [];
+  #lastSucceeded = 0;
+  #roundStartMs = 0;
+
+  constructor(startMs: number) {
+    this.startMs = startMs;
+  }
+
+  /** Stalls an active request, unless it can join the current round or begin one. */
+  stalls(request: Piped, nowMs: number): boolean {
+    if (this.active === 1 && this.#stalled.length === 0) {
+      this.closeRound();
+      this.#roundStartMs = nowMs;
+      return false;
+    }
+    if (this.connection?.isUp === true && nowMs - this.#roundStartMs < ROUND_MS_MAX) return false;
+    this.closeRound();
+    this.active--;
+    this.#stalled.push(request);
+    return true;
+  }
+
+  closeRound(): void {
+    this.connection = undefined;
+  }
+
+  /** Removes the stalled requests if their round can begin. */
+  nextRound(): readonly Piped[] {
+    if (this.active > 0 || this.#stalled.length === 0) return NONE;
+    const round = this.#stalled.filter(({ state }) => state === STALLED);
+    this.#stalled = [];
+    return round.sort((a, b) => a.position - b.position);
+  }
+
+  onSucceeded({ position }: Piped): void {
+    this.#lastSucceeded = Math.max(this.#lastSucceeded, position);
+  }
+
+  /** Whether a later request has taken effect. */
+  isOvertaken({ position }: Piped): boolean {
+    return position < this.#lastSucceeded;
+  }
+}

@@ -1,0 +1,220 @@
+/** One client's calls on a key take effect in the order of the calls, on real nodes that run on a virtual clock. */
+import t from 'tap';
+import { KvError } from '../../src/base/errors.ts';
+import type { KvClient } from '../../src/client/kv-client.ts';
+import { SET } from '../../src/wire/message-type.ts';
+import { Cluster } from '../support/cluster.ts';
+import { inLong } from '../support/long.ts';
+import { connected } from './on-cluster.ts';
+import { ScriptedCluster } from './scripted-cluster.ts';
+
+const SEEDS = inLong(12, 1);
+const BURSTS = 14;
+const CALLS = 24;
+
+type State = string | null;
+type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
+
+interface Kind {
+  readonly call: (kv: KvClient, key: string, n: string, options: Options) => Promise<unknown>;
+  /** The next state, and the result unless it is a version. */
+  readonly apply: (state: State, n: string) => [State, unknown?];
+}
+
+const mixed = (state: State, n: string) => String((Number(state) * 31 + Number(n)) % 1000);
+const MIX = `local v = (tonumber(redis.call('GET', KEYS[1]) or 0) * 31 + ARGV[1]) % 1000
+  redis.call('SET', KEYS[1], v) return tostring(v)`;
+
+const KINDS: Readonly<Record<string, Kind>> = {
+  get: { call: (kv, key, _, o) => kv.get(key, o), apply: (state) => [state, state] },
+  getMany: { call: (kv, key, _, o) => kv.getMany([key], o), apply: (state) => [state, [state]] },
+  set: { call: (kv, key, n, o) => kv.set(key, n, o), apply: (_, n) => [n] },
+  delete: { call: (kv, key, _, o) => kv.delete(key, o), apply: (state) => [null, state !== null] },
+  getAndSet: { call: (kv, key, n, o) => kv.getAndSet(key, n, o), apply: (state, n) => [n, state] },
+  increment: {
+    call: (kv, key, n, o) => kv.increment(key, Number(n), o),
+    apply: (state, n) => [String(Number(state) + Number(n)), Number(state) + Number(n)],
+  },
+  update: {
+    call: (kv, key, n, o) => kv.update(key, (state) => kv.get(key).then(() => mixed(state, n)), o),
+    apply: (state, n) => [mixed(state, n), mixed(state, n)],
+  },
+  script: {
+    call: (kv, key, n, o) => kv.eval(MIX, { keys: [key, `${key}+`], args: [n], ...o }),
+    apply: (state, n) => [mixed(state, n), mixed(state, n)],
+  },
+};
+
+/** No call waits for these, so they end a burst. */
+const LAST_READS: readonly ((kv: KvClient, key: string) => Promise<State>)[] = [
+  (kv, key) => kv.transaction((tx) => tx.get(key)),
+  async (kv, key) => (await kv.list({ prefix: key, values: true }).toArray())[0]?.valueText ?? null,
+];
+
+const FAULTS: readonly ((cluster: Cluster, node: string) => unknown)[] = [
+  () => {},
+  (cluster, node) => cluster.network.reset('library', node),
+  (cluster, node) => cluster.network.cut('library', node),
+  (cluster, node) => cluster.isolate(node),
+  (cluster, node) => cluster.crash(node),
+];
+
+function settled(call: Promise<unknown>): Promise<unknown> {
+  return call.catch((error: unknown) => {
+    if (error instanceof KvError) return error;
+    throw error;
+  });
+}
+
+/** Makes calls on a key without awaiting them, during a fault, and replays them in order. @returns the results that it checked. */
+async function burst(cluster: Cluster, [kv, rival]: readonly KvClient[], key: string) {
+  const { random } = cluster;
+  const pick = <T>(items: readonly T[]) => items[random.below(items.length)]!;
+  const node = (await cluster.until(kv!.owners(key))).owners[0]!.name;
+  const calls: { name: string; n: string; apply: Kind['apply']; result: Promise<unknown> }[] = [];
+  const faultAt = random.below(CALLS);
+  for (let i = 0, name = 'set'; i < CALLS; i++) {
+    if (i === faultAt) cluster.clock.setTimer(random.below(12), () => pick(FAULTS)(cluster, node));
+    if (random.below(2) === 0) name = pick(Object.keys(KINDS));
+    const aborter = new AbortController();
+    cluster.clock.setTimer(random.below(4), () => aborter.abort());
+    const options = random.below(12) > 0 ? {} : pick([{ signal: aborter.signal }, { timeoutMs: 3 }]);
+    const [{ call, apply }, n] = [KINDS[name]!, String(i + 1)];
+    calls.push({ name, n, apply, result: settled(call(kv!, key, n, options)) });
+    if (random.below(8) === 0) void settled(rival!.expire(key, { ttlMs: 3_600_000 }));
+    if (random.below(6) === 0) await cluster.run(random.below(5));
+  }
+  calls.push({
+    name: 'last',
+    n: '',
+    apply: (state) => [state, state],
+    result: settled(pick(LAST_READS)(kv!, key)),
+  });
+  const results = await cluster.until(Promise.all(calls.map(({ result }) => result)));
+  cluster.heal();
+  if (!cluster.isRunning(node)) await cluster.until(cluster.start(node));
+  await cluster.run(1500);
+  const [found, wanted]: [string[], string[]] = [[], []];
+  let state: State = null;
+  for (const [i, { name, n, apply }] of calls.entries()) {
+    const result = results[i];
+    if (result instanceof KvError && !result.definite) break;
+    if (result instanceof KvError) continue;
+    const [next, expected]: [State, unknown?] = apply(state, n);
+    state = next;
+    found.push(`${key} ${name} ${n}: ${expected === undefined ? '' : JSON.stringify(result)}`);
+    wanted.push(`${key} ${name} ${n}: ${JSON.stringify(expected) ?? ''}`);
+  }
+  return { found, wanted };
+}
+
+for (let seed = 1; seed <= SEEDS; seed++) {
+  t.test(`calls that are not awaited keep their order under faults, seed ${seed}`, async (t) => {
+    const cluster = await Cluster.formed({ seed });
+    const kv = await connected(cluster, 'library', {
+      connectionsPerNode: 3,
+      inFlightMax: seed % 3 === 0 ? 2 : 64,
+    });
+    const rival = await connected(cluster, 'rival');
+    const [found, wanted]: [string[], string[]] = [[], []];
+    for (let i = 0; i < BURSTS; i++) {
+      rival.pinTo(cluster.names[i % 3]);
+      const checked = await burst(cluster, [kv, rival], `key ${i}.`);
+      found.push(...checked.found);
+      wanted.push(...checked.wanted);
+    }
+    t.strictSame(found, wanted);
+    t.ok(found.length > (BURSTS * CALLS) / 4, `${found.length} results were checked`);
+  });
+}
+
+t.test('the order of particular calls', async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster, 'library', { connectionsPerNode: 3, inFlightMax: 16 });
+  const all = (...calls: Promise<unknown>[]) => cluster.until(Promise.all(calls));
+  const numbers = Array.from({ length: 100 }, (_, i) => String(i));
+
+  const pushes = numbers.map((n) => kv.listPush('list', [n]));
+  for (const node of cluster.names) cluster.clock.setTimer(6, () => cluster.network.reset('library', node));
+  t.strictSame(
+    (await all(...pushes, kv.listRange('list', 0, -1))).at(-1),
+    numbers,
+    'pushes that are retried',
+  );
+
+  const many = kv.setMany(numbers.map((n) => [`many ${n}`, n] as const));
+  t.strictSame(
+    await all(many, kv.get('many 99'), kv.count({ prefix: 'many' })),
+    [100, '99', 100],
+    'a long batch',
+  );
+
+  const waits = await all(
+    kv.delete('list'),
+    kv.listPop('list', { waitMs: 5000 }),
+    kv.listPush('list', ['new']),
+  );
+  t.strictSame(
+    waits,
+    [true, 'new', 1],
+    'a pop that waits follows earlier calls, and holds back no later one',
+  );
+
+  const read = (key: string) => async () => `${await kv.transaction((tx) => tx.get(key))}!`;
+  const crossed = await all(
+    kv.getAndSet('b', 'b'),
+    kv.update('a', read('b')),
+    kv.update('b', read('a')),
+    kv.get('b'),
+  );
+  t.strictSame(crossed, [null, 'b!', 'b!!', 'b!!'], 'updates whose callbacks read each other’s keys');
+
+  const nested = kv.update('a', async () => `${await kv.update('a', () => undefined)}`);
+  t.strictSame(await all(nested), ['undefined'], 'an update within an update of the same key');
+
+  const script = kv.script("return redis.call('APPEND', KEYS[1], 'x')");
+  await all(script.run({ keys: ['warm'] }));
+  for (const node of cluster.names) await cluster.restart(node);
+  await cluster.settled();
+  t.strictSame(
+    await all(script.run({ keys: ['s'] }), kv.get('s')),
+    [1, 'x'],
+    'a script that the node has lost',
+  );
+});
+
+t.test('a burst of sets on one key sends the first and the last', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect();
+  const versions = await cluster.run(
+    Promise.all(Array.from({ length: 5000 }, (_, i) => kv.set('k', `${i}`))),
+  );
+  t.equal(cluster.received.filter(({ type }) => type === SET).length, 2);
+  t.equal(await cluster.run(kv.get('k')), '4999');
+  t.ok(versions.at(-2)!.time < versions.at(-1)!.time, 'an overwritten set does not get the current version');
+});
+
+t.test('the default timeout does not end a long line that moves', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect();
+  const numbers = Array.from({ length: 700 }, (_, i) => String(i));
+  const startMs = cluster.clock.monotonicMs();
+  const reads = numbers.map(async (n) => (await Promise.all([kv.set('k', n), kv.get('k')]))[1]);
+  t.strictSame(await cluster.run(Promise.all(reads)), numbers);
+  t.ok(cluster.clock.monotonicMs() - startMs > kv.timeoutMs);
+});
+
+t.test('an operation that a later one has overtaken fails instead of being retried', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect();
+  await cluster.warm(kv);
+  for (const node of cluster.nodes)
+    node.script = (request) => {
+      if (request === cluster.received[0]) request.error('BUSY', true);
+      else request.result({ length: 1 });
+      return true;
+    };
+  const results = await cluster.run(Promise.all([settled(kv.append('k', 'a')), kv.append('k', 'b')]));
+  t.matchStrict(results, [{ code: 'BUSY', definite: true }, 1]);
+  t.equal(cluster.received.length, 2);
+});
