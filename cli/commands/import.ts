@@ -4,6 +4,7 @@ import type { ExitCode, Session } from '../session.ts';
 import { fileError } from '../system-error.ts';
 import { AtomicFile, hasContent, isSameFile, openSource, type Source } from '../transfer/files.ts';
 import type { Item } from '../transfer/input/item.ts';
+import { KeyedObjects } from '../transfer/input/keyed-objects.ts';
 import { type Items, type ReadOptions, readItems } from '../transfer/input/read-items.ts';
 import { UsageError } from '../usage-error.ts';
 import { ImportRun, type RunOptions } from './import-run.ts';
@@ -11,7 +12,12 @@ import { ImportRun, type RunOptions } from './import-run.ts';
 export interface ImportOptions
   extends RunOptions,
     RejectsOptions,
-    Pick<ReadOptions, 'format' | 'encoding' | 'columns' | 'hasQuotes'> {}
+    Pick<ReadOptions, 'format' | 'encoding' | 'columns' | 'hasQuotes'> {
+  /** The value of `--key-column`. */
+  readonly keyColumn?: string | undefined;
+  /** The name of the library's view whose keys to write. */
+  readonly view?: string | undefined;
+}
 
 export interface RejectsOptions {
   /** The file that receives the lines or keys that were not stored. */
@@ -67,7 +73,7 @@ async function itemsOf(
   chunks: AsyncIterable<Uint8Array>,
   { output, hosts }: Session,
   { path, name }: { path: string; name: string },
-  { format, encoding, columns, hasQuotes }: ImportOptions,
+  { format, encoding, columns, hasQuotes, keyColumn, view }: ImportOptions,
 ): Promise<Items> {
   const note = (line: string) => output.note(`kvcli: ${name}: ${line}`);
   const redisServer = redisCliOptions(hosts[0]!);
@@ -77,6 +83,7 @@ async function itemsOf(
       encoding,
       columns,
       hasQuotes,
+      objects: keyColumn === undefined ? undefined : new KeyedObjects(keyColumn, view, note),
       path: path === '-' ? undefined : path,
       redisServer,
       note,

@@ -33,6 +33,8 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
       'column names for a file without a header row, such as key,value or key;value',
       columnsOf,
     )
+    .option('--key-column <names>', 'store each row or object as JSON, under a key from these columns')
+    .option('--view <name>', "with --key-column: write the keys of the client library's view of this name")
     .option('--no-quotes', 'treat quotes in a CSV or TSV file as ordinary text')
     .option('--encoding <name>', 'character encoding of non-Unicode input, such as windows-1252')
     .option(
@@ -94,6 +96,8 @@ interface ImportFlags extends MigrationFlags {
   readonly concurrency: number;
   readonly format?: Format;
   readonly columns?: GivenColumns;
+  readonly keyColumn?: string;
+  readonly view?: string;
   readonly encoding?: string;
   readonly leases?: LeasePolicy;
   readonly quotes: boolean;
@@ -103,7 +107,7 @@ interface ExportFlags extends MigrationFlags {
   readonly format?: ExportFormat;
 }
 
-const FILE_FLAGS = ['format', 'columns', 'encoding', 'leases'] as const;
+const FILE_FLAGS = ['format', 'columns', 'keyColumn', 'view', 'encoding', 'leases'] as const;
 
 function runRedisImport(session: Session, url: string, flags: ImportFlags): Promise<ExitCode> {
   const misplaced = flags.quotes ? givenOption(flags, FILE_FLAGS) : '--no-quotes';
@@ -134,8 +138,17 @@ function runImport(session: Session, file: string, flags: ImportFlags): Promise<
   if (misplaced !== undefined)
     throw new UsageError(`${misplaced} applies to a redis:// source, not to a file`);
   const { strict = false, force = false, quiet = false, rejects, format, columns, encoding } = flags;
-  const { concurrency, attempts } = flags;
-  const reading = { format, columns, encoding, hasQuotes: flags.quotes, leases: flags.leases };
+  const { concurrency, attempts, keyColumn, view } = flags;
+  if (view !== undefined && keyColumn === undefined) throw new UsageError('--view needs --key-column');
+  const reading = {
+    format,
+    columns,
+    keyColumn,
+    view,
+    encoding,
+    hasQuotes: flags.quotes,
+    leases: flags.leases,
+  };
   return importRecords(session, file, { ...reading, concurrency, attempts, strict, rejects, force, quiet });
 }
 
@@ -149,8 +162,13 @@ The format is detected from the first bytes. gzip and UTF-16 are supported.
   CSV, TSV     a header row with key, value and optionally expiresAt, in any order; or use --columns
   etcd         the output of "etcdctl get --prefix PREFIX -w json"; a key with a lease fails without --leases
 
-Other columns and fields are ignored with a note, unless they look like an expiry, such as "ttl". Records that have
-already expired are skipped.
+A "value" that is an object is stored as its JSON. With --key-column id, each CSV row or JSON object is stored whole, as
+JSON, and a row whose key is missing or repeated fails. Several columns, such as user,id, are joined with colons. With
+--view they are the parts of a key: a JSON number is an integer and text is a string, unless you write id:number or
+id:string.
+
+Otherwise, other columns and fields are ignored with a note, unless they look like an expiry, such as "ttl". Records
+that have already expired are skipped.
 
 A failed write is retried, up to --attempts attempts in all, even if it may have happened. The value and expiry time
 are absolute, so a repeat is harmless unless another client writes the same key in between. Lines with the same key

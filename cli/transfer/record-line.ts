@@ -10,7 +10,7 @@
  *
  * `key` and `value` are text. Bytes that are not UTF-8 use `keyBase64` or `valueBase64` instead. `expiresAt` is Unix
  * time in milliseconds, and is omitted if the record does not expire; the parser also accepts `null` and an ISO date
- * with a time zone. Every record round-trips exactly.
+ * with a time zone. It also accepts an object as a string's `value`. Every record round-trips exactly.
  *
  * A collection that exceeds a reply takes several consecutive records. Their elements are nested in `part`, so that an older
  * kvcli rejects them instead of storing each part as the whole:
@@ -39,6 +39,7 @@ import {
 import { collectionFromJson, valueJson } from '../../src/collections/json.ts';
 import { fragmentFromJson } from '../../src/collections/stream/from-json.ts';
 import { fromBase64, jsonBytes, showJson, textOf, utf8Of } from '../text/byte-encoding.ts';
+import { digitsOf, jsonText, keepingDigits } from './exact-json.ts';
 import { parseExpiry, parseFieldExpiries } from './expiry.ts';
 import { type OtherField, objectionToRecord } from './foreign-record.ts';
 import { type AnyValue, rowCount, SpooledCollection } from './large/spooled-collection.ts';
@@ -102,7 +103,16 @@ function partJson(value: Value, part: RecordLine['part']): object {
  */
 export function parseRecord(line: Uint8Array, onIgnored?: OnIgnored): RecordLine {
   const given = parseObject(line);
-  return hasPart(given) ? parsePart(given, onIgnored) : parseFields(given, onIgnored);
+  return hasPart(given) ? parsePart(given, onIgnored) : parseFields(withObjectAsText(given, line), onIgnored);
+}
+
+/** An object as the `value` is stored as its JSON, unless `type` names a collection. */
+function withObjectAsText(given: Fields, line: Uint8Array): Fields {
+  if (typeof given.value === 'string') return given;
+  const name = Object.keys(given).find((each) => fieldOf(each) === 'value');
+  if (name === undefined || kindOf(given[name]) !== 'an object') return given;
+  if ((typingOf(given, { value: given[name] })?.type ?? 'string') !== 'string') return given;
+  return { ...given, [name]: jsonText(parseObject(line, keepingDigits)[name]) };
 }
 
 /** Beside a value, `part` is a field of another program. */
@@ -150,7 +160,7 @@ function parseFields(given: Fields, onIgnored?: OnIgnored, isPart = false): Reco
   if (objection !== undefined) throw new MalformedLine(objection);
   if (fields.key === undefined && fields.keyBase64 === undefined)
     throw new MalformedLine(
-      `missing "key" or "keyBase64" (found ${JSON.stringify(ignored).slice(1, -1).slice(0, 100)})`,
+      `missing "key" or "keyBase64" (found ${JSON.stringify(ignored).slice(1, -1).slice(0, 100)}); to store whole objects, use --key-column NAME`,
     );
   const record = recordOf(fields, typing, isPart);
   onIgnored?.(ignored);
@@ -209,17 +219,22 @@ function parseContents(
 }
 
 /** @throws MalformedLine */
-export function parseObject(line: Uint8Array): Fields {
+export function parseObject(line: Uint8Array, reviver?: typeof keepingDigits): Fields {
   const text = textOf(line);
   if (text === undefined) throw new MalformedLine(`not UTF-8; ${ENCODING_ADVICE}`);
   let parsed: unknown;
   try {
-    parsed = JSON.parse(text);
+    parsed = JSON.parse(text, reviver);
   } catch (error) {
     const advice = /\}\r\{/.test(text) ? '; end lines with LF or CRLF, not CR alone' : '';
     throw new MalformedLine(`not JSON: ${messageOf(error)}${advice}`, error);
   }
-  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
+  if (
+    typeof parsed !== 'object' ||
+    parsed === null ||
+    Array.isArray(parsed) ||
+    digitsOf(parsed) !== undefined
+  ) {
     throw new MalformedLine('not a JSON object such as {"key":"k","value":"v"}');
   }
   return parsed as Record<string, unknown>;

@@ -130,8 +130,8 @@ test('invalid records are reported by position, and the others are stored', asyn
     ],
     ['[{"key":"user:7","value":"Ada"},{"key":"n"} x]', /^record 2: not JSON/],
     [
-      '{"user:7":"Ada","user:8":{"name":"Zoë"}}',
-      'record 2, key "user:8": "value" is an object, not a string',
+      '{"user:7":"Ada","user:8":[{"name":"Zoë"}]}',
+      'record 2, key "user:8": "value" is an array, not a string',
     ],
     [
       latin1('key;value\nuser:7;Ada\nuser:8;Zoë\n'),

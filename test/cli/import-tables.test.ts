@@ -1,5 +1,6 @@
 /** How `kvcli import` reads quotes, padding, extra columns and dates. Nothing may be stored differently in silence. */
 import { test } from 'tap';
+import { KeyCodec } from '../../src/client/views/key-codec.ts';
 import { kvcli } from './kvcli-run.ts';
 
 type Case = [what: string, input: string | Uint8Array, stored: object, notes?: RegExp[], ...args: string[]];
@@ -218,3 +219,88 @@ test('impossible and ambiguous dates are rejected', async (t) => {
     t.ok(notes[0]?.startsWith('line 3: ') && notes[0].includes(date), 'names the line and the value');
   }
 });
+
+const BY_ID = ['--key-column', 'id'];
+const ADA = '{"id":"007","name":"Ada, L.","ttl":""}';
+
+testCases('rows and objects are stored whole', 0, [
+  ['CSV', 'id,name,ttl\n007,"Ada, L.",\n', { '007': ADA }, [], ...BY_ID],
+  [
+    'a spreadsheet',
+    '\ufeffUsers;;\r\nid;name;ttl;\r\n007;Ada, L.\r\n;;\r\n',
+    { '007': ADA },
+    [/skipped the rows/],
+    ...BY_ID,
+  ],
+  ['no header', '007\tAda, L.\t\n', { '007': ADA }, [], ...BY_ID, '--columns', 'id,name,ttl'],
+  [
+    'names of record fields',
+    'ID,Key,Value,__proto__\n1,a,b,c\n',
+    { 1: '{"ID":"1","Key":"a","Value":"b","__proto__":"c"}' },
+    [],
+    ...BY_ID,
+  ],
+  [
+    'digits',
+    '[\n {"id": 12345678901234567890, "n": [1.10, -0, 1e999], "s": "1  0"}\n]',
+    { '12345678901234567890': '{"id":12345678901234567890,"n":[1.10,-0,1e999],"s":"1  0"}' },
+    [],
+    ...BY_ID,
+  ],
+  [
+    'indented objects',
+    '{\n "id": "a"\n}\n{\n "id": "b"\n}\n',
+    { a: '{"id":"a"}', b: '{"id":"b"}' },
+    [],
+    ...BY_ID,
+  ],
+  ['two columns', '{"u":"a","id":1}\n', { 'a:1': '{"u":"a","id":1}' }, [], '--key-column', 'u,id'],
+  ['an object as the value', '{"key":"k","value":{"n": 1.10}}\n', { k: '{"n":1.10}' }],
+  ...[
+    ['u,id\na b,42\n', 'u,id:number', '{"u":"a b","id":"42"}'],
+    ['{"u":"a b","id":42}\n', 'u,id', '{"u":"a b","id":42}'],
+  ].map(
+    ([input, columns, value]): Case => [
+      `a view by ${columns}`,
+      input!,
+      { [new KeyCodec('order', [String, Number]).encode(['a b', 42])]: value },
+      [/first key is \["a b",42\]/],
+      ...['--view', 'order', '--key-column', columns!],
+    ],
+  ),
+]);
+
+testCases('a missing or repeated key is reported on its line', 2, [
+  [
+    'CSV',
+    'id,n\na,1\n,2\na,3\nb,4,5\n',
+    { a: '{"id":"a","n":"1"}' },
+    [
+      /^line 3: .*"id" is empty/,
+      /^line 4: the key "?a"? repeats that of line 2/,
+      /^line 5: cell 3 is outside/,
+    ],
+    ...BY_ID,
+  ],
+  [
+    'JSON lines',
+    '{"n":1}\n{"id":null}\n{"id":{}}\n7\n{"id":1.5}\n',
+    {},
+    [
+      /^line 1: missing .*found "n"/,
+      /^line 2: .*empty/,
+      /^line 3: .*neither/,
+      /^line 4: not a JSON object/,
+      /^line 5: .*id:string/,
+    ],
+    ...[...BY_ID, '--view', 'v'],
+  ],
+  [
+    'a footer and a cut row',
+    'sep=,\nid,m,n\n(1 row)\na,1',
+    {},
+    [/^line 3: .*1 of 3 cells/, /^line 4: .*2 of 3 cells/],
+    ...BY_ID,
+  ],
+  ['another header', 'user,n\na,1\n', {}, [/missing header with "id" \(found "user", "n"\)/], ...BY_ID],
+]);

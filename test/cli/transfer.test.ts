@@ -55,7 +55,7 @@ test('malformed lines say what is wrong with them', async (t) => {
     ['{"key":"k"}', /^missing "value" or "valueBase64"/],
     ['{"key":"k","keyBase64":"aw==","value":"v"}', /^give only one of "key" or "keyBase64"/],
     ['{"key":"k","value":null}', /^"value" is null, not a string$/],
-    ['{"key":"k","value":{}}', /^"value" is an object, not a string$/],
+    ['{"key":"k","value":[]}', /^"value" is an array, not a string$/],
     ['{"key":"k","value":5}', /^"value" is a number, not a string$/],
     ['{"key":"","value":"v"}', /^the key is empty$/],
     ['{"keyBase64":"a","value":"v"}', /^"keyBase64" is not valid base64$/],

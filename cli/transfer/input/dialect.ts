@@ -1,6 +1,6 @@
 /** Detects the delimiter and the padding of a table from its first lines. */
 import type { Dialect } from './csv-parser.ts';
-import { HEADER_ROWS_MAX, isHeaderRow } from './header.ts';
+import { HEADER_ROWS_MAX, type HeaderTest, isHeaderRow } from './header.ts';
 
 export const DELIMITERS = ['\t', ';', ',', '|'];
 
@@ -16,13 +16,17 @@ export interface DialectHints {
 /** Whether the complete lines of `head` settle the dialect, so that more input cannot change it. */
 export function showsDialect(head: string): boolean {
   const lines = linesOf(head.slice(0, Math.max(head.lastIndexOf('\n'), head.lastIndexOf('\r')) + 1));
-  return lines.length === HEADER_ROWS_MAX || findHeader(lines, DELIMITERS) !== undefined;
+  return lines.length === HEADER_ROWS_MAX || findHeader(lines, DELIMITERS, isHeaderRow) !== undefined;
 }
 
 /** Takes the dialect from the header row, or else from the first row and the hints. */
-export function dialectOf(head: string, { hasTabs, hasQuotes, delimiter }: DialectHints): Dialect {
+export function dialectOf(
+  head: string,
+  { hasTabs, hasQuotes, delimiter }: DialectHints,
+  isHeader = isHeaderRow,
+): Dialect {
   const lines = linesOf(head);
-  const header = findHeader(lines, hasTabs ? ['\t'] : DELIMITERS);
+  const header = findHeader(lines, hasTabs ? ['\t'] : DELIMITERS, isHeader);
   if (header !== undefined) return { delimiter: header.delimiter, hasQuotes, ...paddingOf(header.titles) };
   // Prefer tabs: values often contain commas and semicolons, but rarely tabs.
   const found = ['\t', delimiter ?? ';', ...DELIMITERS].find((each) => lines[0]?.includes(each));
@@ -41,10 +45,11 @@ function linesOf(head: string): string[] {
 function findHeader(
   lines: readonly string[],
   delimiters: readonly string[],
+  isHeader: HeaderTest,
 ): { delimiter: string; titles: string[] } | undefined {
   return lines
     .flatMap((line) => delimiters.map((delimiter) => ({ delimiter, titles: line.split(delimiter) })))
-    .find(({ titles }) => isHeaderRow(titles));
+    .find(({ titles }) => isHeader(titles));
 }
 
 /** Cells are padded on the side on which the header pads all its delimiters: `key, value` or `key | value`. */

@@ -2,14 +2,16 @@
 import { VALUE_BYTES_MAX } from '../../../src/base/limits.ts';
 import { shellWord } from '../../text/shell-word.ts';
 import { UsageError } from '../../usage-error.ts';
+import { keepingDigits } from '../exact-json.ts';
 import { readLines } from '../line-reader.ts';
 import { MalformedLine } from '../malformed-line.ts';
 import { ignoredNamesReporter } from '../record-fields.ts';
-import { parseRecord, type RecordLine } from '../record-line.ts';
+import { parseObject, parseRecord, type RecordLine } from '../record-line.ts';
 import { showsDialect } from './dialect.ts';
 import { readEtcdDump } from './etcd-dump.ts';
 import type { Item } from './item.ts';
 import { type Member, onOneLine, readParts, splitMember } from './json-parts.ts';
+import { type KeyedObjects, withoutDuplicates } from './keyed-objects.ts';
 import { PeekableStream } from './peekable-stream.ts';
 import { isEtcdDump, PEEK_BYTES_MAX, recognize, type Shape, type UnsupportedFormat } from './shape.ts';
 import { type GivenColumns, readTable } from './table.ts';
@@ -27,6 +29,8 @@ export interface ReadOptions {
   readonly columns: GivenColumns | undefined;
   /** Whether the cells of a table may be quoted. */
   readonly hasQuotes: boolean;
+  /** Set if each row or object is stored whole. */
+  readonly objects?: KeyedObjects | undefined;
   /** Undefined for standard input. */
   readonly path: string | undefined;
   /** The options that select the node in redis-cli and kvcli, such as `-p 7400`. */
@@ -59,7 +63,8 @@ export async function readItems(
     return undefined;
   }
   const unit = shape === 'lines' || shape === 'table' ? 'line' : 'record';
-  const items = itemsOf(stream, shape, options);
+  const read = itemsOf(stream, shape, options);
+  const items = options.objects === undefined ? read : withoutDuplicates(read, unit);
   const first = await items.next();
   return first.done ? undefined : { unit, items: withFirst(first.value, items) };
 }
@@ -67,12 +72,19 @@ export async function readItems(
 function itemsOf(
   stream: PeekableStream,
   shape: Shape,
-  { format, columns, hasQuotes, note }: ReadOptions,
+  { format, columns, hasQuotes, objects, note }: ReadOptions,
 ): AsyncGenerator<Item> {
-  if (shape === 'lines') return linesOf(stream.all(), jsonParser(note));
+  if (shape === 'lines') return linesOf(stream.all(), jsonParser(note, objects));
   if (shape === 'etcd') return readEtcdDump(stream.all(), { recordBytesMax: RECORD_BYTES_MAX, note });
-  if (shape !== 'table') return partsOf(stream.all(), shape, jsonParser(note));
-  const options = { hasTabs: format === 'tsv', hasQuotes, columns, rowBytesMax: RECORD_BYTES_MAX, note };
+  if (shape !== 'table') return partsOf(stream.all(), shape, jsonParser(note, objects));
+  const options = {
+    hasTabs: format === 'tsv',
+    hasQuotes,
+    columns,
+    objects,
+    rowBytesMax: RECORD_BYTES_MAX,
+    note,
+  };
   return readTable(stream.all(), stream.bytes, options);
 }
 
@@ -91,6 +103,7 @@ async function shapeOf(stream: PeekableStream, options: ReadOptions): Promise<Sh
   const text = () => stream.bytes.toString().trimStart();
   while (text() === '' && !isFullyPeeked(stream)) await stream.more();
   if (text() === '' && stream.isEnded) return undefined;
+  if (options.objects !== undefined) return shapeOfObjects(stream, options);
   if (format === 'json' || format === 'jsonl') {
     while (isEtcdDump(text()) === undefined && !isFullyPeeked(stream)) await stream.more();
     if (isEtcdDump(text())) return 'etcd';
@@ -111,6 +124,22 @@ async function shapeOf(stream: PeekableStream, options: ReadOptions): Promise<Sh
   throw new UsageError(`${path ?? 'standard input'} is not in a recognized format`, {
     advice: 'see "kvcli import --help" for the supported formats, or specify --format',
   });
+}
+
+/** The names of the fields mean nothing here, so only the syntax counts. */
+async function shapeOfObjects(stream: PeekableStream, options: ReadOptions): Promise<Shape> {
+  const { format, columns } = options;
+  while (!isFullyPeeked(stream)) await stream.more();
+  const text = stream.bytes.toString().trimStart();
+  if (format === 'csv' || format === 'tsv' || columns !== undefined) return 'table';
+  if (format === 'jsonl') return 'lines';
+  if (/^\[\s*([[{"\]\d]|$)/.test(text)) return 'array';
+  // A first line that ends within its object is the beginning of indented JSON.
+  if (text.startsWith('{')) return /^[^\n]*[{[,]\s*\n\s*"/.test(text) ? 'records' : 'lines';
+  if (format === 'json') return 'array';
+  const found = recognize(stream.bytes, true, options.objects!.isHeader);
+  if (typeof found === 'object') throw unsupportedFormatError(found, options);
+  return found === 'lines' ? 'lines' : 'table';
 }
 
 /** Whether the input has ended or the detection limit is reached. */
@@ -151,12 +180,12 @@ async function* partsOf(
 /** `bytes` is undefined if the record was too long. */
 type JsonParser = (bytes: Uint8Array | undefined) => RecordLine | MalformedLine;
 
-function jsonParser(note: ReadOptions['note']): JsonParser {
+function jsonParser(note: ReadOptions['note'], objects: KeyedObjects | undefined): JsonParser {
   const reportIgnored = ignoredNamesReporter('field', note);
   return (bytes) => {
     if (bytes === undefined) return new MalformedLine('the record is too long');
     try {
-      return parseRecord(bytes, reportIgnored);
+      return objects?.recordOf(parseObject(bytes, keepingDigits)) ?? parseRecord(bytes, reportIgnored);
     } catch (error) {
       if (error instanceof MalformedLine) return error;
       throw error;

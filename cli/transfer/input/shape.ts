@@ -5,7 +5,7 @@
 import { MAGIC as BACKUP_MAGIC } from '../../backup/layout.ts';
 import { RECORD_FIELDS } from '../record-fields.ts';
 import { showsDialect } from './dialect.ts';
-import { isHeaderRow } from './header.ts';
+import { type HeaderTest, isHeaderRow } from './header.ts';
 
 /**
  * - `lines`: one JSON record per line.
@@ -88,6 +88,7 @@ const BINARY = /[^\P{Cc}\s]/u;
 export function recognize(
   head: Uint8Array,
   isWhole: boolean,
+  isHeader: HeaderTest = isHeaderRow,
 ): Shape | UnsupportedFormat | 'unknown' | undefined {
   const raw = Buffer.from(head).toString('latin1');
   for (const [magic, foreign] of MAGIC) if (raw.startsWith(magic)) return foreign;
@@ -103,7 +104,10 @@ export function recognize(
   if (/^\[\s*([[{"\]\d]|$)/.test(text)) return 'array';
   if (!isLong && !text.includes('\n')) return undefined;
   if (RESP.test(text)) return { description: 'a stream of Redis commands (RESP)', advice: PIPE };
-  const found = recognizeLines(text.split(/\r\n|\n|\r/).filter((line) => line.trim() !== ''));
+  const found = recognizeLines(
+    text.split(/\r\n|\n|\r/).filter((line) => line.trim() !== ''),
+    isHeader,
+  );
   // A pipe may deliver a caption before the header arrives.
   return found === 'lines' || isLong || showsDialect(text) ? found : undefined;
 }
@@ -117,8 +121,11 @@ export function isEtcdDump(text: string): boolean | undefined {
   return ETCD_UNDECIDED.test(text) ? undefined : false;
 }
 
-function recognizeLines(lines: readonly string[]): Shape | UnsupportedFormat | 'unknown' {
-  if (lines.some((line) => isHeaderRow(line.split(DELIMITER)))) return 'table';
+function recognizeLines(
+  lines: readonly string[],
+  isHeader: HeaderTest,
+): Shape | UnsupportedFormat | 'unknown' {
+  if (lines.some((line) => isHeader(line.split(DELIMITER)))) return 'table';
   if (isJsonAfterComment(lines))
     return {
       description: 'JSON after a comment or a Markdown code fence',

@@ -8,15 +8,17 @@ import { EXPORT_HEADER, formatRow, unescapeFormula } from '../csv-row.ts';
 import { type OtherField, objectionToRecord } from '../foreign-record.ts';
 import { MalformedLine } from '../malformed-line.ts';
 import { fieldOf, ignoredNamesReporter, objectionTo, RECORD_FIELDS } from '../record-fields.ts';
-import { ENCODING_ADVICE, recordOf } from '../record-line.ts';
+import { ENCODING_ADVICE, type RecordLine, recordOf } from '../record-line.ts';
 import { type Dialect, type Row, readRows } from './csv-parser.ts';
 import { DELIMITERS, dialectOf } from './dialect.ts';
 import { HEADER_ROWS_MAX, isHeaderRow } from './header.ts';
 import type { Item } from './item.ts';
+import type { KeyedObjects } from './keyed-objects.ts';
+import { ObjectColumns } from './object-columns.ts';
 
 /** The value of `--columns`. */
 export interface GivenColumns {
-  readonly fields: readonly string[];
+  readonly titles: readonly string[];
   /** The separator used in `--columns`. It is also the cell delimiter if the first row contains it and has no tabs. */
   readonly delimiter: string;
 }
@@ -26,6 +28,8 @@ export interface TableOptions {
   readonly hasTabs: boolean;
   readonly hasQuotes: boolean;
   readonly columns: GivenColumns | undefined;
+  /** Set if each row is stored whole. */
+  readonly objects: KeyedObjects | undefined;
   readonly rowBytesMax: number;
   /** Called if rows or columns are skipped. */
   readonly note: (line: string) => void;
@@ -40,7 +44,7 @@ const TRUNCATED =
 /** Parses `--columns`. */
 export function columnsOf(text: string): GivenColumns {
   const delimiter = DELIMITERS.find((each) => text.includes(each)) ?? ',';
-  return { fields: text.split(delimiter).map(fieldOf), delimiter };
+  return { titles: text.split(delimiter), delimiter };
 }
 
 /** `head` holds the first bytes of the table. @throws Error if the columns do not describe a record. */
@@ -49,18 +53,21 @@ export async function* readTable(
   head: Uint8Array,
   options: TableOptions,
 ): AsyncGenerator<Item> {
-  const { hasTabs, hasQuotes, rowBytesMax, note } = options;
+  const { hasTabs, hasQuotes, rowBytesMax, objects, note } = options;
+  const isTitles = objects?.isHeader ?? isHeaderRow;
+  const columnsFor = (titles: readonly string[]) =>
+    objects === undefined ? new Columns(titles.map(fieldOf)) : new ObjectColumns(titles, objects);
   const hints = { hasTabs, hasQuotes, delimiter: options.columns?.delimiter };
-  const dialect = dialectOf(Buffer.from(head).toString(), hints);
-  const given = options.columns === undefined ? undefined : new Columns(options.columns.fields);
+  const dialect = dialectOf(Buffer.from(head).toString(), hints, isTitles);
+  const given = options.columns === undefined ? undefined : columnsFor(options.columns.titles);
   const rows = withoutBlanks(readRows(chunks, dialect, rowBytesMax));
   try {
-    const first = await firstRowOf(rows, { dialect, needsHeader: given === undefined, note });
+    const first = await firstRowOf(rows, { dialect, needsHeader: given === undefined, objects, note });
     if (first === undefined) return;
-    const isHeader = isHeaderRow(titlesOf(first));
-    const columns = isHeader || given === undefined ? new Columns(titlesOf(first).map(fieldOf)) : given;
+    const isHeader = isTitles(titlesOf(first));
+    const columns = isHeader || given === undefined ? columnsFor(titlesOf(first)) : given;
     ignoredNamesReporter('column', note)(columns.ignored);
-    if (!isHeader) yield columns.itemOf(first);
+    if (!isHeader) yield itemOf(first, columns);
     let mayRepeatHeader = isHeader;
     for await (const row of rows) {
       if (isHeader && row.line === first.line + 1 && isMarkdownRule(row, dialect)) continue;
@@ -68,10 +75,27 @@ export async function* readTable(
         note(`line ${row.line} repeats the header but is read as a record; import joined files one by one`);
         mayRepeatHeader = false;
       }
-      yield columns.itemOf(row);
+      yield itemOf(row, columns);
     }
   } finally {
     await rows.return(undefined);
+  }
+}
+
+function itemOf(row: Row, columns: Columns | ObjectColumns): Item {
+  const { cells, line, problem } = row;
+  const shared = { number: line, raw: () => Buffer.from(formatRow(cells), 'latin1'), header: columns.header };
+  try {
+    if (problem !== undefined) throw new MalformedLine(problem);
+    const stray = cells.findIndex((cell, i) => cell !== '' && i >= columns.names.length);
+    if (stray !== -1)
+      throw new MalformedLine(
+        `cell ${stray + 1} is outside the named columns; quote text that contains the delimiter`,
+      );
+    return { ...shared, record: columns.recordOf(row) };
+  } catch (error) {
+    if (!(error instanceof MalformedLine)) throw error;
+    return { ...shared, record: error };
   }
 }
 
@@ -82,20 +106,25 @@ async function* withoutBlanks(rows: AsyncIterable<Row>): AsyncGenerator<Row> {
 /** Returns the header row, skipping any caption above it, or the very first row if no header is needed. */
 async function firstRowOf(
   rows: AsyncIterator<Row>,
-  { dialect, needsHeader, note }: { dialect: Dialect; needsHeader: boolean; note: TableOptions['note'] },
+  {
+    dialect,
+    needsHeader,
+    objects,
+    note,
+  }: { dialect: Dialect; needsHeader: boolean } & Pick<TableOptions, 'objects' | 'note'>,
 ): Promise<Row | undefined> {
   const above: Row[] = [];
   while (above.length < HEADER_ROWS_MAX) {
     const { done, value: row } = await rows.next();
     if (done) break;
-    if (!needsHeader || isHeaderRow(titlesOf(row))) {
+    if (!needsHeader || (objects?.isHeader ?? isHeaderRow)(titlesOf(row))) {
       if (above.some(({ cells }) => !cells[0]!.startsWith('sep=')))
         note(`skipped the rows above the header in line ${row.line}`);
       return row;
     }
     above.push(row);
   }
-  if (above.length > 0) throw missingHeaderError(above[0]!, dialect);
+  if (above.length > 0) throw missingHeaderError(above[0]!, dialect, objects);
   return undefined;
 }
 
@@ -108,14 +137,18 @@ function isMarkdownRule({ cells }: Row, { delimiter }: Dialect): boolean {
   return delimiter === '|' && cells.every((cell) => /^(:?-{3,}:?)?$/.test(cell.trim()));
 }
 
-function missingHeaderError(row: Row, { delimiter }: Dialect): Error {
+function missingHeaderError(row: Row, { delimiter }: Dialect, objects: KeyedObjects | undefined): Error {
   const first = titlesOf(row)
     .map((title) => JSON.stringify(title))
     .join(', ');
+  if (objects !== undefined)
+    return new Error(
+      `missing header with ${objects.shownColumns} (found ${first.slice(0, 100)}); if there is no header, use --columns`,
+    );
   const columns = shellWord(['key', 'value'].join(delimiter === '\t' ? ',' : delimiter));
   return new Error(
     `missing header with columns "key" and "value" (found ${first.slice(0, 100)}); ` +
-      `rename the columns, or if there is no header, use --columns ${columns}`,
+      `rename the columns, store whole rows with --key-column NAME, or if there is no header, use --columns ${columns}`,
   );
 }
 
@@ -123,18 +156,18 @@ class Columns {
   /** The names of the columns that are not record fields. An unnamed column is given by its position, as `#1`. */
   readonly ignored: readonly string[];
   /** Ends with the last named column. */
-  readonly #fields: readonly string[];
+  readonly names: readonly string[];
   /** Whether the columns are those of `kvcli export`, which escapes formulas. */
   readonly #hasEscapedFormulas: boolean;
-  readonly #header: string;
+  readonly header: string;
 
   /** @throws Error */
   constructor(fields: readonly string[]) {
     if (!isHeaderRow(fields)) throw new Error('the columns must include a key and a value');
     const double = RECORD_FIELDS.find((field) => fields.indexOf(field) !== fields.lastIndexOf(field));
     if (double !== undefined) throw new Error(`duplicate column "${double}"`);
-    this.#fields = fields.slice(0, fields.findLastIndex((field) => field !== '') + 1);
-    this.ignored = this.#fields
+    this.names = fields.slice(0, fields.findLastIndex((field) => field !== '') + 1);
+    this.ignored = this.names
       .map((field, i) => field || `#${i + 1}`)
       .filter((name) => !RECORD_FIELDS.includes(name));
     for (const name of this.ignored) {
@@ -142,21 +175,13 @@ class Columns {
       if (objection !== undefined) throw new Error(objection);
     }
     this.#hasEscapedFormulas = EXPORT_HEADER.every((title) => fields.includes(title));
-    this.#header = formatRow(fields);
+    this.header = formatRow(fields);
   }
 
-  itemOf(row: Row): Item {
-    const { cells, line } = row;
-    const problem = row.problem ?? (this.#mayBeCut(row) ? TRUNCATED : undefined);
-    const raw = () => Buffer.from(formatRow(cells), 'latin1');
-    const shared = { number: line, raw, header: this.#header };
-    if (problem !== undefined) return { ...shared, record: new MalformedLine(problem) };
-    try {
-      return { ...shared, record: recordOf(this.#fieldsOf(cells)) };
-    } catch (error) {
-      if (!(error instanceof MalformedLine)) throw error;
-      return { ...shared, record: error };
-    }
+  /** @throws MalformedLine */
+  recordOf(row: Row): RecordLine {
+    if (this.#mayBeCut(row)) throw new MalformedLine(TRUNCATED);
+    return recordOf(this.#fieldsOf(row.cells));
   }
 
   /**
@@ -164,21 +189,15 @@ class Columns {
    * text value, which leaves the last cell empty.
    */
   #mayBeCut({ cells, hasLineEnd }: Row): boolean {
-    if (hasLineEnd || this.#header !== formatRow(EXPORT_HEADER)) return false;
+    if (hasLineEnd || this.header !== formatRow(EXPORT_HEADER)) return false;
     return cells.length < EXPORT_HEADER.length || cells[EXPORT_HEADER.indexOf('value')] === '';
   }
 
   #fieldsOf(cells: readonly string[]): Record<string, unknown> {
-    const stray = cells.findIndex((cell, i) => cell !== '' && i >= this.#fields.length);
-    if (stray !== -1) {
-      throw new MalformedLine(
-        `cell ${stray + 1} is outside the named columns; quote text that contains the delimiter`,
-      );
-    }
     const given = new Map<string, unknown>();
     const others: OtherField[] = [];
     for (const [i, cell] of cells.entries()) {
-      const field = this.#fields[i] ?? '';
+      const field = this.names[i] ?? '';
       // An empty key or value cell is an empty string. Any other empty cell means that the field is absent.
       if (cell === '' && field !== 'key' && field !== 'value') continue;
       if (RECORD_FIELDS.includes(field)) given.set(field, this.#read(cell, field));
