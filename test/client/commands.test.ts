@@ -277,6 +277,10 @@ t.test('mistakes fail definitely, and name the cause', async (t) => {
     [() => kv.command('SUNION', 'none', 'text'), /^WRONG_TYPE: /],
     [() => kv.command('MULTI'), /^BAD_REQUEST: "multi" is not a command on keys/],
     [() => kv.command('SELECT', 1), /^BAD_REQUEST: "select" is not a command on keys/],
+    [
+      () => kv.transaction((tx) => tx.command('SELECT', 1)),
+      /^BAD_REQUEST: "select" is not a command on keys/,
+    ],
     [() => kv.command('WATCH', 'k'), /^BAD_REQUEST: "watch" is not a command on keys/],
     [() => kv.command('SETBIT', 'k', 1), /^BAD_REQUEST: wrong number of arguments for 'setbit'/],
     [() => kv.command('SETBIT', 'k', 1, 2), /^BAD_REQUEST: bit is not an integer/],

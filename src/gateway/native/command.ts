@@ -25,7 +25,13 @@ import type { Infer } from '../../wire/schema.ts';
 import type { GatewayHost } from '../host.ts';
 import type { NativeCall } from './call.ts';
 import { openSession } from './hosted.ts';
-import { needsRedisGateway, REPLY_BYTES_MAX, runRedisCommand } from './redis-command.ts';
+import {
+  findOnKeys,
+  needsRedisGateway,
+  notOnKeys,
+  REPLY_BYTES_MAX,
+  runRedisCommand,
+} from './redis-command.ts';
 
 const REPLY_LIMIT = { replyBytesMax: REPLY_BYTES_MAX };
 const SORTED = { isSorted: true };
@@ -137,10 +143,11 @@ function orderOf({ name }: CollectionCommand, { redisOrder }: Call): typeof SORT
   return redisOrder || !LISTING_COMMANDS.has(name) ? undefined : SORTED;
 }
 
-function definitionOf({ command }: Call): CollectionCommand {
+function definitionOf({ command, args }: Call): CollectionCommand {
   const name = command.slice(0, NAME_SHOWN_MAX);
   const definition = COLLECTION_COMMANDS.get(name.toLowerCase());
   if (definition !== undefined) return definition;
+  if (findOnKeys({ command, args }) === undefined) throw notOnKeys(name);
   const known = 'the commands on hashes, sets, sorted sets, lists and streams';
   throw definite('BAD_REQUEST', `${JSON.stringify(name)} is not one of ${known}`);
 }

@@ -65,7 +65,7 @@ export function findOnKeys(
   return command !== undefined && isOnKeys(command) ? { command, args } : undefined;
 }
 
-function notOnKeys(name: string): KvError {
+export function notOnKeys(name: string): KvError {
   const advice = "use the client's own methods, or a Redis connection";
   return definite(
     'BAD_REQUEST',
