@@ -111,3 +111,13 @@ export function reasonOf(error: { readonly code: string; readonly message: strin
   }
   return undefined;
 }
+
+/** The step of a commit that an error of any code begins with, such as `operations[1]`, and the text after it. */
+export function failedStepOf(error: {
+  readonly message: string;
+}):
+  | { readonly list: 'conditions' | 'operations'; readonly index: number; readonly rest: string }
+  | undefined {
+  const [, list, index, rest = ''] = /^(conditions|operations)\[(\d+)\](.*)/s.exec(error.message) ?? [];
+  return list === 'conditions' || list === 'operations' ? { list, index: Number(index), rest } : undefined;
+}

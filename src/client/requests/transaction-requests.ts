@@ -2,6 +2,7 @@
 
 import { copyBytes, toBytes } from '../../base/bytes.ts';
 import { DATABASE_PREFIX_BYTES } from '../../base/databases.ts';
+import { failedStepOf } from '../../base/error-reasons.ts';
 import { definite, KvError } from '../../base/errors.ts';
 import { FRAME_BYTES_MAX } from '../../base/limits.ts';
 import type { Body } from '../../wire/body.ts';
@@ -95,10 +96,10 @@ export function showStep(step: Step): string {
 /** A node names the step that has failed by its position, such as `operations[1]`, which the application has never seen. */
 export function withStepNamed(error: unknown, commit: Commit): unknown {
   if (!(error instanceof KvError)) return error;
-  const [position, list, index] = /^(conditions|operations)\[(\d+)\]/.exec(error.message) ?? [];
-  const step = position && commit[list as 'conditions' | 'operations'][Number(index)];
-  if (!step) return error;
-  const message = showStep(step) + error.message.slice(position.length);
+  const failed = failedStepOf(error);
+  const step = failed && commit[failed.list][failed.index];
+  if (failed === undefined || step === undefined) return error;
+  const message = showStep(step) + failed.rest;
   return new KvError(error.code, message, { definite: error.definite, cause: error });
 }
 
