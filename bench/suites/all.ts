@@ -23,6 +23,7 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   queue: 'queue',
   backlog: 'backlog',
   watch: 'watch',
+  views: 'views --nodes 1 --fsync everysec',
   heavy: 'heavy',
   full: 'full',
   scale: 'scale --minutes 5',

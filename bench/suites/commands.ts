@@ -31,6 +31,7 @@ import { steadySuite } from './steady/suite.ts';
 import { measureThroughput } from './throughput/suite.ts';
 import { transactionsSuite } from './transactions/suite.ts';
 import { typesSuite } from './types/suite.ts';
+import { viewsSuite } from './views/suite.ts';
 import { watchSuite } from './watch/suite.ts';
 
 const SUITES = [
@@ -58,6 +59,7 @@ const SUITES = [
   heavySuite,
   fullSuite,
   watchSuite,
+  viewsSuite,
   steadySuite,
   cacheSuite,
   outageSuite,
