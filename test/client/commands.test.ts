@@ -163,9 +163,9 @@ t.test(
     const renamed = inOne.transaction(async (tx) => {
       tx.set('buffered', 'v');
       tx.command('RENAME', 'buffered', 'final');
-      return tx.getMany(['buffered', 'final']);
+      return [...(await tx.getMany(['buffered', 'final'])), await tx.count({ prefix: 'fin' })];
     });
-    t.strictSame([await see(renamed), await see(inOne.get('final'))], [[null, 'v'], 'v']);
+    t.strictSame([await see(renamed), await see(inOne.get('final'))], [[null, 'v', 1], 'v']);
 
     const redis = await RespClient.connect(cluster, 'a');
     const body = "redis.call('SET', keys[1], args[1]) return args[2] and redis.error_reply(args[2]) or 1";

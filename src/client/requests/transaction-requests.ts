@@ -90,6 +90,7 @@ export function keysOfStep({ key, command, args }: Step): Uint8Array[] {
 
 /** Such as `INCREMENT "visits"`. A condition stands for a read. */
 export function showStep(step: Step): string {
+  if (step.range !== undefined) return 'a listed range';
   return [showName(step.command ?? step.op ?? 'get'), ...keysOfStep(step).slice(0, 1).map(showKey)].join(' ');
 }
 
