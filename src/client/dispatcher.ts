@@ -455,10 +455,11 @@ export class Dispatcher implements NodeListener {
       request.deadlineMs = Math.max(request.deadlineMs, waitingMs + request.timeoutMs);
   }
 
-  /** A held request may be behind one that waits for a transaction, or in a long line that moves. The limit bounds such a line. */
+  /** A held request may be behind one that waits for a transaction, behind a callback, or in a long line that moves. The last two have a limit. */
   #excusedUntilMs(request: Request): number {
     const limitMs = this.#held.get(request)! + REQUEST_TIMEOUT_MS_MAX - request.timeoutMs;
-    return Math.max(this.#lastWaitingMs, Math.min(this.#lastProgressMs, limitMs));
+    const progressMs = Math.max(this.#lastProgressMs, this.order.lastCallbackMs);
+    return Math.max(this.#lastWaitingMs, Math.min(progressMs, limitMs));
   }
 
   /** No node is connected. Waits for a connection that is being opened, or for a reconnect backoff to end. */

@@ -218,3 +218,14 @@ t.test('an operation that a later one has overtaken fails instead of being retri
   t.matchStrict(results, [{ code: 'BUSY', definite: true }, 1]);
   t.equal(cluster.received.length, 2);
 });
+
+t.test('calls behind a slow callback', async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster);
+  const after = <T>(ms: number, value: T) =>
+    new Promise<T>((resolve) => cluster.clock.setTimer(ms, () => resolve(value)));
+  const slowly = (key: string) => kv.update(key, () => after(2500, 'new'), { timeoutMs: 5000 });
+  const all = (...calls: Promise<unknown>[]) => cluster.until(Promise.all(calls.map(settled)));
+
+  t.strictSame(await all(slowly('k'), kv.get('k')), ['new', 'new'], 'a read outlasts its default timeout');
+});

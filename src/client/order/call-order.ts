@@ -56,6 +56,7 @@ export class CallOrder {
   readonly #ready: OrderedCall[] = [];
   #position = 0;
   #openScopes = 0;
+  #lastScopeEndMs = Number.NEGATIVE_INFINITY;
   #isUnordered = false;
   #isReleasing = false;
   /** Lets a batch enter its remaining requests before another call passes them. */
@@ -66,6 +67,11 @@ export class CallOrder {
     this.#clock = clock;
     this.#hasher = hasher;
     this.#onReady = onReady;
+  }
+
+  /** When a callback that holds back later calls last ran (monotonic). */
+  get lastCallbackMs(): number {
+    return this.#openScopes > 0 ? this.#clock.monotonicMs() : this.#lastScopeEndMs;
   }
 
   nextPosition(): number {
@@ -153,6 +159,7 @@ export class CallOrder {
     } finally {
       scope.isOpen = false;
       this.#openScopes--;
+      this.#lastScopeEndMs = this.#clock.monotonicMs();
     }
   }
 
