@@ -89,7 +89,9 @@ export abstract class AtomicClient extends WatchClient {
     this.#expiryWarning = expiryWarning;
     this.#dispatcher = dispatcher;
     const pauses = new Pauses(clock);
+    const { order } = dispatcher;
     this.#lockPorts = {
+      order,
       client: {
         watch: (key, options) => this.watch(key, options),
         setIfAbsent: (key, value, options) => this.#replace(key, value, options, () => 'absent'),
@@ -108,7 +110,6 @@ export abstract class AtomicClient extends WatchClient {
       setLeased: (key, value, condition, options) =>
         this.runRequest(() => setLeasedRequest(this.targetOf(key, options), value, condition)),
     };
-    const { order } = dispatcher;
     this.#updates = new Updates({
       clock,
       random,

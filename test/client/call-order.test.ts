@@ -228,4 +228,16 @@ t.test('calls behind a slow callback', async (t) => {
   const all = (...calls: Promise<unknown>[]) => cluster.until(Promise.all(calls.map(settled)));
 
   t.strictSame(await all(slowly('k'), kv.get('k')), ['new', 'new'], 'a read outlasts its default timeout');
+
+  const lock = (await cluster.until(kv.lock('lock', { ttlMs: 1000 })))!;
+  const guarded = [
+    slowly('data'),
+    kv.eval("return redis.call('EXISTS', KEYS[1])", { keys: ['lock', 'data'] }),
+  ];
+  t.strictSame(
+    await all(...guarded, lock.extend(5000)),
+    ['new', 1, true],
+    'extend does not wait for a script that names the lock',
+  );
+  t.strictSame(await all(lock.release(), lock.extend()), [true, false], 'it still follows a release');
 });

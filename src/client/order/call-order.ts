@@ -53,11 +53,13 @@ export class CallOrder {
   readonly #hasher: KeyHasher;
   readonly #onReady: (request: Request) => void;
   readonly #root: Scope = { lines: new Map(), parent: undefined, position: 0, isOpen: true };
+  readonly #renewals: Scope = { ...this.#root, lines: new Map() };
   readonly #ready: OrderedCall[] = [];
   #position = 0;
   #openScopes = 0;
   #lastScopeEndMs = Number.NEGATIVE_INFINITY;
   #isUnordered = false;
+  #isRenewing = false;
   #isReleasing = false;
   /** Lets a batch enter its remaining requests before another call passes them. */
   beforeNextCall: (() => void) | undefined = undefined;
@@ -150,6 +152,16 @@ export class CallOrder {
     }
   }
 
+  /** The calls that `start` makes synchronously keep their order among such calls, but wait for no other. */
+  asRenewal<T>(start: () => T): T {
+    this.#isRenewing = true;
+    try {
+      return start();
+    } finally {
+      this.#isRenewing = false;
+    }
+  }
+
   /** Runs the callback of an update that has its turn. */
   async within<T>({ wave }: Turn, callback: () => T | Promise<T>): Promise<T> {
     const scope: Scope = { lines: new Map(), parent: this.#scope(), position: wave!.position, isOpen: true };
@@ -164,6 +176,7 @@ export class CallOrder {
   }
 
   #scope(): Scope {
+    if (this.#isRenewing) return this.#renewals;
     if (this.#openScopes === 0) return this.#root;
     let scope = callbacks.getStore()?.get(this) ?? this.#root;
     while (!scope.isOpen) scope = scope.parent!;

@@ -18,6 +18,7 @@ import {
   type ReplaceOptions,
   waitOr,
 } from '../options/options.ts';
+import type { CallOrder } from '../order/call-order.ts';
 import { keyBytes } from '../requests/operations.ts';
 import type { Entry } from '../requests/replies.ts';
 import { type LockWaitPorts, untilAcquired } from './lock-wait.ts';
@@ -32,6 +33,7 @@ export interface LockPorts extends LockWaitPorts {
       options: ReplaceOptions,
     ): Promise<unknown>;
   };
+  readonly order: Pick<CallOrder, 'asRenewal'>;
   readonly entryOf: (key: BytesLike, options: OperationOptions) => Promise<Entry | null>;
 }
 
@@ -54,6 +56,8 @@ export class Lock {
   #isGone = false;
   /** Writes that have no reply yet. Each may already have taken effect. */
   readonly #inFlight = new Set<{ readonly endsAtMs: number }>();
+  /** Those writes began with an `extend`, which must not wait for other calls. They share one line, to keep their own order. */
+  #isRenewing = false;
 
   static {
     traceMethods(Lock.prototype, {
@@ -128,9 +132,12 @@ export class Lock {
       found !== null && equalBytes(found, this.#holder) ? value : undefined;
     const options = { timeoutMs, signal, ...overrides };
     const request = { endsAtMs };
+    const { client, order } = this.#ports;
+    const update = () => client.updateBuffer(this.#key, change, options);
+    if (this.#inFlight.size === 0) this.#isRenewing = value !== null;
     this.#inFlight.add(request);
     try {
-      const wasHeld = (await this.#ports.client.updateBuffer(this.#key, change, options)) !== undefined;
+      const wasHeld = (await (this.#isRenewing ? order.asRenewal(update) : update())) !== undefined;
       this.#endsAtMs = wasHeld ? endsAtMs : ENDED;
       this.#isGone ||= !wasHeld || value === null;
       return wasHeld;
