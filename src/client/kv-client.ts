@@ -251,7 +251,7 @@ export class KvClient extends MessagingClient {
     options: ViewOptions<Value, K, Input>,
   ): View<Value, K, Input>;
   view(name: string, options: ViewOptions = NONE): View {
-    return openView(this, name, options);
+    return openView(this, this.#dispatcher.order, name, options);
   }
 
   /**

@@ -198,6 +198,17 @@ t.test('calls on one key keep their order while an async schema runs', async (t)
   t.equal(await see(one.get(['k'])), 2);
 });
 
+t.test('listings, transactions and plain calls follow a write whose async schema runs', async (t) => {
+  const view = kv.view('slow.plain', { value: Slow });
+  const calls = [
+    view.set(['k'], 80),
+    view.count(),
+    kv.transaction((tx) => view.in(tx).get(['k'])),
+    kv.get(view.keyOf(['k'])),
+  ];
+  t.strictSame(await see(Promise.all(calls).then((results) => results.slice(1))), [1, 80, '80']);
+});
+
 t.test('a transaction never commits without one of its writes', async (t) => {
   const [orders, slow] = [kv.view('whole', { value: Order }), kv.view('whole.slow', { value: Slow })];
   const cases: [Parameters<typeof kv.transaction>[0], RegExp][] = [

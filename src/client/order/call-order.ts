@@ -31,7 +31,7 @@ import { covers, keysOf, kindOf } from './footprint.ts';
 /** Keeps a hash a small integer, which a Map stores without allocating. */
 const HASH_MASK = 0x3fffffff;
 
-/** The client, or one run of an update's callback. */
+/** The client, or one run of a callback. */
 interface Scope {
   readonly lines: Map<number, Wave>;
   readonly parent: Scope | undefined;
@@ -162,7 +162,18 @@ export class CallOrder {
     }
   }
 
-  /** Runs the callback of an update that has its turn. */
+  /** Keeps a place for the calls on `key` that `prepare` makes later. They wait for earlier calls by themselves. */
+  async keepPlace<T>(key: Uint8Array, prepare: () => Promise<T>): Promise<T> {
+    const turn: Turn = { position: 0, wave: undefined, blockers: 0, onReady: () => {} };
+    this.#enterKey(turn, key, 'alone');
+    try {
+      return await this.within(turn, prepare);
+    } finally {
+      this.leave(turn);
+    }
+  }
+
+  /** Runs a callback in the place of its call. */
   async within<T>({ wave }: Turn, callback: () => T | Promise<T>): Promise<T> {
     const scope: Scope = { lines: new Map(), parent: this.#scope(), position: wave!.position, isOpen: true };
     this.#openScopes++;

@@ -6,6 +6,7 @@ import { toArray } from '../finite-iterator.ts';
 import type { Listing } from '../list.ts';
 import { checkNames } from '../options/option-names.ts';
 import { kindOf } from '../options/shown.ts';
+import type { CallOrder } from '../order/call-order.ts';
 import { LazyPromise } from '../recipes/lazy-promise.ts';
 import type { Updated } from '../recipes/pending-update.ts';
 import { TransactionAttempt } from '../recipes/transaction-attempt.ts';
@@ -13,9 +14,9 @@ import { type Change, requireChange } from '../recipes/update-arguments.ts';
 import { listOf } from '../requests/iterables.ts';
 import { showKey } from '../transport/errors.ts';
 import type { Watch } from '../watch/watch-stream.ts';
-import { CallOrder, type Started } from './call-order.ts';
 import { codecOf } from './codecs.ts';
 import { type Key, KeyCodec } from './key-codec.ts';
+import { clientOrder, type Started, type StartOrder, StepOrder } from './start-order.ts';
 import { type MaybePromise, ValueCodec } from './value-codec.ts';
 import type { View, ViewEntry, ViewListOptions, ViewOptions, ViewRange, ViewWatch } from './view.ts';
 
@@ -50,10 +51,15 @@ interface Target {
 type Entry = ViewEntry<unknown, Key, Version | null>;
 
 /** @throws KvError `BAD_REQUEST` for an invalid name or option. */
-export function openView(client: Target, name: string, options: ViewOptions): View {
+export function openView(client: Target, order: CallOrder, name: string, options: ViewOptions): View {
   checkNames(options, 'view');
   const keys = new KeyCodec(name, options.key);
-  const view = new BoundView(client, keys, new ValueCodec(codecOf(options.codec), options.value));
+  const view = new BoundView(
+    client,
+    clientOrder(order),
+    keys,
+    new ValueCodec(codecOf(options.codec), options.value),
+  );
   return view satisfies Record<keyof View, unknown> as unknown as View;
 }
 
@@ -61,17 +67,18 @@ class BoundView {
   readonly #target: Target;
   readonly #keys: KeyCodec;
   readonly #values: ValueCodec;
-  readonly #order: CallOrder;
+  readonly #order: StartOrder;
 
-  constructor(target: Target, keys: KeyCodec, values: ValueCodec) {
+  constructor(target: Target, order: StartOrder, keys: KeyCodec, values: ValueCodec) {
     this.#target = target;
     this.#keys = keys;
     this.#values = values;
-    this.#order = CallOrder.of(target);
+    this.#order = order;
   }
 
   in(tx: unknown): BoundView {
-    if (tx instanceof TransactionAttempt) return new BoundView(tx, this.#keys, this.#values);
+    if (tx instanceof TransactionAttempt)
+      return new BoundView(tx, StepOrder.of(tx), this.#keys, this.#values);
     throw definite('BAD_REQUEST', `in requires the argument of a transaction's callback, not ${kindOf(tx)}`);
   }
 

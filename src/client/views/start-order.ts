@@ -1,21 +1,43 @@
-/** Keeps the calls of views on one key in order, although an async schema delays some of them. */
+/** Keeps the calls on one key in order, although an async schema delays some of them. */
+import { toBytes } from '../../base/bytes.ts';
+import type { CallOrder } from '../order/call-order.ts';
 import type { MaybePromise } from './value-codec.ts';
 
 /** The result of a call that has started. The array keeps a promise from being awaited, which in a transaction is a read. */
 export type Started<T> = readonly [result: MaybePromise<T>];
 
-const orders = new WeakMap<object, CallOrder>();
+export interface StartOrder {
+  /** Calls `start` once `argument` is ready; usually at once. It takes effect after the earlier calls on `keys`. */
+  run<A, T>(
+    keys: readonly string[],
+    argument: MaybePromise<A>,
+    start: (argument: A) => MaybePromise<T>,
+  ): MaybePromise<Started<T>>;
+}
 
-export class CallOrder {
+/** A delayed write, which has one key, keeps its place among all calls of the client. */
+export function clientOrder(order: CallOrder): StartOrder {
+  return {
+    run: (keys, argument, start) => [
+      argument instanceof Promise
+        ? order.keepPlace(toBytes(keys[0]!), async () => start(await argument))
+        : start(argument),
+    ],
+  };
+}
+
+const orders = new WeakMap<object, StepOrder>();
+
+/** The steps of a transaction are not requests, so they are ordered by when they start. */
+export class StepOrder implements StartOrder {
   /** For each key with a delayed call: settles when its last call has started or failed. */
   readonly #last = new Map<string, Promise<unknown>>();
 
-  /** All views of a client, or of a transaction, share one order. */
-  static of(target: object): CallOrder {
-    return orders.getOrInsertComputed(target, () => new CallOrder());
+  /** All views of a transaction share one order. */
+  static of(target: object): StepOrder {
+    return orders.getOrInsertComputed(target, () => new StepOrder());
   }
 
-  /** Calls `start` once `argument` is ready and the earlier calls on `keys` have started; usually at once. */
   run<A, T>(
     keys: readonly string[],
     argument: MaybePromise<A>,
