@@ -24,6 +24,7 @@ import type { Frame } from '../wire/frame.ts';
 import { BLOCK, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
 import type { Diagnostics } from './diagnostics/diagnostics.ts';
 import { CallOrder } from './order/call-order.ts';
+import { hideLaterSet, resultsOf } from './order/overwritten.ts';
 import { enterDatabase } from './requests/database.ts';
 import { AbortWatch } from './timing/abort-watch.ts';
 import { Alarm } from './timing/alarm.ts';
@@ -611,9 +612,11 @@ export class Dispatcher implements NodeListener {
     if (request.wave?.next !== undefined) this.#lastProgressMs = this.#clock.monotonicMs();
     const overwritten = this.order.takeOverwritten(request);
     if (overwritten !== undefined) {
-      // Their values were never stored, so a compare-and-set with their version must fail.
-      const { time, node } = result as Version;
-      for (const earlier of overwritten) this.#succeed(earlier, { time: time - 1, node });
+      const results = resultsOf(overwritten, request, result as Version);
+      for (const [i, call] of overwritten.entries()) {
+        if (results[i] === undefined) this.#fail(call, timeoutError(call));
+        else this.#succeed(call, results[i]);
+      }
     }
     this.#release(request);
     const { receiver } = request;
@@ -634,8 +637,10 @@ export class Dispatcher implements NodeListener {
     if (overwritten === undefined) return;
     if (error.definite && OWN_ERRORS.includes(error.code)) return this.order.resume(overwritten);
     const { code, message, cause } = error;
-    for (const earlier of overwritten)
-      this.#fail(earlier, new KvError(code, message, { definite: error.definite, cause }));
+    if (!error.definite) hideLaterSet(overwritten, request);
+    for (const set of overwritten.filter(({ isRead }) => !isRead))
+      this.#fail(set, new KvError(code, message, { definite: error.definite, cause }));
+    this.order.resume(overwritten.filter(({ isRead }) => isRead));
   }
 
   /** Fails a request that has not started. */

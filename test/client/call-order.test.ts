@@ -199,8 +199,8 @@ t.test('the default timeout does not end a long line that moves', async (t) => {
   const kv = await cluster.connect();
   const numbers = Array.from({ length: 700 }, (_, i) => String(i));
   const startMs = cluster.clock.monotonicMs();
-  const reads = numbers.map(async (n) => (await Promise.all([kv.set('k', n), kv.get('k')]))[1]);
-  t.strictSame(await cluster.run(Promise.all(reads)), numbers);
+  const reads = numbers.map(async (n) => (await Promise.all([kv.set('k', n), kv.getMany(['k'])]))[1]);
+  t.strictSame((await cluster.run(Promise.all(reads))).flat(), numbers);
   t.ok(cluster.clock.monotonicMs() - startMs > kv.timeoutMs);
 });
 
@@ -240,4 +240,36 @@ t.test('calls behind a slow callback', async (t) => {
     'extend does not wait for a script that names the lock',
   );
   t.strictSame(await all(lock.release(), lock.extend()), [true, false], 'it still follows a release');
+});
+
+t.test('gets among waiting sets', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect();
+  await cluster.warm(kv);
+  const alternate = async (key: string) => {
+    const calls = ['a', 'b', 'c', 'd'].flatMap((value) => [kv.set(key, value), kv.get(key)]);
+    const results = await cluster.run(Promise.all(calls.map(settled)));
+    return results.filter((_, i) => i % 2 === 1);
+  };
+  const failSecondSet = (code: 'NO_SPACE' | 'TOO_LARGE' | 'QUORUM_TIMEOUT', alsoStores = false) => {
+    let sets = 0;
+    for (const node of cluster.nodes)
+      node.script = (request) => {
+        if (request.type !== SET || ++sets !== 2) return false;
+        request.error(code, !alsoStores);
+        return !alsoStores;
+      };
+  };
+
+  t.strictSame(await alternate('k'), ['a', 'b', 'c', 'd'], 'each finds the set before it');
+  t.equal(cluster.received.length, 3, 'the first set, its get and the last set are sent');
+  const expired = [kv.set('k', '1'), kv.set('k', '2', { expiresAtMs: 1 }), kv.get('k')];
+  await cluster.run(Promise.all(expired));
+  t.equal(cluster.received.length, 6, 'a get after a set that may have expired is sent');
+  failSecondSet('TOO_LARGE');
+  t.strictSame(await alternate('own'), ['a', 'b', 'c', 'c'], 'the last set fails alone');
+  failSecondSet('NO_SPACE');
+  t.strictSame(await alternate('all'), ['a', 'a', 'a', 'a'], 'all the sets fail');
+  failSecondSet('QUORUM_TIMEOUT', true);
+  t.strictSame(await alternate('doubt'), ['a', 'b', 'c', 'd'], 'none finds a later set that is in doubt');
 });

@@ -27,6 +27,7 @@ import { Pipeline } from '../transport/pipeline.ts';
 import { Request } from '../transport/request.ts';
 import { type OrderedCall, Wave, type WaveKind } from '../transport/wave.ts';
 import { covers, keysOf, kindOf } from './footprint.ts';
+import { readsOnlyValue } from './overwritten.ts';
 
 /** Keeps a hash a small integer, which a Map stores without allocating. */
 const HASH_MASK = 0x3fffffff;
@@ -126,7 +127,7 @@ export class CallOrder {
     this.#release();
   }
 
-  /** Removes the sets that `request` was sent for. Each must then end, or be passed to {@link resume}. */
+  /** Removes the sets and gets that `request` was sent for. Each must then end, or be passed to {@link resume}. */
   takeOverwritten({ wave, blockers }: Request): Request[] | undefined {
     if (wave?.waiting === undefined || wave.kind !== 'set' || blockers > 0) return undefined;
     const overwritten = wave.waiting.filter((call) => call.wave === wave) as Request[];
@@ -134,7 +135,7 @@ export class CallOrder {
     return overwritten;
   }
 
-  /** The set that stood for these has had no effect, so the next one takes its place. */
+  /** The set that stood for these has failed, so the next one takes its place. Without one, the gets are sent. */
   resume(overwritten: Request[]): void {
     const wave = overwritten[0]?.wave;
     if (wave === undefined) return;
@@ -239,8 +240,8 @@ export class CallOrder {
   #admits(wave: Wave, call: OrderedCall, kind: WaveKind): boolean {
     if (wave.dependents !== undefined || wave.size === 0 || kind === 'alone') return false;
     const isWaiting = wave.previous !== undefined;
-    if (kind === 'set')
-      return wave.kind === kind && isWaiting && haveSameTerms(wave.waiting![0] as Request, call as Request);
+    if (kind === 'set' || (kind === 'read' && wave.kind === 'set' && readsOnlyValue(call as Request)))
+      return wave.kind === 'set' && isWaiting && haveSameTerms(wave.waiting![0] as Request, call as Request);
     if (kind === wave.kind && (kind === 'read' || kind === 'increment')) return true;
     if (kind !== wave.kind && !(isPipelined(kind) && isPipelined(wave.kind))) return false;
     // Requests that leave together get the same stamp, so a node that refuses the id of one also refuses those after it.
@@ -283,8 +284,8 @@ export class CallOrder {
     const { waiting } = wave;
     if (waiting === undefined) return;
     if (wave.kind === 'set') {
-      while (waiting.at(-1)!.wave === undefined) waiting.pop();
-      return this.#unblock(waiting.pop()!);
+      const last = waiting.findLastIndex((call) => call.wave !== undefined && (call as Request).type === SET);
+      if (last >= 0) return this.#unblock(waiting.splice(last, 1)[0]!);
     }
     wave.waiting = undefined;
     for (const call of waiting) this.#unblock(call);
@@ -307,9 +308,14 @@ export class CallOrder {
   }
 }
 
-/** Whether one set can share the outcome of the other. */
+/** Whether a set or a get can share the outcome of a set. A set with an absolute expiry may leave no value to get. */
 function haveSameTerms(a: Request, b: Request): boolean {
-  return a.quorum === b.quorum && a.signal === b.signal && a.timeoutMs === b.timeoutMs;
+  return (
+    a.quorum === b.quorum &&
+    a.expiryAbsolute === b.expiryAbsolute &&
+    a.signal === b.signal &&
+    a.timeoutMs === b.timeoutMs
+  );
 }
 
 function coversLine(request: Request, last: Wave): boolean {

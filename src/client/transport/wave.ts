@@ -5,7 +5,7 @@ import type { Pipeline } from './pipeline.ts';
  * Which calls can share a wave, and why that keeps their order:
  *
  * - `read`: reads change nothing.
- * - `set`: only the last one is sent, since it would overwrite the others at once.
+ * - `set`: only the last one is sent, since it would overwrite the others at once. Gets among them are answered from the sets.
  * - `atomic`, `increment`: they share a {@link Pipeline}. Increments commute, so a pipeline may also retry one that was overtaken.
  * - `update`: `recipes/updates.ts` runs them in order.
  * - `alone`: none.

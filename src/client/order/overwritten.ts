@@ -1,0 +1,46 @@
+/**
+ * The results of the calls that a wave of sets does not send. All of them are pending while its last set takes effect, so they can
+ * count as having run at that moment, in their order: a get then finds the value of the set before it.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { copyBytes } from '../../base/bytes.ts';
+import type { Version } from '../../version/version.ts';
+import { GET } from '../../wire/message-type.ts';
+import { readBytes, readText, textOf } from '../requests/replies.ts';
+import type { Request } from '../transport/request.ts';
+
+/** Whether a request is a get that needs nothing but the value. */
+export function readsOnlyValue({ type, readReply, receiver }: Request): boolean {
+  return (
+    type === GET && (readReply === readText || readReply === readBytes) && typeof receiver === 'function'
+  );
+}
+
+/** The result of each call, after `sent` has succeeded; undefined for a get whose sets have all timed out. */
+export function resultsOf(calls: readonly Request[], sent: Request, { time, node }: Version): unknown[] {
+  let last: Request | undefined;
+  return calls.map((call) => {
+    if (call.position > sent.position) last = sent;
+    if (call.type === GET) return last && valueFor(call, last);
+    last = call;
+    // Its value was never stored, so a compare-and-set with its version must fail.
+    return { time: time - 1, node };
+  });
+}
+
+/** `sent` may have taken effect, and the gets now go to a node. One that was called earlier must not return its value. */
+export function hideLaterSet(calls: readonly Request[], sent: Request): void {
+  let last: Request | undefined;
+  for (const call of calls) {
+    if (call.type !== GET) last = call;
+    else if (last !== undefined && call.position < sent.position) {
+      const resolve = call.receiver as (result: unknown) => void;
+      const [later, own] = [valueFor(call, sent), valueFor(call, last)];
+      call.receiver = (result) => resolve(isDeepStrictEqual(result, later) ? own : result);
+    }
+  }
+}
+
+function valueFor({ readReply }: Request, { value }: Request): unknown {
+  return readReply === readText ? textOf(value) : copyBytes(value);
+}
