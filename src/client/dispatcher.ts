@@ -119,6 +119,7 @@ export class Dispatcher implements NodeListener {
   /** User operations that have not completed. `drain` waits for them. */
   #unfinished = 0;
   #parked = 0;
+  #rounds = 0;
   #isAdmitting = false;
   #onDrained: (() => void) | undefined;
 
@@ -283,6 +284,7 @@ export class Dispatcher implements NodeListener {
 
   #onAtomicReply(request: AtomicRequest, connection: ClientConnection, reply: Body): void {
     if (reply.refused === true && request.isRepeatable) return this.#onRefused(request, connection, reply);
+    if (reply.skipped === true) return this.#sendInNextRound(request);
     if (reply.redirected === true) return this.#onRedirected(request, connection);
     if (reply.tooLong === true && !request.isLongWrite) return this.#onTooLong(request, connection);
     const result = request.atomic.parseResult(reply);
@@ -313,14 +315,18 @@ export class Dispatcher implements NodeListener {
 
   #sendAgain(request: Request, connection: ClientConnection): void {
     const { wave } = request;
-    if (wave?.pipeline !== undefined && (wave.size > 1 || wave.pipeline.isOvertaken(request))) {
-      this.#detach(request);
-      request.avoid = undefined;
-      return this.#dispatch(request, this.#clock.monotonicMs());
-    }
+    if (wave?.pipeline !== undefined && (wave.size > 1 || wave.pipeline.isOvertaken(request)))
+      return this.#sendInNextRound(request);
     this.#table.renew(request);
     connection.inFlight--;
     this.#send(request, connection, this.#clock.monotonicMs());
+  }
+
+  #sendInNextRound(request: Request): void {
+    this.#extendDeadline(request);
+    this.#detach(request);
+    request.avoid = undefined;
+    this.#dispatch(request, this.#clock.monotonicMs());
   }
 
   /** The attempt did not run. The key is contended, and coordinators in several regions would starve each other. */
@@ -401,7 +407,10 @@ export class Dispatcher implements NodeListener {
     if (pipeline?.isOvertaken(request) && request.wave!.kind !== 'increment' && !request.isLongWrite)
       return this.#fail(request, request.failures.lastError ?? overtakenError(request));
     const connection = pipeline?.connection ?? this.#pool.route(request, nowMs);
-    if (pipeline !== undefined) pipeline.connection = connection;
+    if (pipeline !== undefined && pipeline.connection === undefined) {
+      pipeline.connection = connection;
+      pipeline.round = ++this.#rounds;
+    }
     if (connection === undefined) this.#park(request, nowMs);
     else if (!assignBound(request, connection, nowMs)) this.#fail(request, NO_BOUND);
     else this.#send(request, connection, nowMs);
@@ -437,6 +446,8 @@ export class Dispatcher implements NodeListener {
   #idFields(request: AtomicRequest, connection: ClientConnection, nowMs: number): Body | undefined {
     const hasId = this.#settings.retries > 0 && !request.isLongWrite;
     const fields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
+    const pipeline = request.wave?.pipeline;
+    if (fields !== undefined && pipeline !== undefined) fields.round = [pipeline.round, request.position];
     const mayRedirect = request.atomic.requestId !== undefined && this.#pool.routesByDistance(request);
     return mayRedirect ? { ...fields, redirect: true } : fields;
   }
@@ -608,7 +619,8 @@ export class Dispatcher implements NodeListener {
   }
 
   #succeed(request: Request, result: unknown): void {
-    request.wave?.pipeline?.onSucceeded(request);
+    // The reply to a request in doubt may come from a receipt, and then says nothing about the order.
+    if (!request.failures.isInDoubt) request.wave?.pipeline?.onSucceeded(request);
     if (request.wave?.next !== undefined) this.#lastProgressMs = this.#clock.monotonicMs();
     const overwritten = this.order.takeOverwritten(request);
     if (overwritten !== undefined) {

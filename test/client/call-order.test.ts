@@ -1,7 +1,8 @@
 /** One client's calls on a key take effect in the order of the calls, on real nodes that run on a virtual clock. */
 import t from 'tap';
-import { KvError } from '../../src/base/errors.ts';
+import { definite, KvError } from '../../src/base/errors.ts';
 import type { KvClient } from '../../src/client/kv-client.ts';
+import { AdmissionControl } from '../../src/replication/coordinator/admission/admission-control.ts';
 import { SET } from '../../src/wire/message-type.ts';
 import { Cluster } from '../support/cluster.ts';
 import { inLong } from '../support/long.ts';
@@ -204,20 +205,23 @@ t.test('the default timeout does not end a long line that moves', async (t) => {
   t.ok(cluster.clock.monotonicMs() - startMs > kv.timeoutMs);
 });
 
-t.test('an operation that a later one has overtaken fails instead of being retried', async (t) => {
-  const cluster = new ScriptedCluster();
-  const kv = await cluster.connect();
-  await cluster.warm(kv);
-  for (const node of cluster.nodes)
-    node.script = (request) => {
-      if (request === cluster.received[0]) request.error('BUSY', true);
-      else request.result({ length: 1 });
-      return true;
-    };
-  const results = await cluster.run(Promise.all([settled(kv.append('k', 'a')), kv.append('k', 'b')]));
-  t.matchStrict(results, [{ code: 'BUSY', definite: true }, 1]);
-  t.equal(cluster.received.length, 2);
-});
+t.test(
+  'an operation that a node of 0.8.0 lets a later one overtake fails instead of being retried',
+  async (t) => {
+    const cluster = new ScriptedCluster();
+    const kv = await cluster.connect();
+    await cluster.warm(kv);
+    for (const node of cluster.nodes)
+      node.script = (request) => {
+        if (request === cluster.received[0]) request.error('BUSY', true);
+        else request.result({ length: 1 });
+        return true;
+      };
+    const results = await cluster.run(Promise.all([settled(kv.append('k', 'a')), kv.append('k', 'b')]));
+    t.matchStrict(results, [{ code: 'BUSY', definite: true }, 1]);
+    t.equal(cluster.received.length, 2);
+  },
+);
 
 t.test('calls behind a slow callback', async (t) => {
   const cluster = await Cluster.formed();
@@ -272,4 +276,73 @@ t.test('gets among waiting sets', async (t) => {
   t.strictSame(await alternate('all'), ['a', 'a', 'a', 'a'], 'all the sets fail');
   failSecondSet('QUORUM_TIMEOUT', true);
   t.strictSame(await alternate('doubt'), ['a', 'b', 'c', 'd'], 'none finds a later set that is in doubt');
+});
+
+t.test('independent pushes to one list all succeed, in order', async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster);
+  const pause = (ms: number) => new Promise<void>((resolve) => cluster.clock.setTimer(ms, resolve));
+  const pushes = async (key: string, disturb: () => Promise<unknown>) => {
+    const called: string[] = [];
+    const errors: unknown[] = [];
+    const caller = async () => {
+      for (let i = 0; i < 4; i++) {
+        called.push(String(called.length));
+        await kv.listPush(key, [called.at(-1)!]).catch((error: KvError) => errors.push(error.code));
+        await pause(cluster.random.below(3));
+      }
+    };
+    await cluster.until(Promise.all([disturb(), ...Array.from({ length: 40 }, caller)]));
+    t.strictSame([errors, await cluster.until(kv.listRange(key, 0, -1))], [[], called], key);
+  };
+
+  const { problemWith } = AdmissionControl.prototype;
+  let writes = 0;
+  AdmissionControl.prototype.problemWith = function (...args) {
+    const isShed = ++writes % 17 === 0 && writes < 150;
+    return isShed ? definite('BUSY', 'the node is full') : problemWith.apply(this, args);
+  };
+  await pushes('a node answers BUSY', async () => {}).finally(() => {
+    AdmissionControl.prototype.problemWith = problemWith;
+  });
+
+  const killed = 'the node is killed';
+  const node = (await cluster.until(kv.owners(killed))).owners[0]!.name;
+  await pushes(killed, () => pause(5).then(() => cluster.crash(node)));
+});
+
+t.test('a retried increment is not overtaken by another operation, even if its error is lost', async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster);
+  await cluster.until(kv.increment('k'));
+  const node = (await cluster.until(kv.owners('k'))).owners[0]!.name;
+  const { problemWith } = AdmissionControl.prototype;
+  t.teardown(() => {
+    AdmissionControl.prototype.problemWith = problemWith;
+  });
+  let writes = 0;
+  AdmissionControl.prototype.problemWith = function (...args) {
+    if (++writes === 2) cluster.network.cut('library', node);
+    return writes === 1 ? definite('BUSY', 'the node is full') : problemWith.apply(this, args);
+  };
+  t.strictSame(await cluster.until(Promise.all([kv.increment('k'), kv.getAndSet('k', '7')])), [2, '2']);
+});
+
+t.test('no operation overtakes one that waits for a transaction', async (t) => {
+  const cluster = await Cluster.formed();
+  const [kv, rival] = [await connected(cluster), await connected(cluster, 'rival')];
+  const pause = () =>
+    new Promise<void>((resolve) => cluster.clock.setTimer(cluster.random.below(8), resolve));
+  const repeat = async (call: () => Promise<unknown>) => {
+    for (let i = 0; i < 12; i++) await call().then(pause);
+  };
+  const lock = () =>
+    rival.eval("redis.call('PEXPIRE', KEYS[1], 1e7) redis.call('INCR', KEYS[2])", { keys: ['k', 'other'] });
+  const sums: Promise<number>[] = [];
+  const increment = () => sums[sums.push(kv.increment('k')) - 1]!;
+  await cluster.until(Promise.all([repeat(lock), ...Array.from({ length: 20 }, () => repeat(increment))]));
+  t.strictSame(
+    await Promise.all(sums),
+    sums.map((_, i) => i + 1),
+  );
 });

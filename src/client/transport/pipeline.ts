@@ -1,7 +1,8 @@
 /**
  * Sends the atomic operations of a wave in rounds. A round uses one connection, whose operations on a key the node applies in the
  * order of their arrival, and in shared batches. After an attempt has failed, the requests that are still to be sent stall until no
- * other is in flight or backing off. They then form the next round, in the order of their calls.
+ * other is in flight or backing off. They then form the next round, in the order of their calls. The node skips those that were already
+ * sent behind the failed one (`gateway/native/rounds.ts`), unless it is of 0.8.0.
  */
 import type { ClientConnection } from './client-node.ts';
 import { STALLED } from './request-state.ts';
@@ -18,6 +19,8 @@ const NONE: readonly Piped[] = [];
 export class Pipeline {
   /** That of the current round, while further requests may join it. */
   connection: ClientConnection | undefined = undefined;
+  /** The number of the current round, unique within the client. */
+  round = 0;
   /** The admitted requests that are not stalled. */
   active = 0;
   /** When the wave began to run (monotonic). */

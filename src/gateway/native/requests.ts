@@ -56,12 +56,14 @@ import { operationFrom } from './operations.ts';
 import { publish } from './publish.ts';
 import { needsRedisGateway, runRedisCommand } from './redis-command.ts';
 import { traceBody } from './request-trace.ts';
+import { type PlaceInRound, placeIn, type Rounds } from './rounds.ts';
 import { scan } from './scan.ts';
 import { transact } from './transact.ts';
 
 export interface NativeRequest extends NativeCall {
   readonly host: RedisHost;
   readonly claims: ClientClaims;
+  readonly rounds: Rounds;
   /** Valid only until the handler first awaits. */
   readonly frame: Frame;
   /** Filled in when the handler reads the body. */
@@ -186,8 +188,15 @@ async function redisChange(
 }
 
 async function change(call: NativeRequest): Promise<Body> {
+  const body = tracedBody(call);
+  const place = placeIn(call.rounds, body);
+  const outcome = runChange(call, body, place);
+  return place?.replyAfter(outcome) ?? outcome;
+}
+
+async function runChange(call: NativeRequest, body: Body, place: PlaceInRound | undefined): Promise<Body> {
   const { host, store, context, frame } = call;
-  const [key, body] = [frame.key(), tracedBody(call)];
+  const key = frame.key();
   if (body.op !== 'command' && !isChangeRequest(body.op)) throw unknownOperation(body);
   const isRedisCommand = body.op === 'command' && needsRedisGateway(body.command);
   const operation = isRedisCommand ? undefined : operationFrom(host, body);
@@ -196,7 +205,7 @@ async function change(call: NativeRequest): Promise<Body> {
   if (body.id !== undefined) return host.service.refusal();
   const { budget = 0, request, redirect, long } = readClientRequest(CHANGE_RPC, body);
   const mayRedirect = redirect === true && request?.isRetry === false;
-  const identity = request && { request, mayRedirect, answerBytesMax: RESULT_BYTES_MAX };
+  const identity = request && { request, mayRedirect, place, answerBytesMax: RESULT_BYTES_MAX };
   if (operation === undefined) return redisChange(call, body, { timeoutMs: budget, identity });
   const mayBeLong = operation.op === 'changeCollection';
   if (mayBeLong && long === true && request === undefined)

@@ -23,7 +23,7 @@ import { WriteOrder } from '../../service/execution/write-order.ts';
 import type { FaultBoundary } from '../../service/fault-boundary.ts';
 import type { ServiceSession } from '../../service/session.ts';
 import { holdsCollection, isAbsent, valueStart } from '../../version/record.ts';
-import { type Body, writeBody } from '../../wire/body.ts';
+import { type Body, frameBody, writeBody } from '../../wire/body.ts';
 import { valueCountOf } from '../../wire/body-shape.ts';
 import {
   REQUEST_BODY_BYTES,
@@ -42,6 +42,7 @@ import type { FrameConnection, FrameConsumer } from '../../wire/frame-connection
 import { CLIENT_HELLO, CREDENTIALS } from '../../wire/handshake-messages.ts';
 import {
   BLOCK,
+  CHANGE,
   COMMAND,
   DELETE,
   EVAL,
@@ -74,6 +75,7 @@ import { ParkedFrames, type Release } from './parked-frames.ts';
 import { PlainCall } from './plain-call.ts';
 import { newTrace } from './request-trace.ts';
 import { NATIVE_REQUESTS, tracedRequest } from './requests.ts';
+import { placeIn, type Rounds } from './rounds.ts';
 import { NativeSubscriptions } from './subscriptions.ts';
 import { WaitingNotices } from './waiting-notices.ts';
 import { NativeWaits } from './waits.ts';
@@ -104,6 +106,7 @@ export class NativeSession implements FrameConsumer, Results {
   readonly #onOtherFrame: OtherFrames;
   readonly #notices: WaitingNotices;
   readonly #parked: ParkedFrames;
+  readonly #rounds: Rounds = new Map();
   readonly #key = new KeyRef();
   readonly #chosenCall: PlainCall;
   readonly #patientCall: PlainCall;
@@ -292,6 +295,7 @@ export class NativeSession implements FrameConsumer, Results {
         store: this.#store,
         context,
         claims: this.#claims,
+        rounds: this.#rounds,
         frame,
         trace,
         budgetMs,
@@ -439,6 +443,7 @@ export class NativeSession implements FrameConsumer, Results {
 
   /** Responds with a definite error. */
   refuse(frame: Frame, code: ErrorCode, message: string): void {
+    if (frame.type === CHANGE) placeIn(this.#rounds, frameBody(frame))?.onFailed();
     this.#host.load.clients.totals[newTrace(frame).kind].count(FROM_FRAME, true);
     writeError(this.channel.outbox, frame.id, code, message, true);
   }

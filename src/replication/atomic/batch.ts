@@ -193,7 +193,13 @@ export class AtomicBatch implements Responder {
       if (found.isProvisional === true && operation.seesIntents !== true) {
         if (intent?.found !== found) intent = { found, copy: copyBytes(provisionalBytes(found)) };
         const { copy } = intent;
+        operation.place?.onDisplaced();
         this.#replyOtherwise(operation, () => this.owner.onIntent(waiting, copy));
+        continue;
+      }
+      // It leaves no receipt even as a retry, because its client sends it again with the same id.
+      if (operation.place?.takeTurn() === false) {
+        this.#replyOtherwise(operation, skip);
         continue;
       }
       isCut ||= mustEndBefore(operation, view.changed);
@@ -260,9 +266,10 @@ export class AtomicBatch implements Responder {
   #mayRun(operation: AtomicOperation, request: RequestId, { receipts }: Step): boolean {
     const receipt = receipts.find(request);
     if (receipt !== undefined) this.#replyOtherwise(operation, replay(receipt));
-    else if (receipts.isAcknowledged(request) || receipts.isBehindHorizon(request))
+    else if (receipts.isAcknowledged(request) || receipts.isBehindHorizon(request)) {
+      operation.place?.onFailed();
       this.#replyOtherwise(operation, refuse);
-    else return true;
+    } else return true;
     return false;
   }
 
@@ -400,4 +407,8 @@ function replay({ outcome, bytes, start, length, time, node }: Receipt): OtherRe
 
 function refuse(operation: AtomicOperation): void {
   operation.onRefused!();
+}
+
+function skip(operation: AtomicOperation): void {
+  operation.onError('BUSY', 'an earlier write to the key must take effect first', true);
 }

@@ -7,6 +7,7 @@ import { type ErrorCode, errorFor, hasReason, KvError } from '../../base/errors.
 import type { KeyEvent } from '../../ops/key-events.ts';
 import type { FoundKey, KeyState } from '../../ops/key-view.ts';
 import type { RequestTerms } from '../../scheduling/request-terms.ts';
+import type { RoundPlace } from '../../scheduling/round-place.ts';
 import type { GiveUp } from '../../scheduling/work-budget.ts';
 import type { Version } from '../../version/version.ts';
 import type { RequestId } from '../../wire/request-id.ts';
@@ -15,6 +16,7 @@ export interface AtomicOperation {
   readonly terms: RequestTerms;
   /** Makes the operation safe to retry. An operation with an id implements the three methods below. */
   readonly request?: RequestId | undefined;
+  readonly place?: RoundPlace | undefined;
   /** The reply of the last call of {@link apply}, to keep for a retry; undefined if it is too large. */
   replyBytes?(): Uint8Array | undefined;
   /** Another attempt has taken effect, with this reply. */

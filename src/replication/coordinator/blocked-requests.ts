@@ -209,6 +209,7 @@ function operationStandIn(operation: AtomicOperation, done: () => void): AtomicO
     };
   return {
     request: operation.request,
+    place: operation.place,
     wantsVersion: operation.wantsVersion === true,
     wantsFoundVersion: operation.wantsFoundVersion === true,
     terms: operation.terms.resumed(),

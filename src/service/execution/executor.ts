@@ -22,6 +22,7 @@ import type { KeyHasher } from '../../ring/hash.ts';
 import { KeyRef } from '../../ring/key-ref.ts';
 import type { RequestTerms } from '../../scheduling/request-terms.ts';
 import { ResultMemory } from '../../scheduling/result-memory.ts';
+import type { RoundPlace } from '../../scheduling/round-place.ts';
 import type { GiveUp } from '../../scheduling/work-budget.ts';
 import type { Version } from '../../version/version.ts';
 import { type Body, decodeBody, encodeBody } from '../../wire/body.ts';
@@ -46,6 +47,7 @@ export interface RetryIdentity {
   readonly answerBytesMax: number;
   /** The client chose this node for being near, and can go to the first replica instead. Never set on a retry. */
   readonly mayRedirect?: boolean;
+  readonly place?: RoundPlace | undefined;
 }
 
 export interface Execution {
@@ -307,6 +309,10 @@ class AtomicStep implements AtomicOperation {
     this.#execution = execution;
     this.#callbacks = callbacks;
     this.#startMs = callbacks.meter.nowMs();
+  }
+
+  get place(): RoundPlace | undefined {
+    return this.#execution.identity?.place;
   }
 
   get timeMax(): number | undefined {

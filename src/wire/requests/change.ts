@@ -4,13 +4,22 @@ import { requestIdSchema } from '../request-id.ts';
 import * as s from '../schema.ts';
 import { budget, version } from './fields.ts';
 
+/** The number of a round, and the request's position in it. */
+export const ROUND = s.optional(s.tuple(s.count, s.count));
+
 /**
  * The request is what surrounds the operation, whose own fields `ops/table.ts` reads. `../request-id.ts` reads the fields that
  * every reply may have.
  */
 export const CHANGE_RPC = {
   type: CHANGE,
-  request: s.map({ budget, redirect: s.flag, long: s.flag, request: s.optional(requestIdSchema) }),
+  request: s.map({
+    budget,
+    redirect: s.flag,
+    long: s.flag,
+    round: ROUND,
+    request: s.optional(requestIdSchema),
+  }),
   replies: {
     done: s.map({ done: s.boolean }),
     stored: s.map({ done: s.boolean, version: s.lenient(version) }),
