@@ -21,7 +21,7 @@ import type { KeyHasher } from '../ring/hash.ts';
 import type { Version } from '../version/version.ts';
 import { type Body, frameBody } from '../wire/body.ts';
 import type { Frame } from '../wire/frame.ts';
-import { BLOCK, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
+import { BLOCK, DONE, ERROR, EVAL, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
 import type { Diagnostics } from './diagnostics/diagnostics.ts';
 import { CallOrder } from './order/call-order.ts';
 import { hideLaterSet, resultsOf } from './order/overwritten.ts';
@@ -315,7 +315,10 @@ export class Dispatcher implements NodeListener {
 
   #sendAgain(request: Request, connection: ClientConnection): void {
     const { wave } = request;
-    if (wave?.pipeline !== undefined && (wave.size > 1 || wave.pipeline.isOvertaken(request)))
+    if (
+      wave?.pipeline !== undefined &&
+      (wave.size > 1 || wave.kind === 'script' || wave.pipeline.isOvertaken(request))
+    )
       return this.#sendInNextRound(request);
     this.#table.renew(request);
     connection.inFlight--;
@@ -420,6 +423,7 @@ export class Dispatcher implements NodeListener {
     for (const request of pipeline.nextRound() as readonly Request[]) {
       if (request.state !== STALLED) continue;
       const nowMs = this.#clock.monotonicMs();
+      this.#extendDeadline(request);
       this.#setState(request, PAUSED);
       pipeline.active++;
       if (request.signal?.aborted) this.#fail(request, abortedError(request));
@@ -430,7 +434,8 @@ export class Dispatcher implements NodeListener {
   #send(request: Request, connection: ClientConnection, nowMs: number): void {
     this.#setState(request, connection.sent);
     request.sentAtMs = nowMs;
-    const idFields = request.isAtomic() ? this.#idFields(request, connection, nowMs) : undefined;
+    const idFields = request.isAtomic() ? this.#idFields(request, connection, nowMs) : roundField(request);
+    if (request.type === EVAL && !connection.ordersScripts) request.wave?.pipeline?.closeRound();
     connection.inFlight++;
     if (request.type === BLOCK) request.deadlineMs = Number.POSITIVE_INFINITY;
     writeRequest(
@@ -445,9 +450,8 @@ export class Dispatcher implements NodeListener {
 
   #idFields(request: AtomicRequest, connection: ClientConnection, nowMs: number): Body | undefined {
     const hasId = this.#settings.retries > 0 && !request.isLongWrite;
-    const fields = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
-    const pipeline = request.wave?.pipeline;
-    if (fields !== undefined && pipeline !== undefined) fields.round = [pipeline.round, request.position];
+    const id = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
+    const fields = id && Object.assign(id, roundField(request));
     const mayRedirect = request.atomic.requestId !== undefined && this.#pool.routesByDistance(request);
     return mayRedirect ? { ...fields, redirect: true } : fields;
   }
@@ -461,14 +465,16 @@ export class Dispatcher implements NodeListener {
     const { connection } = request;
     if (connection !== undefined)
       this.#lastWaitingMs = Math.max(this.#lastWaitingMs, connection.lastWaitingMs);
-    const waitingMs = request.state === HELD ? this.#excusedUntilMs(request) : connection?.lastWaitingMs;
+    const isBehind = request.state === HELD || request.state === STALLED;
+    const waitingMs = isBehind ? this.#excusedUntilMs(request) : connection?.lastWaitingMs;
     if (waitingMs === undefined) return;
     if (this.#mayExtendDeadline(request))
       request.deadlineMs = Math.max(request.deadlineMs, waitingMs + request.timeoutMs);
   }
 
-  /** A held request may be behind one that waits for a transaction, behind a callback, or in a long line that moves. The last two have a limit. */
+  /** A request may be behind one that waits for a transaction, behind a callback, or in a line that moves. A line of held ones needs a limit. */
   #excusedUntilMs(request: Request): number {
+    if (request.state === STALLED) return Math.max(this.#lastWaitingMs, request.wave!.pipeline!.progressMs);
     const limitMs = this.#held.get(request)! + REQUEST_TIMEOUT_MS_MAX - request.timeoutMs;
     const progressMs = Math.max(this.#lastProgressMs, this.order.lastCallbackMs);
     return Math.max(this.#lastWaitingMs, Math.min(progressMs, limitMs));
@@ -620,7 +626,7 @@ export class Dispatcher implements NodeListener {
 
   #succeed(request: Request, result: unknown): void {
     // The reply to a request in doubt may come from a receipt, and then says nothing about the order.
-    if (!request.failures.isInDoubt) request.wave?.pipeline?.onSucceeded(request);
+    if (!request.failures.isInDoubt) request.wave?.pipeline?.onSucceeded(request, this.#clock.monotonicMs());
     if (request.wave?.next !== undefined) this.#lastProgressMs = this.#clock.monotonicMs();
     const overwritten = this.order.takeOverwritten(request);
     if (overwritten !== undefined) {
@@ -728,4 +734,8 @@ export class Dispatcher implements NodeListener {
     }
     this.#isAdmitting = false;
   }
+}
+
+function roundField({ wave, position }: Request): Body | undefined {
+  return wave?.pipeline && { round: [wave.pipeline.round, position] };
 }

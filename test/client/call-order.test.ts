@@ -1,5 +1,6 @@
 /** One client's calls on a key take effect in the order of the calls, on real nodes that run on a virtual clock. */
 import t from 'tap';
+import { toBytes } from '../../src/base/bytes.ts';
 import { definite, KvError } from '../../src/base/errors.ts';
 import type { KvClient } from '../../src/client/kv-client.ts';
 import { AdmissionControl } from '../../src/replication/coordinator/admission/admission-control.ts';
@@ -38,6 +39,10 @@ const KINDS: Readonly<Record<string, Kind>> = {
   },
   update: {
     call: (kv, key, n, o) => kv.update(key, (state) => kv.get(key).then(() => mixed(state, n)), o),
+    apply: (state, n) => [mixed(state, n), mixed(state, n)],
+  },
+  oneKeyScript: {
+    call: (kv, key, n, o) => kv.eval(MIX, { keys: [key], args: [n], ...o }),
     apply: (state, n) => [mixed(state, n), mixed(state, n)],
   },
   script: {
@@ -346,3 +351,62 @@ t.test('no operation overtakes one that waits for a transaction', async (t) => {
     sums.map((_, i) => i + 1),
   );
 });
+
+t.test('scripts on one key share transactions, and keep their order', async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster);
+  const script = kv.script(`
+    if ARGV[1] == 'long' then for i = 1, 3e6 do end end
+    if ARGV[1] == 'undeclared' then redis.call('INCR', 'other') end
+    local n = redis.call('INCR', KEYS[1])
+    if ARGV[1] == 'fails' then error('after its write') end
+    return n`);
+  const check = async (key: string, special?: string) => {
+    const calls = Array.from({ length: 80 }, (_, i) => (i === 20 && special) || '');
+    const startMs = cluster.clock.monotonicMs();
+    const runs = calls.map((arg) =>
+      script.run({ keys: [key], args: [arg] }).catch(({ code }: KvError) => code),
+    );
+    const expected = calls.map((arg, i) => (arg === 'fails' ? 'SCRIPT_FAILED' : i + 1));
+    t.strictSame(await cluster.until(Promise.all(runs)), expected, key);
+    return cluster.clock.monotonicMs() - startMs;
+  };
+
+  const tookMs = await check('short scripts');
+  t.ok(tookMs < 80, `they took ${tookMs} ms`);
+  for (const special of ['long', 'undeclared', 'fails']) await check(`one script: ${special}`, special);
+
+  const { transactionProblem } = AdmissionControl.prototype;
+  let scripts = 0;
+  AdmissionControl.prototype.transactionProblem = () =>
+    ++scripts % 23 === 0 && scripts < 150 ? definite('BUSY', 'the node is full') : undefined;
+  await check('a node answers BUSY').finally(() => {
+    AdmissionControl.prototype.transactionProblem = transactionProblem;
+  });
+
+  for (const node of cluster.names) cluster.crash(node);
+  await cluster.until(Promise.all(cluster.names.map((node) => cluster.start(node))));
+  await cluster.settled();
+  await check('the nodes have lost the script');
+});
+
+t.test(
+  'a node of 0.8.0 gets one script on a key at a time, for longer than the default timeout',
+  async (t) => {
+    const cluster = new ScriptedCluster();
+    const kv = await cluster.connect();
+    await cluster.warm(kv);
+    let running = 0;
+    for (const node of cluster.nodes)
+      node.script = (request) => {
+        const reply = toBytes(`:${++running}\r\n`);
+        cluster.clock.setTimer(100, () => {
+          running--;
+          request.result({ reply });
+        });
+        return true;
+      };
+    const runs = Array.from({ length: 30 }, () => kv.eval('return 1', { keys: ['k'] }));
+    t.strictSame(await cluster.run(Promise.all(runs)), Array(30).fill(1));
+  },
+);

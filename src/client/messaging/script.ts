@@ -89,6 +89,8 @@ export class Script<T = ScriptReply> {
     const readOnly = flagOf(call.readOnly, 'readOnly') ?? this.#isReadOnly;
     const body = { ...(sha === undefined ? { source: this.#source } : { sha }), keys, args, readOnly };
     const result = (reply: ReplyOf<typeof EVAL_RPC>): Evaluated | typeof RESEND | undefined => {
+      if (reply.skipped) return RESEND;
+      if (reply.ordered) request.connection!.ordersScripts = true;
       const { sha: sent, ...rest } = request.body!;
       if (sent === undefined || !reply.missing) return reply.reply && { reply: reply.reply, sha: reply.sha };
       // The same request goes out again, so that it keeps its place among the calls on its keys.

@@ -242,8 +242,8 @@ export class CallOrder {
     const isWaiting = wave.previous !== undefined;
     if (kind === 'set' || (kind === 'read' && wave.kind === 'set' && readsOnlyValue(call as Request)))
       return wave.kind === 'set' && isWaiting && haveSameTerms(wave.waiting![0] as Request, call as Request);
-    if (kind === wave.kind && (kind === 'read' || kind === 'increment')) return true;
-    if (kind !== wave.kind && !(isPipelined(kind) && isPipelined(wave.kind))) return false;
+    if (kind === wave.kind && (kind === 'read' || kind === 'increment' || kind === 'script')) return true;
+    if (kind !== wave.kind && !(isAtomic(kind) && isAtomic(wave.kind))) return false;
     // Requests that leave together get the same stamp, so a node that refuses the id of one also refuses those after it.
     return isWaiting || wave.pipeline!.startMs === this.#clock.monotonicMs();
   }
@@ -279,7 +279,7 @@ export class CallOrder {
   }
 
   #run(wave: Wave): void {
-    if (isPipelined(wave.kind) || wave.kind === 'update')
+    if (isAtomic(wave.kind) || wave.kind === 'script' || wave.kind === 'update')
       wave.pipeline = new Pipeline(this.#clock.monotonicMs());
     const { waiting } = wave;
     if (waiting === undefined) return;
@@ -324,7 +324,7 @@ function coversLine(request: Request, last: Wave): boolean {
   return false;
 }
 
-function isPipelined(kind: WaveKind): boolean {
+function isAtomic(kind: WaveKind): boolean {
   return kind === 'atomic' || kind === 'increment';
 }
 

@@ -13,7 +13,7 @@ export function kindOf({ type, body, isReadOnly, trace }: Request): WaveKind {
   if (type === GET || isReadOnly) return 'read';
   if (type === SET && trace === undefined) return 'set';
   if (type === CHANGE) return body!.op === 'increment' ? 'increment' : 'atomic';
-  return 'alone';
+  return type === EVAL ? 'script' : 'alone';
 }
 
 export function keysOf({ type, key, body }: Request): Keys {

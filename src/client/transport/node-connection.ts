@@ -94,6 +94,8 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
   lastWaitingMs = Number.NEGATIVE_INFINITY;
   /** Undefined until the node has sent its clock. */
   nodeClock: NodeClock | undefined;
+  /** A reply has shown that the node keeps the order of pipelined scripts. */
+  ordersScripts = false;
   /** Whether the attempt is waiting for the lookup of the host name. */
   isLookingUp = false;
   #state: 'connecting' | 'handshake' | 'up' | 'closed' = 'connecting';

@@ -1,5 +1,5 @@
 /**
- * Sends the atomic operations of a wave in rounds. A round uses one connection, whose operations on a key the node applies in the
+ * Sends the atomic operations or scripts of a wave in rounds. A round uses one connection, whose operations on a key the node applies in the
  * order of their arrival, and in shared batches. After an attempt has failed, the requests that are still to be sent stall until no
  * other is in flight or backing off. They then form the next round, in the order of their calls. The node skips those that were already
  * sent behind the failed one (`gateway/native/rounds.ts`), unless it is of 0.8.0.
@@ -25,6 +25,8 @@ export class Pipeline {
   active = 0;
   /** When the wave began to run (monotonic). */
   readonly startMs: number;
+  /** When a request last succeeded (monotonic). */
+  progressMs = Number.NEGATIVE_INFINITY;
   #stalled: Piped[] = [];
   #lastSucceeded = 0;
   #roundStartMs = 0;
@@ -59,7 +61,8 @@ export class Pipeline {
     return round.sort((a, b) => a.position - b.position);
   }
 
-  onSucceeded({ position }: Piped): void {
+  onSucceeded({ position }: Piped, nowMs: number): void {
+    this.progressMs = nowMs;
     this.#lastSucceeded = Math.max(this.#lastSucceeded, position);
   }
 

@@ -29,11 +29,7 @@ export class RequestIds {
   }
 
   /** The id fields of the attempt that is about to be sent; undefined if it has none. */
-  attempt(
-    request: AtomicRequest,
-    connection: NodeConnection,
-    nowMs: number,
-  ): Record<string, unknown> | undefined {
+  attempt(request: AtomicRequest, connection: NodeConnection, nowMs: number): Body | undefined {
     const isRetry = request.failures.isInDoubt;
     if (!isRetry) this.#renew(request, connection, nowMs);
     const { trace } = request;

@@ -17,7 +17,7 @@ const setFields = { w: 0, budgetMs: 0, expiry: 0, absolute: false, timeMax: 0 };
 /**
  * Writes `request` under its current id.
  * @param leftMs the time until its deadline, which the node uses as its own timeout.
- * @param idFields identify this attempt of an atomic operation.
+ * @param idFields identify this attempt of an atomic operation or a script.
  * @param flags `FLAG_PATIENT`, or 0.
  */
 export function writeRequest(
@@ -72,7 +72,7 @@ export function writeRequest(
     case TRANSACT: {
       // The request's key only routes it.
       const budget = Math.ceil(budgetMs * TRANSACT_BUDGET_SHARE);
-      writeBody(outbox, request.type, request.id, { budget, ...request.body }, undefined, flags);
+      writeBody(outbox, request.type, request.id, { budget, ...request.body, ...idFields }, undefined, flags);
       break;
     }
     case BLOCK:

@@ -7,10 +7,11 @@ import type { Pipeline } from './pipeline.ts';
  * - `read`: reads change nothing.
  * - `set`: only the last one is sent, since it would overwrite the others at once. Gets among them are answered from the sets.
  * - `atomic`, `increment`: they share a {@link Pipeline}. Increments commute, so a pipeline may also retry one that was overtaken.
+ * - `script`: scripts on one key share a pipeline of their own, because the node orders them apart from atomic operations.
  * - `update`: `recipes/updates.ts` runs them in order.
  * - `alone`: none.
  */
-export type WaveKind = 'read' | 'set' | 'atomic' | 'increment' | 'update' | 'alone';
+export type WaveKind = 'read' | 'set' | 'atomic' | 'increment' | 'script' | 'update' | 'alone';
 
 /** A request or an update. */
 export interface OrderedCall {

@@ -48,7 +48,6 @@ import { SPACE_RPC } from '../../wire/requests/space.ts';
 import type { RedisHost } from '../redis/host.ts';
 import type { NativeCall } from './call.ts';
 import { command } from './command.ts';
-import { evaluate } from './eval.ts';
 import { openSession } from './hosted.ts';
 import { list } from './list.ts';
 import { longWrite, needsTransaction, whenToGiveUp } from './long-writes.ts';
@@ -58,12 +57,14 @@ import { needsRedisGateway, runRedisCommand } from './redis-command.ts';
 import { traceBody } from './request-trace.ts';
 import { type PlaceInRound, placeIn, type Rounds } from './rounds.ts';
 import { scan } from './scan.ts';
+import type { ScriptLines } from './script-lines.ts';
 import { transact } from './transact.ts';
 
 export interface NativeRequest extends NativeCall {
   readonly host: RedisHost;
   readonly claims: ClientClaims;
   readonly rounds: Rounds;
+  readonly scriptLines: ScriptLines;
   /** Valid only until the handler first awaits. */
   readonly frame: Frame;
   /** Filled in when the handler reads the body. */
@@ -81,7 +82,7 @@ type Handler = (request: NativeRequest) => Promise<Body>;
 
 /** By message type. Handlers throw or reject with a KvError. */
 export const NATIVE_REQUESTS: ReadonlyMap<number, Handler> = new Map([
-  serve(EVAL_RPC, (request, call) => evaluate(call, request)),
+  serve(EVAL_RPC, (request, call) => call.scriptLines.run(call, request)),
   serve(POST_RPC, (request, { host, store }) => publish(host, store, request)),
   serve(COMMAND_RPC, (request, call) => command(call, request, true)),
   serve(SCAN_RPC, (request, call) => scan(call, request, call.knowsOrder)),

@@ -1,5 +1,5 @@
 /**
- * Keeps the order of the CHANGEs that a client sends on one key without waiting for their replies. They form a *round*, in which each
+ * Keeps the order of the CHANGEs or EVALs that a client sends on one key without waiting for their replies. They form a *round*, in which each
  * has a position. Once one has failed in a way that the client retries, the later ones are skipped, and the client sends them again
  * behind it. The same happens to one that would overtake a request that waits for a transaction outside its key's queue.
  */
@@ -19,6 +19,7 @@ const FINAL_CODES: readonly ErrorCode[] = [
   'PERMISSION_DENIED',
   'NO_SPACE',
   'CONFLICT',
+  'SCRIPT_FAILED',
 ];
 
 interface Round {
@@ -31,7 +32,7 @@ interface Round {
 /** By number, the rounds of one connection that have had a setback. */
 export type Rounds = Map<number, Round>;
 
-/** Undefined if the body of the CHANGE names no round. */
+/** Undefined if the body of the request names no round. */
 export function placeIn(rounds: Rounds, body: Body | undefined): PlaceInRound | undefined {
   const round = parse(ROUND, body?.round);
   return round && new PlaceInRound(rounds, round);
@@ -56,9 +57,8 @@ export class PlaceInRound implements RoundPlace {
       if (reply.refused === true || reply.redirected === true) this.onFailed();
       return reply;
     } catch (error) {
-      const isDefinite = error instanceof KvError && error.definite;
-      if (!(isDefinite && FINAL_CODES.includes(error.code))) this.onFailed();
-      if (isDefinite && this.#isSkipped) return { skipped: true };
+      this.onError(error);
+      if (error instanceof KvError && error.definite && this.#isSkipped) return { skipped: true };
       throw error;
     } finally {
       this.#rounds.get(this.#number)?.displaced.delete(this.#position);
@@ -77,6 +77,10 @@ export class PlaceInRound implements RoundPlace {
 
   onDisplaced(): void {
     this.#round().displaced.add(this.#position);
+  }
+
+  onError(error: unknown): void {
+    if (!(error instanceof KvError && FINAL_CODES.includes(error.code))) this.onFailed();
   }
 
   onFailed(): void {

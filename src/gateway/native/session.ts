@@ -76,6 +76,7 @@ import { PlainCall } from './plain-call.ts';
 import { newTrace } from './request-trace.ts';
 import { NATIVE_REQUESTS, tracedRequest } from './requests.ts';
 import { placeIn, type Rounds } from './rounds.ts';
+import { ScriptLines } from './script-lines.ts';
 import { NativeSubscriptions } from './subscriptions.ts';
 import { WaitingNotices } from './waiting-notices.ts';
 import { NativeWaits } from './waits.ts';
@@ -107,6 +108,7 @@ export class NativeSession implements FrameConsumer, Results {
   readonly #notices: WaitingNotices;
   readonly #parked: ParkedFrames;
   readonly #rounds: Rounds = new Map();
+  readonly #scriptLines = new ScriptLines(this.#rounds);
   readonly #key = new KeyRef();
   readonly #chosenCall: PlainCall;
   readonly #patientCall: PlainCall;
@@ -296,6 +298,7 @@ export class NativeSession implements FrameConsumer, Results {
         context,
         claims: this.#claims,
         rounds: this.#rounds,
+        scriptLines: this.#scriptLines,
         frame,
         trace,
         budgetMs,
@@ -443,7 +446,7 @@ export class NativeSession implements FrameConsumer, Results {
 
   /** Responds with a definite error. */
   refuse(frame: Frame, code: ErrorCode, message: string): void {
-    if (frame.type === CHANGE) placeIn(this.#rounds, frameBody(frame))?.onFailed();
+    if (frame.type === CHANGE || frame.type === EVAL) placeIn(this.#rounds, frameBody(frame))?.onFailed();
     this.#host.load.clients.totals[newTrace(frame).kind].count(FROM_FRAME, true);
     writeError(this.channel.outbox, frame.id, code, message, true);
   }

@@ -2,6 +2,7 @@
 import { DATABASE_COUNT } from '../../base/databases.ts';
 import { BLOCK, COMMAND, EVAL } from '../message-type.ts';
 import * as s from '../schema.ts';
+import { ROUND } from './change.ts';
 import { budget, readQuorum, timeout, u32 } from './fields.ts';
 
 const byteStrings = (name: string) => s.described(`${name} must be an array of bytes`, s.array(s.bytes));
@@ -35,7 +36,14 @@ export const EVAL_RPC = {
     readOnly: s.optional(s.boolean),
     db,
     budget: s.optional(timeout),
+    round: ROUND,
   }),
-  /** It has `reply` or `missing`. */
-  reply: s.map({ reply: s.lenient(s.bytes), sha: s.lenient(s.string), missing: s.flag }),
+  /** It has `reply`, `missing` or `skipped`. */
+  reply: s.map({
+    reply: s.lenient(s.bytes),
+    sha: s.lenient(s.string),
+    missing: s.flag,
+    skipped: s.flag,
+    ordered: s.flag,
+  }),
 };
