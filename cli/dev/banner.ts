@@ -24,6 +24,8 @@ export interface Banner {
   readonly latencyMs?: number | undefined;
   /** Set with `--sentinel-port`. */
   readonly sentinels: readonly string[] | undefined;
+  /** Undefined if the cluster ports are disabled. */
+  readonly clusterPorts?: readonly string[] | undefined;
   /** Set with `--secure`. */
   readonly secure?: SecureFiles | undefined;
 }
@@ -36,6 +38,7 @@ export function renderBanner({
   hasLoad,
   latencyMs,
   sentinels,
+  clusterPorts,
   secure,
 }: Banner): string {
   const kvcli = address === DEFAULT_ADDRESS ? '  kvcli' : `  kvcli -h ${address}`;
@@ -55,6 +58,8 @@ export function renderBanner({
     lines.push('Other clients need the same credentials:', '', ...commands.map(indented), '');
     lines.push('From a Node.js program:', '', ...secureProgram(secure, address, KEY).map(indented), '');
   }
+  if (clusterPorts !== undefined)
+    lines.push(`Ports for Redis clients in cluster mode: ${clusterPorts.join(',')}`);
   if (sentinels !== undefined)
     lines.push(`Sentinel ports, for Java and .NET clients: ${sentinels.join(',')}`);
   if (latencyMs !== undefined)

@@ -23,7 +23,14 @@ import { DevRegions } from './dev-regions.ts';
 import { EventFilter } from './event-filter.ts';
 import { type ConnectLoad, runLoad } from './load.ts';
 import { readLogLine } from './log-line.ts';
-import { freeBasePort, HTTP_PORT_STEP, type IsPortFree, PORT_MAX, takenPort } from './ports.ts';
+import {
+  CLUSTER_PORT_STEP,
+  freeBasePort,
+  HTTP_PORT_STEP,
+  type IsPortFree,
+  PORT_MAX,
+  takenPort,
+} from './ports.ts';
 import type { Programs } from './programs.ts';
 import { awaitLinks, awaitReplication, type FetchStatuses } from './replication-wait.ts';
 import { secureAlias } from './secure-banner.ts';
@@ -84,7 +91,9 @@ export async function runDevCluster(options: DevOptions, world: DevWorld): Promi
       );
       return 1;
     }
-    return new DevCluster(options, world, await freeHttpPort(options, world)).run();
+    const http = await freeOptionalPort(HTTP_PORT_STEP, 'HTTP', options, world);
+    const cluster = await freeOptionalPort(CLUSTER_PORT_STEP, 'Redis cluster mode', options, world);
+    return new DevCluster(options, world, { http, cluster }).run();
   }
   const basePort = await freeBasePort(range, world.isPortFree);
   // The other program is often a cluster that is using this data directory.
@@ -95,17 +104,28 @@ export async function runDevCluster(options: DevOptions, world: DevWorld): Promi
   return 1;
 }
 
-/** The first HTTP port. HTTP is optional: if any of its ports is unavailable, the nodes run without it. */
-async function freeHttpPort(
-  { basePort, nodes }: DevOptions,
+/** The first node's optional ports. The other nodes use the following ones. */
+interface OptionalPorts {
+  readonly http: number | undefined;
+  readonly cluster: number | undefined;
+}
+
+/** The first port of an optional service. If any of its ports is unavailable, the nodes run without it. */
+async function freeOptionalPort(
+  step: number,
+  service: string,
+  { basePort, nodes, sentinelPort }: DevOptions,
   { isPortFree, output }: DevWorld,
 ): Promise<number | undefined> {
-  const first = basePort + HTTP_PORT_STEP;
+  const first = basePort + step;
   const range = { host: HOST, basePort: first, count: nodes };
   const last = first + nodes - 1;
-  const port = last > PORT_MAX ? last : await takenPort(range, isPortFree);
+  const isFree: IsPortFree = async (host, port) =>
+    !(sentinelPort !== undefined && port >= sentinelPort && port < sentinelPort + nodes) &&
+    isPortFree(host, port);
+  const port = last > PORT_MAX ? last : await takenPort(range, isFree);
   if (port === undefined) return first;
-  output.note(`kvd dev: port ${port} on ${HOST} is unavailable, so HTTP is disabled`);
+  output.note(`kvd dev: port ${port} on ${HOST} is unavailable, so ${service} is disabled`);
   return undefined;
 }
 
@@ -113,6 +133,7 @@ class DevCluster {
   readonly #options: DevOptions;
   readonly #world: DevWorld;
   readonly #httpPort: number | undefined;
+  readonly #clusterPort: number | undefined;
   readonly #regions: DevRegions | undefined;
   readonly #events: EventFilter;
   readonly #nodes: DevNode[] = [];
@@ -123,10 +144,11 @@ class DevCluster {
   readonly #stopping = new AbortController();
   #phase: 'starting' | 'up' | 'stopping' = 'starting';
 
-  constructor(options: DevOptions, world: DevWorld, httpPort: number | undefined) {
+  constructor(options: DevOptions, world: DevWorld, ports: OptionalPorts) {
     this.#options = options;
     this.#world = world;
-    this.#httpPort = httpPort;
+    this.#httpPort = ports.http;
+    this.#clusterPort = ports.cluster;
     this.#events = new EventFilter(world.clock);
     this.#regions = options.latencyMs === undefined ? undefined : new DevRegions(options.latencyMs);
     this.#stopRequested = new Promise((resolve) => {
@@ -134,7 +156,7 @@ class DevCluster {
     });
   }
 
-  async #nodeAt(i: number, httpPort: number | undefined): Promise<DevNode> {
+  async #nodeAt(i: number, { http: httpPort, cluster }: OptionalPorts): Promise<DevNode> {
     const { basePort, data, nodeOptions, secure, sentinelPort } = this.#options;
     const name = `n${i + 1}`;
     const http = httpPort === undefined ? [] : ['--http', `${HOST}:${httpPort + i}`];
@@ -144,6 +166,7 @@ class DevCluster {
       ...regional,
       ...http,
       ...(sentinelPort === undefined ? [] : ['--sentinel-listen', `${HOST}:${sentinelPort + i}`]),
+      ...(cluster === undefined ? [] : ['--redis-cluster-listen', `${HOST}:${cluster + i}`]),
       ...nodeOptions,
       ...(secure === undefined ? [] : secureNodeOptions(secure)),
     ];
@@ -151,7 +174,8 @@ class DevCluster {
   }
 
   async run(): Promise<number> {
-    for (let i = 0; i < this.#options.nodes; i++) this.#nodes.push(await this.#nodeAt(i, this.#httpPort));
+    for (let i = 0; i < this.#options.nodes; i++)
+      this.#nodes.push(await this.#nodeAt(i, { http: this.#httpPort, cluster: this.#clusterPort }));
     const stopListening = onStopSignals({
       source: this.#world.signals,
       signals: ['SIGINT', 'SIGTERM', 'SIGHUP'],
@@ -303,8 +327,10 @@ class DevCluster {
     ))
       if (port > PORT_MAX || !(await isPortFree(HOST, port)))
         return { problem: `port ${port} on ${HOST}, needed for the next node, is unavailable` };
-    const isHttpFree = this.#httpPort !== undefined && (await isPortFree(HOST, this.#httpPort + number));
-    const node = await this.#nodeAt(number, isHttpFree ? this.#httpPort : undefined);
+    const ifFree = async (first: number | undefined) =>
+      first !== undefined && (await isPortFree(HOST, first + number)) ? first : undefined;
+    const ports = { http: await ifFree(this.#httpPort), cluster: await ifFree(this.#clusterPort) };
+    const node = await this.#nodeAt(number, ports);
     this.#nodes.push(node);
     this.#start(node, [member.address]);
     await Promise.race([node.settled, pause(clock, START_MS_MAX, this.#stopping.signal)]);
@@ -366,6 +392,8 @@ class DevCluster {
     const first = present[0] ?? this.#nodes[0]!;
     const { secure, latencyMs, sentinelPort } = this.#options;
     const { alias, kvcli } = this.#world.programs;
+    const addressesFrom = (port: number | undefined) =>
+      port === undefined ? undefined : present.map((node) => `${HOST}:${port + this.#nodes.indexOf(node)}`);
     const banner = renderBanner({
       nodes: present.length,
       address: first.address,
@@ -375,10 +403,8 @@ class DevCluster {
       secure,
       hasLoad: this.#options.load === true,
       latencyMs,
-      sentinels:
-        sentinelPort === undefined
-          ? undefined
-          : present.map((node) => `${HOST}:${sentinelPort + this.#nodes.indexOf(node)}`),
+      sentinels: addressesFrom(sentinelPort),
+      clusterPorts: addressesFrom(this.#clusterPort),
     });
     return `${renderTable(columns, rows, { colour })}\n${banner}`;
   }

@@ -5,6 +5,7 @@ import { UsageError } from '../usage-error.ts';
 
 const MAIN_PORTS = 'each node has its own port on 127.0.0.1; set the first with --base-port';
 const SENTINEL_PORTS = 'each node has its own sentinel port; set the first with --sentinel-port';
+const CLUSTER_PORTS = 'each node serves cluster clients on its port plus 2000; move both with --base-port';
 const FORMING = 'it forms its own cluster; set the size with --nodes';
 const ONE_DIRECTORY = 'it applies to the data directory of one node; start that node with "kvd"';
 const CREDENTIALS = 'use --secure, which creates the secret, the password and the certificates';
@@ -27,6 +28,8 @@ const REASONS: Readonly<Partial<Record<OptionKey, string>>> = {
   zone: 'all nodes would be in one zone; use --latency, or move one with "kvcli cluster zone"',
   sentinelListen: SENTINEL_PORTS,
   sentinelAdvertise: SENTINEL_PORTS,
+  redisClusterListen: CLUSTER_PORTS,
+  redisClusterAdvertise: CLUSTER_PORTS,
   clusterSecretFile: CREDENTIALS,
   passwordFile: CREDENTIALS,
   allowNoPassword: 'its nodes listen only on loopback, where they need no password',

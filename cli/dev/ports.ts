@@ -7,6 +7,8 @@ export type IsPortFree = (host: string, port: number) => Promise<boolean>;
 export const PORT_MAX = 65_535;
 /** A node's HTTP port is its main port plus this offset. */
 export const HTTP_PORT_STEP = 1000;
+/** Likewise for its port for Redis Cluster clients. */
+export const CLUSTER_PORT_STEP = 2000;
 const BASE_PORT_STEP = 100;
 const BASE_PORTS_TRIED = 10;
 

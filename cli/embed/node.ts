@@ -50,11 +50,19 @@ export async function launchNode(
     stopping.finally(() => directory?.release()).catch((error) => Promise.reject(publicError(error)));
   const closed = onEnd(server.stopped);
   closed.catch(() => {});
-  const { name, address, httpAddress, sentinelAddress, status } = server;
+  const { name, address, httpAddress, sentinelAddress, redisClusterAddress, status } = server;
   const handle = handleOf([address], options, () => onEnd(server.stop()));
   startup.onFailure(handle.close);
   return {
-    node: { name, address, httpAddress: httpAddress || undefined, sentinelAddress, closed, ...handle },
+    node: {
+      name,
+      address,
+      httpAddress: httpAddress || undefined,
+      sentinelAddress,
+      redisClusterAddress,
+      closed,
+      ...handle,
+    },
     status,
   };
 }

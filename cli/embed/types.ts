@@ -70,6 +70,8 @@ export interface EmbeddedNode extends Embedded {
   readonly httpAddress: string | undefined;
   /** `host:port`; undefined without the `sentinelListen` option. */
   readonly sentinelAddress: string | undefined;
+  /** `host:port`; undefined without the `redisClusterListen` option. */
+  readonly redisClusterAddress: string | undefined;
   /**
    * Resolves when the node has stopped, after `close` or a client's SHUTDOWN. Rejects with `REMOVED` if it stopped
    * because it is no longer a member, or `NOT_A_MEMBER` if it is a duplicate. Ignoring it causes no unhandled

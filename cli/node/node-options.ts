@@ -90,6 +90,13 @@ function checkConflicts(options: NodeOptions): NodeOptions {
       throw new UsageError(
         `--sentinel-listen and --${key} are both ${sentinelListen}; the sentinel needs its own port`,
       );
+  const { redisClusterListen: cluster } = options;
+  const others = { listen: options.listen, http: options.http, 'sentinel-listen': sentinelListen };
+  for (const [flag, address] of Object.entries(others))
+    if (cluster !== '' && cluster === address && !cluster.endsWith(':0'))
+      throw new UsageError(
+        `--redis-cluster-listen and --${flag} are both ${cluster}; cluster clients need their own port`,
+      );
   const listProblem = founderListProblem(options.bootstrapExpect, options.join);
   if (listProblem !== undefined) throw new UsageError(listProblem);
   for (const key of ['readQuorum', 'writeQuorum'] as const) {

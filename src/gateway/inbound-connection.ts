@@ -38,8 +38,18 @@ const WHITESPACE = new Set([0x09, 0x0a, 0x0d]);
 const UNKNOWN_PROTOCOL = 'this port accepts only the Quoral and Redis protocols, without TLS';
 /** Matches Redis's error text. */
 const TOO_MANY_CLIENTS = 'max number of clients reached';
-const ONLY_SENTINEL = definite('PROTOCOL', "this is a sentinel port; connect to the node's main port");
+const ONLY_REDIS = {
+  sentinel: definite('PROTOCOL', "this is a sentinel port; connect to the node's main port"),
+  cluster: definite('PROTOCOL', "this port is for Redis Cluster clients; connect to the node's main port"),
+};
 const CUT_OFF = definite('QUORUM_UNAVAILABLE', 'this node is cut off from its peers; wait on another');
+
+/** An optional port that speaks only the Redis protocol. */
+export interface RedisPort {
+  readonly kind: 'sentinel' | 'cluster';
+  /** The advertised one. */
+  readonly address: string;
+}
 
 export interface InboundOptions {
   readonly flusher: Flusher;
@@ -47,8 +57,8 @@ export interface InboundOptions {
   readonly onOtherFrame: OtherFrames;
   readonly stallGuard: StallGuard;
   readonly scheduler: ClientScheduler;
-  /** Set for a connection to the sentinel port, which speaks only the Redis protocol. */
-  readonly sentinelAddress?: string | undefined;
+  /** Undefined for the main port. */
+  readonly port?: RedisPort | undefined;
   readonly onEnded: (inbound: InboundConnection) => void;
 }
 
@@ -149,10 +159,10 @@ export class InboundConnection implements ConnectionHandler {
 
   #selectProtocol(bytes: Uint8Array): void {
     if (bytes.length === 0 || this.#isRefused) return;
-    const { flusher, host, sentinelAddress } = this.#options;
+    const { flusher, host, port } = this.#options;
     const first = bytes[0]!;
-    const isWrongPort = sentinelAddress !== undefined && first <= FRAME_FIRST_BYTE_MAX;
-    const refusal = this.#connection.refusal ?? (isWrongPort ? ONLY_SENTINEL : undefined);
+    const isWrongPort = port !== undefined && first <= FRAME_FIRST_BYTE_MAX;
+    const refusal = this.#connection.refusal ?? (isWrongPort ? ONLY_REDIS[port.kind] : undefined);
     if (refusal !== undefined) {
       if (first > FRAME_FIRST_BYTE_MAX) return this.#refuse(refusal.message);
       this.#isRefused = true;
@@ -170,11 +180,11 @@ export class InboundConnection implements ConnectionHandler {
       return this.#refuse(TOO_MANY_CLIENTS);
     }
     // Lettuce asks only the first sentinel that accepts its connection.
-    if (sentinelAddress !== undefined && host.commonMaster.ask() === undefined)
-      return this.#refuse(NO_MASTER);
+    if (port?.kind === 'sentinel' && host.commonMaster.ask() === undefined) return this.#refuse(NO_MASTER);
     const caller = host.service.newCaller(FROM_REDIS, this.#connection.remote);
     this.#redis = new RedisSession(this.#connection, flusher, host, caller, this.#faults);
-    if (sentinelAddress !== undefined) this.#redis.restrictToSentinel(sentinelAddress);
+    if (port?.kind === 'sentinel') this.#redis.restrictToSentinel(port.address);
+    if (port?.kind === 'cluster') this.#redis.enterClusterMode(port.address);
     this.#redis.onEnded = () => this.#onEnded();
     this.#redis.hasHeldInput = () => this.#held.length > 0;
     this.onData(bytes);

@@ -210,6 +210,16 @@ const TABLE = {
     fallback: '',
     help: 'address at which clients reach the sentinel port (default: that port on the host of --advertise)',
   }),
+  /** `host:port` for a port on which the node is a master of a Redis Cluster; empty: none. */
+  redisClusterListen: option(orEmpty(ADDRESS), {
+    fallback: '',
+    help: 'address of a port for Redis clients in cluster mode, such as 127.0.0.1:9400 (default: disabled)',
+  }),
+  /** The `host:port` at which clients reach the cluster port; if empty, the node's advertised host with that port. */
+  redisClusterAdvertise: option(orEmpty(ADDRESS), {
+    fallback: '',
+    help: 'address at which clients reach the cluster port (default: that port on the host of --advertise)',
+  }),
   /** Closes Redis connections while the node is cut off from its cluster, so that their clients move to another node. */
   disconnectWhenCutOff: option(SWITCH, {
     fallback: false,

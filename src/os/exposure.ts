@@ -11,11 +11,17 @@ interface ListenAddresses {
   readonly listen: string;
   readonly http: string;
   readonly sentinelListen: string;
+  readonly redisClusterListen: string;
 }
 
 /** The addresses beyond loopback. Any host name but `localhost` counts as one. */
-export function exposedAddresses({ listen, http, sentinelListen }: ListenAddresses): string[] {
-  return [listen, http, sentinelListen].filter(
+export function exposedAddresses({
+  listen,
+  http,
+  sentinelListen,
+  redisClusterListen,
+}: ListenAddresses): string[] {
+  return [listen, http, sentinelListen, redisClusterListen].filter(
     (address) => address !== '' && !isLoopback(splitAddress(address).host),
   );
 }

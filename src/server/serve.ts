@@ -69,6 +69,7 @@ export interface InspectableServer extends RunningServer {
   /** The advertised HTTP address; empty without HTTP. */
   readonly httpAddress: string;
   readonly sentinelAddress: string | undefined;
+  readonly redisClusterAddress: string | undefined;
   status(): Partial<NodeStatus>;
 }
 
@@ -166,13 +167,14 @@ export async function serve(options: ServeOptions, world = ownProcess(options)):
     );
     throw error;
   }
-  const { address, sentinelAddress, config } = node;
+  const { address, sentinelAddress, redisClusterAddress, config } = node;
   const status = node.status.bind(node);
   return {
     name: options.name,
     address,
     httpAddress,
     sentinelAddress,
+    redisClusterAddress,
     config,
     stopped,
     stop: stopAndEnd,

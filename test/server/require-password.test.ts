@@ -17,7 +17,7 @@ function refusalOf(options: Partial<ServerOptions>): Promise<string | undefined>
 }
 
 t.test('an address beyond loopback needs a password, on any port', async (t) => {
-  for (const port of ['listen', 'http', 'sentinelListen']) {
+  for (const port of ['listen', 'http', 'sentinelListen', 'redisClusterListen']) {
     for (const address of LOOPBACK) t.equal(await refusalOf({ [port]: address }), undefined, address);
     for (const address of BEYOND) {
       const start = `BAD_REQUEST: without a password, anyone who reaches ${address} could`;

@@ -2,6 +2,7 @@
 
 import type { MultiKeyMode, PipelineMode } from '../../options/redis-modes.ts';
 import type { Random } from '../../ports/random.ts';
+import type { ClusterMap } from '../../service/routing/cluster-map.ts';
 import type { CommonMaster } from '../../service/routing/common-master.ts';
 import type { GatewayHost } from '../host.ts';
 import type { Clients } from './clients/clients.ts';
@@ -21,6 +22,7 @@ export interface RedisHost extends GatewayHost {
   /** The name under which Sentinel clients ask for a master. */
   readonly sentinelName: string;
   readonly commonMaster: CommonMaster;
+  readonly clusterMap: ClusterMap;
   readonly random: Random;
   readonly scripts: Scripts;
   readonly prefixScans: PrefixScans;

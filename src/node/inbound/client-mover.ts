@@ -39,18 +39,21 @@ export class ClientMover {
 
   /** Call it after the routing has been updated. */
   update(): void {
-    const { service, commonMaster, clients, clock } = this.#host;
+    const { service, commonMaster, clusterMap, clients, clock } = this.#host;
     const nowMs = clock.monotonicMs();
     commonMaster.update();
+    clusterMap.update();
     for (const failover of this.#failovers) failover.announceFailures(nowMs);
     if (!service.routing.isCutOff) return;
     for (const client of clients.all())
       if (this.#mustLeave(client, nowMs)) client.faults.run(() => client.closeAfterReplies());
   }
 
-  /** A client of a sentinel port that knows no master must listen to another. */
-  #mustLeave({ sentinelAddress, connectedMs }: Client, nowMs: number): boolean {
+  /** A client of a sentinel port that knows no master must listen to another. A cluster client looks for a new map once it is disconnected. */
+  #mustLeave({ sentinelAddress, clusterView, connectedMs }: Client, nowMs: number): boolean {
     if (sentinelAddress !== undefined) return this.#host.commonMaster.target === undefined;
-    return this.#disconnectsWhenCutOff && nowMs - connectedMs >= NEW_CONNECTION_MS;
+    return (
+      (this.#disconnectsWhenCutOff || clusterView !== undefined) && nowMs - connectedMs >= NEW_CONNECTION_MS
+    );
   }
 }

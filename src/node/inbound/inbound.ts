@@ -4,7 +4,7 @@ import { ClientScheduler } from '../../gateway/client-scheduler.ts';
 import { ConnectionLimit } from '../../gateway/connection-limit.ts';
 import type { Features } from '../../gateway/host.ts';
 import type { HttpHost } from '../../gateway/http/context.ts';
-import { InboundConnection } from '../../gateway/inbound-connection.ts';
+import { InboundConnection, type RedisPort } from '../../gateway/inbound-connection.ts';
 import { Clients } from '../../gateway/redis/clients/clients.ts';
 import { ClusterClients } from '../../gateway/redis/clients/cluster-clients.ts';
 import type { RedisHost } from '../../gateway/redis/host.ts';
@@ -17,6 +17,7 @@ import { STRICT_PIPELINES_LEVEL } from '../../membership/config/feature-level.ts
 import type { Connection, ConnectionHandler } from '../../ports/network.ts';
 import { pause } from '../../ports/pause.ts';
 import { randomId } from '../../ports/random-id.ts';
+import { ClusterMap } from '../../service/routing/cluster-map.ts';
 import { CommonMaster } from '../../service/routing/common-master.ts';
 import type { Service } from '../../service/service.ts';
 import type { Flusher } from '../../wire/outbox.ts';
@@ -80,15 +81,15 @@ export class Inbound {
     return bytes;
   }
 
-  /** @param sentinelAddress set for a connection to the sentinel port. */
-  accept(connection: Connection, sentinelAddress?: string): ConnectionHandler {
+  /** @param port undefined for the main port. */
+  accept(connection: Connection, port?: RedisPort): ConnectionHandler {
     const inbound = new InboundConnection(connection, {
       flusher: this.#options.flusher,
       host: this.host,
       onOtherFrame: (session, frame) => this.#membershipFrames.onFrame(session, frame),
       stallGuard: this.#stallGuard,
       scheduler: this.#turns,
-      sentinelAddress,
+      port,
       onEnded: (ended) => this.#connections.delete(ended),
     });
     this.#connections.add(inbound);
@@ -157,6 +158,10 @@ export class Inbound {
     const clients = new Clients(options.redisClientList === 'cluster' ? parts.history.run : undefined);
     service.authenticator.onRevoked = (principal) => clients.closeAllOf(principal);
     service.authenticator.onRulesChanged = () => clients.checkSubscriptions();
+    const { routing } = service;
+    const commonMaster = new CommonMaster({ clock, routing, peer: (peer) => parts.peers.get(peer) });
+    const clusterMap = new ClusterMap(routing, commonMaster);
+    commonMaster.onClusterState = () => clusterMap.refresh();
     return {
       ...features,
       service,
@@ -179,11 +184,8 @@ export class Inbound {
       prefixScans: new PrefixScans(clock),
       helloServer: options.redisHelloServer,
       sentinelName: options.sentinelName,
-      commonMaster: new CommonMaster({
-        clock,
-        routing: service.routing,
-        peer: (peer) => parts.peers.get(peer),
-      }),
+      commonMaster,
+      clusterMap,
       pipelineMode: () => {
         if (options.redisPipeline !== 'auto') return options.redisPipeline;
         return parts.coordinator.placement.featureLevel >= STRICT_PIPELINES_LEVEL ? 'strict' : 'fenced';

@@ -3,7 +3,8 @@
  * returns from a restart, a stall or a partition ranks last, so its return moves no client.
  *
  * Only a node sets its own rank, and it sends each change to its peers. Nodes that reach each other therefore choose alike, without a vote.
- * A disagreement is harmless, because every fit node is a correct master. A node sends nothing until it has such a client, or a sentinel port.
+ * A disagreement is harmless, because every fit node is a correct master. A node sends nothing until it has such a client, or a sentinel or
+ * cluster port. The same message carries the state of `cluster-map.ts`.
  */
 import { type AnnouncedLink, Announcements } from '../../links/announcements.ts';
 import { addressProblem } from '../../membership/config/cluster-config.ts';
@@ -14,10 +15,13 @@ import { handle, peerRpc, type RequestOf } from '../../wire/peer-rpc.ts';
 import * as s from '../../wire/schema.ts';
 import type { ClientRouting, RoutedNode } from './client-routing.ts';
 
+const ADDRESS = s.where(s.string, (address) => addressProblem(address) === undefined);
+
 export const SENTINEL_STATE = peerRpc('SENTINEL_STATE', 0xa8, {
   request: s.map({
     rank: s.optional(s.count),
-    address: s.lenient(s.where(s.string, (address) => addressProblem(address) === undefined)),
+    address: s.lenient(ADDRESS),
+    cluster: s.lenient(s.map({ address: ADDRESS, mapId: s.count, isRead: s.boolean })),
   }),
   reply: s.empty,
 });
@@ -28,6 +32,8 @@ const LINKS_MS = 4 * HEARTBEAT_INTERVAL_MS;
 
 /** A state holds for one connection, because the peer may have restarted before the next. */
 type State = RequestOf<typeof SENTINEL_STATE> & { readonly generation: number };
+
+type ClusterState = NonNullable<State['cluster']>;
 
 export interface CommonMasterOptions {
   readonly clock: Clock;
@@ -40,20 +46,23 @@ export class CommonMaster {
   readonly handlers = [
     handle(SENTINEL_STATE, (state, peer: AnnouncedLink) => {
       this.#received.set(peer, { ...state, generation: peer.generation });
+      if (state.cluster !== undefined) this.onClusterState();
       return {};
     }),
   ];
   onSwitch: (from: RoutedNode, to: RoutedNode) => void = () => {};
+  onClusterState: () => void = () => {};
   readonly #options: CommonMasterOptions;
   readonly #received = new WeakMap<AnnouncedLink, State>();
   readonly #announcements = new Announcements({
     rpc: SENTINEL_STATE,
     timeoutMs: TIMEOUT_MS,
-    version: () => this.#rank,
-    whole: () => [{ rank: this.#rank, address: this.#address }],
+    version: () => `${this.#rank} ${this.#cluster?.mapId} ${this.#cluster?.isRead}`,
+    whole: () => [{ rank: this.#rank, address: this.#address, cluster: this.#cluster }],
   });
   #isUsed = false;
   #address: string | undefined;
+  #cluster: ClusterState | undefined;
   /** The lowest wins. Undefined while this node is not fit. */
   #rank: number | undefined;
   #target: RoutedNode | undefined;
@@ -75,6 +84,19 @@ export class CommonMaster {
   onSentinelPort(address: string): void {
     this.#address = address;
     this.#isUsed = true;
+  }
+
+  /** Sends the state of this node's cluster port to each peer that lacks it. */
+  announceCluster(state: ClusterState): void {
+    const { routing, peer } = this.#options;
+    this.#cluster = state;
+    this.#isUsed = true;
+    for (const link of routing.nodes.flatMap(({ name }) => peer(name) ?? [])) this.inform(link);
+  }
+
+  /** Undefined for this node, and for a peer that has announced no cluster port on its present link. */
+  clusterStateOf(name: string): ClusterState | undefined {
+    return this.#stateOf(name)?.cluster;
   }
 
   /** The current target, for a client. From now on this node takes part in the choice. */

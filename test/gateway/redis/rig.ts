@@ -193,6 +193,7 @@ export class Rig {
       sentinelName: 'mymaster',
       clusterClients: {} as never,
       commonMaster: {} as never,
+      clusterMap: {} as never,
       pipelineMode: () => 'strict',
       multiKeyMode: 'independent',
       clock: this.clock,

@@ -1,6 +1,6 @@
 /** The sentinel port, and the faults that Jedis, Lettuce and StackExchange.Redis have shown. */
 import t from 'tap';
-import { advertisedSentinel } from '../../../src/node/inbound/sentinel-port.ts';
+import { advertisedPort } from '../../../src/node/inbound/redis-ports.ts';
 import { RespClient } from '../../support/resp-client.ts';
 import { follow, Jedis, Lettuce, SENTINEL_PORT, withSentinelPorts } from './sentinel-followers.ts';
 
@@ -74,5 +74,8 @@ t.test('the advertised address of the sentinel port', async (t) => {
     ['10.0.0.1:1', 'db:1', '10.9.0.1:2', '', '10.9.0.1:2'],
     ['0.0.0.0:1', 'db:1', '0.0.0.0:2', 'nat:3', 'nat:3'],
   ] as const)
-    t.equal(advertisedSentinel({ listen, advertise, sentinelListen, sentinelAdvertise }, 2), expected);
+    t.equal(
+      advertisedPort({ listen, advertise }, { listen: sentinelListen, advertise: sentinelAdvertise }, 2),
+      expected,
+    );
 });

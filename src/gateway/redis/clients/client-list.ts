@@ -136,7 +136,7 @@ export function matchesFilter(
   return ageMinSeconds === undefined || wholeSeconds(nowMs - client.connectedMs) >= ageMinSeconds;
 }
 
-function localAddressOf({ sentinelAddress, connection }: Client, mainAddress: string): string {
-  const advertised = sentinelAddress ?? mainAddress;
+function localAddressOf({ sentinelAddress, clusterView, connection }: Client, mainAddress: string): string {
+  const advertised = sentinelAddress ?? clusterView?.address ?? mainAddress;
   return isWildcard(advertised) ? (connection.local ?? advertised) : advertised;
 }

@@ -8,6 +8,7 @@ import type { ServiceSession } from '../../../service/session.ts';
 import { type Flusher, Outbox } from '../../../wire/outbox.ts';
 import { ConnectionMemory, type ConnectionMemoryOptions } from '../../connection-memory.ts';
 import type { GatewayHost } from '../../host.ts';
+import type { ClusterView } from './cluster-view.ts';
 import type { Invalidations } from './invalidations.ts';
 import type { MonitorOutput } from './monitor-output.ts';
 import type { Subscriptions } from './subscriptions.ts';
@@ -50,6 +51,8 @@ export abstract class Client {
   readonly clock: Clock;
   /** The address of the node's sentinel port, if the client has connected to that. */
   sentinelAddress: string | undefined;
+  /** Set if the client has connected to the cluster port. */
+  clusterView: ClusterView | undefined;
   protocol: 2 | 3 = 2;
   libraryName = '';
   libraryVersion = '';

@@ -1,7 +1,6 @@
 /**
- * Redis Cluster commands. All fail with the error of a Redis server that has cluster support disabled, so clients treat
- * the node as a standalone server that serves every key. `QUORAL STATUS` and `QUORAL OWNERS` describe the actual
- * cluster.
+ * The Redis Cluster commands of the main port. All fail with the error of a Redis server that has cluster support disabled, so clients
+ * treat the node as a standalone server that serves every key. `cluster-port.ts` has the working ones.
  */
 
 import type { Command, CommandContext } from '../execution/command-context.ts';

@@ -27,6 +27,8 @@ export type Field = readonly [name: string, value: string | number | boolean];
 interface InfoInput {
   readonly host: RedisHost;
   readonly database: number;
+  /** Set for a client of the cluster port. */
+  readonly clusterAddress?: string | undefined;
   readonly monitor: Monitor;
   readonly status: ReportedStatus;
   /** Undefined if the keys were not counted. */
@@ -53,7 +55,11 @@ const SECTIONS: readonly Section[] = [
   { title: 'Commandstats', isDefault: false, fields: commandFields },
   { title: 'Errorstats', isDefault: true, fields: errorFields },
   { title: 'Latencystats', isDefault: false, fields: latencyFields },
-  { title: 'Cluster', isDefault: true, fields: () => [['cluster_enabled', 0]] },
+  {
+    title: 'Cluster',
+    isDefault: true,
+    fields: ({ clusterAddress }) => [['cluster_enabled', clusterAddress !== undefined]],
+  },
   { title: 'Keyspace', isDefault: true, fields: keyspaceFields },
 ];
 
@@ -77,12 +83,12 @@ export function needsKeyCount(sections: ReadonlySet<string>): boolean {
 
 /** @param sections the result of {@link infoSections}. */
 export function infoText(
-  { host, database }: Pick<InfoInput, 'host' | 'database'>,
+  asker: Pick<InfoInput, 'host' | 'database' | 'clusterAddress'>,
   monitor: Monitor,
   sections: ReadonlySet<string>,
   keyCounts: DatabaseKeyCounts | undefined,
 ): string {
-  const input = { host, database, monitor, status: monitor.status(), keyCounts };
+  const input = { ...asker, monitor, status: monitor.status(), keyCounts };
   return SECTIONS.filter(({ title }) => sections.has(title.toLowerCase()))
     .map(({ title, fields }) =>
       sectionText(title, [...fields(input), ...Object.entries(INFO_CONSTANTS[title] ?? {})]),
@@ -94,10 +100,14 @@ export function sectionText(title: string, fields: readonly Field[]): string {
   return `# ${title}\r\n${fields.map(([name, value]) => `${name}:${formatValue(value)}\r\n`).join('')}`;
 }
 
-function serverFields({ host, status }: InfoInput): Field[] {
+function serverFields({ host, status, clusterAddress }: InfoInput): Field[] {
   const facts = host.usage().process;
   return [
-    ...identityFields(host, 'standalone', host.address()),
+    ...identityFields(
+      host,
+      clusterAddress === undefined ? 'standalone' : 'cluster',
+      clusterAddress ?? host.address(),
+    ),
     ['node_state', status.state ?? 'unknown'],
     ...known({
       os: facts?.os,
@@ -111,7 +121,11 @@ function serverFields({ host, status }: InfoInput): Field[] {
 }
 
 /** The part of the Server section that the sentinel port shows too, to every user. */
-export function identityFields(host: RedisHost, mode: 'standalone' | 'sentinel', address: string): Field[] {
+export function identityFields(
+  host: RedisHost,
+  mode: 'standalone' | 'sentinel' | 'cluster',
+  address: string,
+): Field[] {
   const uptimeSeconds = Math.floor((host.clock.monotonicMs() - host.startedMs) / 1000);
   return [
     ['redis_version', REDIS_VERSION],

@@ -78,7 +78,7 @@ function finishHello(context: CommandContext, protocol: 2 | 3, name = context.se
       proto: protocol,
       id: session.id,
       ...(session.sentinelAddress === undefined
-        ? { mode: 'standalone', role: 'master' }
+        ? { mode: session.clusterView === undefined ? 'standalone' : 'cluster', role: 'master' }
         : { mode: 'sentinel' }),
       modules: [],
     }),

@@ -108,11 +108,12 @@ function info(context: CommandContext, args: RequestArguments): void {
   for (let i = 1; i < args.count; i++) names.push(args.text(i));
   const sections = infoSections(names);
   const { host, database } = context;
+  const clusterAddress = context.session.clusterView?.address;
   const monitor = context.session.store.monitor();
   const reply =
     (keyCounts: DatabaseKeyCounts | undefined): Reply =>
     (writer) =>
-      writer.verbatim(infoText({ host, database }, monitor, sections, keyCounts));
+      writer.verbatim(infoText({ host, database, clusterAddress }, monitor, sections, keyCounts));
   if (!needsKeyCount(sections)) return context.reply(reply(undefined));
   // If too few nodes respond to count the keys, still return the other sections: the operator needs them most then.
   context.replyWith(context.session.store.countDatabases().then(reply, () => reply(undefined)));

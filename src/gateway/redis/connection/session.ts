@@ -7,7 +7,7 @@
 
 import { FROM_REDIS } from '../../../base/origin.ts';
 import type { MultiKeyMode, PipelineMode } from '../../../options/redis-modes.ts';
-import type { Connection, ConnectionHandler } from '../../../ports/network.ts';
+import { type Connection, type ConnectionHandler, withReachedHost } from '../../../ports/network.ts';
 import type { Caller } from '../../../service/access/principal.ts';
 import type { FaultBoundary } from '../../../service/fault-boundary.ts';
 import type { Flusher } from '../../../wire/outbox.ts';
@@ -15,11 +15,13 @@ import { looksLikeHttp } from '../../../wire/resp/http.ts';
 import type { RequestArguments, RequestHandler } from '../../../wire/resp/request-parser.ts';
 import { LOGIN_BYTES_MAX } from '../../login-gate.ts';
 import { refusalOf } from '../catalog/authorization.ts';
-import { takesArguments } from '../catalog/command.ts';
+import { isOnKeys, keyIndexes, takesArguments } from '../catalog/command.ts';
 import { unknownCommand, unknownSubcommand } from '../catalog/unknown-commands.ts';
 import { Client, type OutputOptions } from '../clients/client.ts';
+import { ClusterView } from '../clients/cluster-view.ts';
 import { NOT_ALLOWED, Transaction } from '../clients/transaction.ts';
 import { COMMANDS } from '../commands/all.ts';
+import { CLUSTER_PORT_COMMANDS } from '../commands/cluster-port.ts';
 import { SENTINEL_PORT_COMMANDS } from '../commands/sentinel-port.ts';
 import { errorTextOf, wrongArguments } from '../errors.ts';
 import type { CommandContext, RunnableCommand } from '../execution/command-context.ts';
@@ -112,6 +114,13 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   restrictToSentinel(address: string): void {
     this.sentinelAddress = address;
     this.commands = SENTINEL_PORT_COMMANDS;
+  }
+
+  /** Call it before the first request. @param address the advertised one of the cluster port. */
+  enterClusterMode(address: string): void {
+    const reached = withReachedHost(address, this.connection.local);
+    this.clusterView = new ClusterView(reached, this.host.clusterMap, this.host.clock);
+    this.commands = CLUSTER_PORT_COMMANDS;
   }
 
   holdMessages(): void {
@@ -286,7 +295,10 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     const name = command.fullName;
     if (!takesArguments(command, args.count)) return this.#refuse(wrongArguments(name), command);
     const { access, database } = this.store;
-    const refusal = refusalOf(access, command, args, database) ?? this.subscriptions?.refusalOf(name);
+    const refusal =
+      refusalOf(access, command, args, database) ??
+      this.subscriptions?.refusalOf(name) ??
+      this.#redirectionOf(command, args);
     if (refusal !== undefined) return this.#refuse(refusal, command);
     if (this.transaction.queues(name)) return this.#queue(command, args);
     if (!this.outbox.isOpen && command.isPlainRead && command.order === 'keys') return this.#skip();
@@ -300,6 +312,20 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
     if (typeof started !== 'boolean') return this.#refuse(errorTextOf(started));
     if (started) admission.onStarted(weight);
     return started || this.#wait();
+  }
+
+  /** A transaction belongs to the node of its first key, whatever slots follow. */
+  #redirectionOf(command: RunnableCommand, args: RequestArguments): string | undefined {
+    const { clusterView: view, transaction, libraryName } = this;
+    if (view === undefined || !isOnKeys(command)) return undefined;
+    const isLast = this.#input.parser.endOffset === this.#input.receivedOffset;
+    const isLone =
+      isLast && this.#pipeline.replies.count === 0 && !transaction.isOpen && this.replyMode === 'on';
+    if (!view.mayRedirect(isLone) || transaction.commands.length + transaction.watchedCount > 0)
+      return undefined;
+    const [at] = keyIndexes(command, args);
+    if (at === undefined) return undefined;
+    return view.redirectionOf({ key: args.view(at), isLone, isRead: command.kind === 'get', libraryName });
   }
 
   /** @returns false after joining the line for admission. */
