@@ -20,6 +20,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   scheduling: 2,
   wire: 2,
   os: 2,
+  rdb: 2,
   membership: 3,
   storage: 3,
   ops: 3,

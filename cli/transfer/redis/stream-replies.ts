@@ -6,7 +6,7 @@
  */
 import { KvError } from '../../../src/base/errors.ts';
 import { type Balances, StreamCheck } from '../../../src/collections/stream/check.ts';
-import { FragmentBuilder } from '../../../src/collections/stream/fragment.ts';
+import { FragmentBuilder, holderName } from '../../../src/collections/stream/fragment.ts';
 import { ID_MIN, parseId, type StreamId } from '../../../src/collections/stream/id.ts';
 import {
   type Consumer,
@@ -181,13 +181,6 @@ function describeGroup(fields: Fields): GroupDescription {
     holder,
     firstOwned,
   };
-}
-
-/** The empty name, as Redis shows it. A real consumer must not get the entries, because it would find them in its history. */
-function holderName(taken: ReadonlySet<string>): string {
-  let name = '';
-  for (let i = 1; taken.has(name); i++) name = `released-${i}`;
-  return name;
 }
 
 function heldBy(holder: string, pending: Pending): Pending {

@@ -89,6 +89,16 @@ export class StreamCounts {
   }
 }
 
+/**
+ * The consumer that owns the entries which Redis's XNACK has released. It has the empty name, as Redis shows it, unless that is
+ * taken. A real consumer must not get the entries, because it would find them in its history.
+ */
+export function holderName(taken: ReadonlySet<string>): string {
+  let name = '';
+  for (let i = 1; taken.has(name); i++) name = `released-${i}`;
+  return name;
+}
+
 function increment(counts: Map<string, number>, key: string): void {
   counts.set(key, (counts.get(key) ?? 0) + 1);
 }
