@@ -2,6 +2,7 @@
 import { DOCKER_SECRETS } from './dockerfile.ts';
 import { indented, instructions, quoted, wholeSize } from './file-text.ts';
 import {
+  CLUSTER_PORT,
   clientComment,
   clusterEnvironment,
   createCredentials,
@@ -55,6 +56,7 @@ export function composeFile({ nodes, image, memory, tls = false }: ComposeOption
   ];
   const environment = Object.entries({
     ...clusterEnvironment(addresses),
+    QUORAL_REDIS_CLUSTER_LISTEN: `0.0.0.0:${CLUSTER_PORT}`,
     ...credentialEnvironment(DOCKER_SECRETS, tls),
     // Without a limit of its own, each node would size its cache for the whole machine.
     ...(memory === undefined && { QUORAL_NODES_PER_HOST: String(nodes) }),

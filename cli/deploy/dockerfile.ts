@@ -1,6 +1,13 @@
 /** The Dockerfile of an image with kvd and kvcli, built from a clone of the repository. */
 import { instructions } from './file-text.ts';
-import { credentialEnvironment, type Environment, HTTP_PORT, IMAGE_DATA, PORT } from './node-setup.ts';
+import {
+  CLUSTER_PORT,
+  credentialEnvironment,
+  type Environment,
+  HTTP_PORT,
+  IMAGE_DATA,
+  PORT,
+} from './node-setup.ts';
 
 export interface DockerOptions {
   readonly base: string;
@@ -62,7 +69,7 @@ RUN ln -s /opt/quoral/dist/cli/kvd.js /usr/local/bin/kvd && \\
 ENV ${variables.join(' \\\n    ')}
 USER node
 VOLUME ${IMAGE_DATA}
-EXPOSE ${PORT} ${HTTP_PORT}
+EXPOSE ${PORT} ${HTTP_PORT} ${CLUSTER_PORT}
 STOPSIGNAL SIGTERM
 # Liveness only: a node that is slow, recovering or cut off from its peers must not be restarted for it.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=5m --retries=6 \\

@@ -2,6 +2,7 @@
 import { shellWord } from '../text/shell-word.ts';
 import { indented, instructions, quoted, type Step, wholeSize } from './file-text.ts';
 import {
+  CLUSTER_PORT,
   clientComment,
   clusterEnvironment,
   createCredentials,
@@ -171,7 +172,8 @@ function services(options: KubernetesOptions): string {
   const selection = `selector: ${labels(options)}
   ports:
     - { name: quoral, port: ${PORT} }
-    - { name: http, port: ${HTTP_PORT} }`;
+    - { name: http, port: ${HTTP_PORT} }
+    - { name: redis-cluster, port: ${CLUSTER_PORT} }`;
   return `# Gives each pod its DNS name. Pods must find each other before they are ready.
 apiVersion: v1
 kind: Service
@@ -229,6 +231,7 @@ spec:
           ports:
             - { name: quoral, containerPort: ${PORT} }
             - { name: http, containerPort: ${HTTP_PORT} }
+            - { name: redis-cluster, containerPort: ${CLUSTER_PORT} }
           # These two probes do not depend on other pods. A node is restarted only after a minute without any response.
           startupProbe:
             ${probe('/livez')}
@@ -302,6 +305,7 @@ function environment(options: KubernetesOptions): string[] {
     QUORAL_ADVERTISE: `${own}:${PORT}`,
     // The first is the address that other nodes redirect to. The rest only allow those Host headers.
     QUORAL_HTTP_ADVERTISE: [own, ...clientHosts(options)].map((host) => `${host}:${HTTP_PORT}`).join(','),
+    QUORAL_REDIS_CLUSTER_LISTEN: `0.0.0.0:${CLUSTER_PORT}`,
     QUORAL_MEMORY_RESERVE: `${KVCLI_MIB}MiB`,
     ...clusterEnvironment(podAddresses(options)),
     ...credentialEnvironment(CREDENTIALS, options.tls === true),

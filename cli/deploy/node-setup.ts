@@ -9,6 +9,8 @@ export const FOUNDERS = 3;
 export const NODES_MAX = 100;
 export const PORT = 7400;
 export const HTTP_PORT = 8400;
+/** For Redis clients in cluster mode. */
+export const CLUSTER_PORT = 9400;
 /** A node gives two thirds of its open files to clients. */
 export const OPEN_FILES = 65_536;
 /** A graceful shutdown takes a few seconds, and longer on a slow disk. */
@@ -85,13 +87,21 @@ export function clusterEnvironment(addresses: readonly string[]): Environment {
   };
 }
 
+function clusterAddressOf(address: string): string {
+  return address.replace(/\d+$/, (port) => String(Number(port) - PORT + CLUSTER_PORT));
+}
+
 /**
  * The comment at the end of a file. It is apart from the instructions at the top, whose indented lines are a shell script.
  * @param place where the advertised addresses can be reached.
  */
 export function clientComment(addresses: readonly string[], place: string, tls: boolean): string {
   return instructions(
-    [`Redis clients ${place} fail over with these settings:`, ...sentinelSettings(addresses)],
+    [
+      `Redis clients ${place} can use cluster mode with these addresses:`,
+      addresses.slice(0, FOUNDERS).map(clusterAddressOf).join(','),
+    ],
+    ['In Sentinel mode, they fail over with these settings:', ...sentinelSettings(addresses)],
     [sentinelLoginNote(tls)],
   );
 }

@@ -5,6 +5,7 @@ import { shellWord } from '../text/shell-word.ts';
 import { UsageError } from '../usage-error.ts';
 import { instructions, type Step, wholeSize } from './file-text.ts';
 import {
+  CLUSTER_PORT,
   clientComment,
   clusterEnvironment,
   createCredentials,
@@ -168,6 +169,7 @@ function startStep(host: string, zone: string, instances: readonly Instance[]): 
       `QUORAL_LISTEN=${addressOf(listen, PORT + offset)}`,
       `QUORAL_ADVERTISE=${addressOf(host, PORT + offset)}`,
       `QUORAL_HTTP=${addressOf(listen, HTTP_PORT + offset)}`,
+      `QUORAL_REDIS_CLUSTER_LISTEN=${addressOf(listen, CLUSTER_PORT + offset)}`,
       `QUORAL_ZONE=${zone}`,
     ];
     return `printf '%s\\n' ${settings.map(shellWord).join(' ')} > ${DIRECTORY}/${name}.env`;

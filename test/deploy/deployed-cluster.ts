@@ -26,6 +26,7 @@ const HEALTH_LINE = /^.*kvcli (?:-h \S+ )?(.* health .*)$/m;
 const CREDENTIALS = /\/etc\/quoral|\/run\/secrets/g;
 const DATA = /^\/data$|^\/var\/lib\/quoral\/.*/;
 const ADDRESS = /([\w.-]+):([78]400)/g;
+const CLUSTER_ADDRESS = /^.*:9400$/;
 const HEALTH_MS_MAX = 330_000;
 
 export class DeployedCluster {
@@ -67,6 +68,7 @@ export class DeployedCluster {
     const localize = (text: string) =>
       this.#localPath(text)
         .replace(DATA, this.#dataOf(index))
+        .replace(CLUSTER_ADDRESS, '127.0.0.1:0')
         .replace(ADDRESS, (_, host: string, port: string) => {
           const owner = this.#launches.findIndex((launch) => launch.env.QUORAL_ADVERTISE === `${host}:7400`);
           return this.#address(owner < 0 ? index : owner, port === '8400');
