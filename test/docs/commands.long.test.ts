@@ -40,7 +40,9 @@ t.test('every example of a node beyond loopback has a password, and a way to fin
   ];
   const examples = texts
     .flatMap(commandsOf)
-    .filter((command) => /^kvd .*--(listen|http|sentinel-listen) (?!127\.)/.test(command));
+    .filter((command) =>
+      /^kvd .*--(listen|http|sentinel-listen|redis-cluster-listen) (?!127\.)/.test(command),
+    );
   t.ok(examples.length > 10, `${examples.length} examples`);
   const needs = [/--cluster-secret-file /, /--password-file /, /--join |--bootstrap( |$)/];
   t.strictSame(

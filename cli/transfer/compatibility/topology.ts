@@ -40,8 +40,9 @@ export async function checkClusterMode(source: Source): Promise<Finding[]> {
     {
       topic: 'cluster-mode',
       subject: 'clients',
-      message: 'the source is part of a Redis Cluster, but clients in cluster mode cannot connect to Quoral',
-      remedy: 'switch them to standalone or Sentinel mode, in which any node serves every key',
+      message:
+        'the source is part of a Redis Cluster, and clients in cluster mode need their own port on Quoral',
+      remedy: 'start the nodes with --redis-cluster-listen, and give the clients those addresses',
     },
   ];
 }

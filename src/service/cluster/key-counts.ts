@@ -28,6 +28,7 @@ import { isTombstone } from '../../version/record.ts';
 import { requireEpoch, senderEpoch } from '../../wire/epoch.ts';
 import { handle, peerRpc, type ReplyOf, type RequestOf } from '../../wire/peer-rpc.ts';
 import * as s from '../../wire/schema.ts';
+import { isInRange, type SlotRange } from '../routing/slot-map.ts';
 import type { ClusterParts } from './parts.ts';
 
 /** Short, because clients send INFO when they connect. */
@@ -49,6 +50,8 @@ export interface KeyCount {
   readonly expiring: number;
   /** The slots that may hold keys, ascending: those with a key, and those that no replica can count now. */
   readonly slots: () => readonly Slot[];
+  /** The counts of some slots only. */
+  readonly within: (range: SlotRange) => Pick<KeyCount, 'keys' | 'expiring'>;
 }
 
 export const COUNT_KEYS = peerRpc('COUNT_KEYS', 0x6a, {
@@ -269,7 +272,11 @@ function tableOf({ total, others }: Report, database: number): DataView {
 }
 
 /** Allocates nothing per slot. @param counts those of the members that responded. */
-function sumOfMedians(placement: Placement, counts: ReadonlyMap<ReplicaPeer, DataView>): KeyCount {
+function sumOfMedians(
+  placement: Placement,
+  counts: ReadonlyMap<ReplicaPeer, DataView>,
+  range?: SlotRange,
+): KeyCount {
   let keys = 0;
   let expiring = 0;
   let counted = 0;
@@ -279,6 +286,7 @@ function sumOfMedians(placement: Placement, counts: ReadonlyMap<ReplicaPeer, Dat
     if (views.length === 0)
       throw definite('QUORUM_UNAVAILABLE', `no replica of slot ${slots[0]} is available to count its keys`);
     for (const slot of slots) {
+      if (range !== undefined && !isInRange(range, slot)) continue;
       const at = slot * SLOT_COUNTS_BYTES;
       sortByCount(views, at);
       let known = views.length;
@@ -293,11 +301,12 @@ function sumOfMedians(placement: Placement, counts: ReadonlyMap<ReplicaPeer, Dat
   }
   if (counted === 0)
     throw definite('QUORUM_UNAVAILABLE', 'keys are still being counted; try again in a moment');
-  const share = counted / SLOT_COUNT;
+  const share = counted / (range === undefined ? SLOT_COUNT : range.end - range.first);
   return {
     keys: Math.round(keys / share),
     expiring: Math.round(expiring / share),
     slots: () => ALL_SLOTS.filter((slot) => mayHoldKeys[slot] === 1),
+    within: (part) => sumOfMedians(placement, counts, part),
   };
 }
 

@@ -44,9 +44,13 @@ export class FunctionLibraries {
     return this.#record.value;
   }
 
-  /** Like all changes, it throws a KvError, which may be indeterminate. */
-  add(library: FunctionLibrary, replaces: boolean): Promise<void> {
+  /**
+   * Like all changes, it throws a KvError, which may be indeterminate.
+   * @param isIdempotent whether it succeeds if the same change has been made already.
+   */
+  add(library: FunctionLibrary, replaces: boolean, isIdempotent = false): Promise<void> {
     return this.#change((set) => {
+      if (isIdempotent && contains(set, library)) return set;
       if (set.byName.has(library.name) && !replaces)
         throw definite('BAD_REQUEST', `Library '${library.name}' already exists`);
       const taken = set.conflictWith(library);
@@ -56,8 +60,9 @@ export class FunctionLibraries {
     });
   }
 
-  delete(name: string): Promise<void> {
+  delete(name: string, isIdempotent = false): Promise<void> {
     return this.#change((set) => {
+      if (isIdempotent && !set.byName.has(name)) return set;
       if (!set.byName.has(name)) throw definite('BAD_REQUEST', 'Library not found');
       return new LibrarySet(set.all.filter((library) => library.name !== name));
     });

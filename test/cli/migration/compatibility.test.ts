@@ -126,7 +126,7 @@ t.test('each difference is reported once, with its evidence and remedy', async (
     [ran('bgsave lolwut client|pause debug'), 'administration/tools', /BGSAVE.*CLIENT PAUSE.*DEBUG.*LOLWUT/],
     [info('module:name=cell,ver=1'), 'modules/cell', /loaded the module cell/],
     [info('db16:keys=1'), 'databases/databases', /also uses 16; .*HOST\/16/],
-    [info('cluster_enabled:1'), 'cluster-mode/clients', /standalone/],
+    [info('cluster_enabled:1'), 'cluster-mode/clients', /--redis-cluster-listen/],
     [sentinels(3), 'sentinel/clients', /--sentinel-name/],
     [flags('Emo'), 'notifications/flags', /lacks \(mo\)/],
     [info('maxmemory:9 maxmemory_policy:volatile-ttl'), 'eviction/maxmemory-policy', /'0:PREFIX\*'/],

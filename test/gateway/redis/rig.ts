@@ -164,7 +164,11 @@ export class Rig {
   storage = 'log';
   fsync = 'everysec';
   scan: ClusterReads['scan'] = () => Promise.reject(new Error('not in this test'));
-  countKeys: () => Promise<KeyCount> = async () => ({ keys: 3, expiring: 1, slots: () => [] });
+  countKeys: () => Promise<Omit<KeyCount, 'within'>> = async () => ({
+    keys: 3,
+    expiring: 1,
+    slots: () => [],
+  });
   stops = 0;
 
   constructor() {
@@ -349,8 +353,8 @@ export class Rig {
       readiness: () => [],
       replicaReadiness: () => [],
       keyCounts: {
-        count: () => this.countKeys(),
-        countDatabases: async () => new Map([[0, await this.countKeys()]]),
+        count: () => this.countKeys().then(withoutShares),
+        countDatabases: async () => new Map([[0, await this.countKeys().then(withoutShares)]]),
       },
       recentVersionTime: () => 0,
       monitor: { status: () => this.status, meters: { transactions: () => ({}) } } as Monitor,
@@ -385,4 +389,9 @@ export class Rig {
     };
     return coordinator as unknown as Coordinator;
   }
+}
+
+/** The rig has no cluster port. */
+function withoutShares(count: Omit<KeyCount, 'within'>): KeyCount {
+  return { ...count, within: () => count };
 }

@@ -4,6 +4,7 @@
  * Most clients read the map again only after an error. Keys work with any map, but a client with an outdated one would leave a new node
  * idle, and would miss a share of the commands that it sends to every master.
  */
+import { userKey } from '../../../base/databases.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { splitAddress } from '../../../ports/network.ts';
 import { SLOT_COUNT } from '../../../ring/slot.ts';
@@ -44,6 +45,8 @@ export class ClusterView {
   readonly address: string;
   readonly #cluster: ClusterMap;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** This node's Redis slots when the client connected. */
+  readonly #firstSlots: SlotRange | undefined;
   /** The map that the client is taken to have. */
   #known: SlotMap;
   /** The slots that have been redirected under one map. */
@@ -56,12 +59,12 @@ export class ClusterView {
     this.#clock = clock;
     cluster.refresh();
     this.#known = cluster.map;
+    this.#firstSlots = cluster.own?.redisSlots;
   }
 
-  /** The map, for a reply to the client. @throws ReplyError if this node knows no serving node. */
+  /** The map, for a reply to the client. It is empty if this node knows no serving node. */
   read(): SlotMap {
     this.#known = this.#cluster.read();
-    if (this.#known.shards.length === 0) throw new ReplyError(NOT_SERVING);
     return this.#known;
   }
 
@@ -69,6 +72,17 @@ export class ClusterView {
   owns(key: Uint8Array): boolean {
     const { own } = this.#cluster;
     return own !== undefined && isInRange(own.redisSlots, redisSlotOf(key));
+  }
+
+  /**
+   * A cluster client listens for keyspace events on every master, so each sends those of its own slots. A connection also keeps its first
+   * slots, because the client may not listen to the node that has taken them.
+   */
+  reportsEventsOf(storedKey: Uint8Array): boolean {
+    const key = userKey(storedKey);
+    return (
+      this.owns(key) || (this.#firstSlots !== undefined && isInRange(this.#firstSlots, redisSlotOf(key)))
+    );
   }
 
   /** Whether {@link redirectionOf} can return anything. */

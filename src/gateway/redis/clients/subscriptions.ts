@@ -25,6 +25,7 @@ import { ReplyWriter } from '../../../wire/resp/reply-writer.ts';
 import { COPIED_EVENT_BYTES_MAX, type ConnectionMemory } from '../../connection-memory.ts';
 import type { GatewayHost } from '../../host.ts';
 import { isSentinelTopic, matchesOnPort, patternsOfEvent, requirePortTopics } from '../sentinel-topics.ts';
+import type { ClusterView } from './cluster-view.ts';
 import { messageHeader } from './message-encoding.ts';
 
 /** A connection to which invalidations are redirected subscribes to it. */
@@ -46,6 +47,7 @@ export interface SubscribingClient {
   readonly store: ServiceSession;
   readonly faults: FaultBoundary;
   readonly sentinelAddress: string | undefined;
+  readonly clusterView: ClusterView | undefined;
   readonly protocol: 2 | 3;
   readonly unreadBytes: number;
   closeAfterReplies(): void;
@@ -210,6 +212,11 @@ export class Subscriptions implements Subscriber {
     // In RESP3 a subscriber can log in as another user.
     if (!this.checkAccess()) return false;
     if (message.event !== undefined && !this.#session.store.access.maySee(message.event.key)) return false;
+    if (
+      message.event !== undefined &&
+      this.#session.clusterView?.reportsEventsOf(message.event.key) === false
+    )
+      return false;
     if (!this.#session.memory.account.admitEvent()) return false;
     if (this.#session.unreadBytes + this.#heldBytes + sizeOf(message) > SUBSCRIBER_BYTES_MAX) {
       this.#session.host.notify.pubsub.counters.slowSubscribers++;

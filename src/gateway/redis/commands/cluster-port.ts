@@ -7,7 +7,7 @@ import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { asReached } from '../../own-address.ts';
 import { CommandTable } from '../catalog/command-table.ts';
 import { compileCommands } from '../catalog/compile.ts';
-import { endpointOf } from '../clients/cluster-view.ts';
+import { endpointOf, NOT_SERVING } from '../clients/cluster-view.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { OK } from '../replies.ts';
 import { COMMANDS } from './all.ts';
@@ -17,9 +17,9 @@ const NO_SLOT_INDEX = 'ERR keys are not stored by Redis Cluster slot; use SCAN';
 
 const SUBCOMMANDS: readonly Subcommand[] = [
   text('info', 'Returns the state of the slot map.', info),
-  text('nodes', 'Returns the serving nodes and their slots, one on each line.', nodes),
-  value('slots', '', 'Returns the ranges of slots and their nodes.', slots),
-  value('shards', '', 'Returns the serving nodes and their slots.', shards),
+  onMap(text('nodes', 'Returns the serving nodes and their slots, one on each line.', nodes)),
+  onMap(value('slots', '', 'Returns the ranges of slots and their nodes.', slots)),
+  onMap(value('shards', '', 'Returns the serving nodes and their slots.', shards)),
   value('myid', '', "Returns this node's id.", ownId),
   value('myshardid', '', "Returns this node's id, because each node is a shard.", ownId),
   value('keyslot', 'key:string', "Returns a key's slot.", (_, args) => redisSlotOf(args.view(2))),
@@ -75,6 +75,15 @@ function text(name: string, summary: string, describe: (context: CommandContext)
   return { name, summary, begin };
 }
 
+/** For a command that gives the client the map. After the error, a client asks its next node. */
+function onMap(command: Subcommand): Subcommand {
+  const begin: Command['begin'] = (context, args) => {
+    if (context.session.clusterView!.read().shards.length === 0) context.fail(NOT_SERVING);
+    else command.begin(context, args);
+  };
+  return { ...command, begin };
+}
+
 function refused(name: string, syntax: string): Subcommand {
   const summary = 'Not supported, because keys are not stored by these slots.';
   return { name, syntax, summary, begin: (context) => context.fail(NO_SLOT_INDEX) };
@@ -103,8 +112,7 @@ function ownId(context: CommandContext): string {
 }
 
 function shardsOf({ host, session }: CommandContext): Shard[] {
-  const map = session.clusterView!.read();
-  return map.shards.map((shard) => asReached(shard, host.name, session.connection.local));
+  return host.clusterMap.map.shards.map((shard) => asReached(shard, host.name, session.connection.local));
 }
 
 function slots(context: CommandContext): ReplyValue {

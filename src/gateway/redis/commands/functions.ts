@@ -122,22 +122,27 @@ function shownAt(args: RequestArguments, i: number): string {
   return errorArgumentAt(args, i).slice(0, SHOWN_BYTES_MAX);
 }
 
-async function load({ host, store }: Session, args: RequestArguments): Promise<Prepared> {
+/** A cluster client sends FUNCTION LOAD and DELETE to every master, so there they succeed if another node has made the change. */
+async function load({ host, store, clusterView }: Session, args: RequestArguments): Promise<Prepared> {
   const last = args.count - 1;
   for (let i = 2; i < last; i++)
     if (keywordAt(args, i) !== 'REPLACE')
       throw new ReplyError(`ERR Unknown option given: ${shownAt(args, i)}`);
   const library = await host.scripts.libraryOf(args.view(last));
-  const change = host.service.functions.add(library, last > 2);
+  const change = host.service.functions.add(library, last > 2, clusterView !== undefined);
   await store.access.audited('function|load', change, () => ({ library: library.name }));
   return replying((reply) => reply.text(library.name));
 }
 
-async function remove({ host, store }: Session, args: RequestArguments): Promise<Prepared> {
+async function remove({ host, store, clusterView }: Session, args: RequestArguments): Promise<Prepared> {
   const library = shownAt(args, 2);
-  await store.access.audited('function|delete', host.service.functions.delete(args.text(2)), () => ({
-    library,
-  }));
+  await store.access.audited(
+    'function|delete',
+    host.service.functions.delete(args.text(2), clusterView !== undefined),
+    () => ({
+      library,
+    }),
+  );
   return replying(OK);
 }
 

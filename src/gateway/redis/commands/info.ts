@@ -6,7 +6,7 @@
 import type { ReportedStatus } from '../../../base/node-status.ts';
 import { REDIS_VERSION } from '../../../base/redis-version.ts';
 import { HEARTBEAT_INTERVAL_MS } from '../../../membership/heartbeat.ts';
-import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.ts';
+import type { KeyCount } from '../../../service/cluster/key-counts.ts';
 import type { Monitor } from '../../../service/cluster/monitor.ts';
 import type { Body } from '../../../wire/body.ts';
 import { memoryOfClient } from '../clients/client-list.ts';
@@ -24,6 +24,9 @@ const SNAKE_CASES_MAX = 1024;
 
 export type Field = readonly [name: string, value: string | number | boolean];
 
+/** By database, ascending. */
+export type InfoKeyCounts = ReadonlyMap<number, Pick<KeyCount, 'keys' | 'expiring'>>;
+
 interface InfoInput {
   readonly host: RedisHost;
   readonly database: number;
@@ -32,7 +35,7 @@ interface InfoInput {
   readonly monitor: Monitor;
   readonly status: ReportedStatus;
   /** Undefined if the keys were not counted. */
-  readonly keyCounts: DatabaseKeyCounts | undefined;
+  readonly keyCounts: InfoKeyCounts | undefined;
 }
 
 interface Section {
@@ -86,7 +89,7 @@ export function infoText(
   asker: Pick<InfoInput, 'host' | 'database' | 'clusterAddress'>,
   monitor: Monitor,
   sections: ReadonlySet<string>,
-  keyCounts: DatabaseKeyCounts | undefined,
+  keyCounts: InfoKeyCounts | undefined,
 ): string {
   const input = { ...asker, monitor, status: monitor.status(), keyCounts };
   return SECTIONS.filter(({ title }) => sections.has(title.toLowerCase()))

@@ -181,6 +181,11 @@ function channelQueries(kind: ChannelKind, prefix: string, since: string): Comma
   ];
 }
 
+/** Cluster clients add up the replies of all masters, so on their port only the node of a name's slot reports on it. */
+function reportsOn({ session }: CommandContext, name: string): boolean {
+  return session.clusterView?.owns(latin1Bytes(name)) !== false;
+}
+
 /** Like SCAN, it shows only what the user may access. */
 function listChannels(context: CommandContext, kind: ChannelKind, args: RequestArguments): void {
   if (args.count > 3)
@@ -194,7 +199,8 @@ function listChannels(context: CommandContext, kind: ChannelKind, args: RequestA
   const { pubsub } = context.host.notify;
   const listing = work.filter(
     pubsub.topics(kind),
-    (name) => glob.matches(latin1Bytes(name)) && grants?.allowsTopic(kind, name) === true,
+    (name) =>
+      glob.matches(latin1Bytes(name)) && grants?.allowsTopic(kind, name) === true && reportsOn(context, name),
   );
   context.replyWith(
     listing.then((names) => (reply) => {
@@ -207,7 +213,7 @@ function listChannels(context: CommandContext, kind: ChannelKind, args: RequestA
 function countPatterns(context: CommandContext): void {
   const { work } = context.host.service;
   const { pubsub } = context.host.notify;
-  const listing = work.filter(pubsub.topics('pattern'), () => true);
+  const listing = work.filter(pubsub.topics('pattern'), (name) => reportsOn(context, name));
   context.replyWith(
     listing.then(
       ({ length }) =>
@@ -222,7 +228,7 @@ function countSubscribers(context: CommandContext, kind: ChannelKind, names: rea
     reply.array(2 * names.length);
     for (const name of names) {
       reply.latin1(name);
-      reply.integer(context.host.notify.pubsub.subscriberCount(kind, name));
+      reply.integer(reportsOn(context, name) ? context.host.notify.pubsub.subscriberCount(kind, name) : 0);
     }
   });
 }

@@ -5,9 +5,10 @@
  * concurrent writes. A large slot is split by key hash. The log engine reads only that part. Otherwise the slot is read again for each
  * part, so there are few parts.
  * A numeric cursor cannot hold a key, so SCAN uses key order only for a prefix that it can list at once (`prefix-scans.ts`).
+ * On the cluster port, SCAN and KEYS return only this node's share, except inside a transaction or a script.
  */
 
-import { latin1 } from '../../../base/bytes.ts';
+import { latin1, latin1Bytes } from '../../../base/bytes.ts';
 import { storedKey } from '../../../base/databases.ts';
 import { Glob } from '../../../base/glob.ts';
 import { KEY_BYTES_MAX, WHOLE_SCAN_ELEMENTS_MAX } from '../../../base/limits.ts';
@@ -25,15 +26,18 @@ import {
 } from '../../../ring/scan-position.ts';
 import { SLOT_COUNT } from '../../../ring/slot.ts';
 import { ResultMemory } from '../../../scheduling/result-memory.ts';
+import { isInRange, type SlotRange } from '../../../service/routing/slot-map.ts';
 import type { KeyFilter } from '../../../transactions/listings/listing.ts';
 import { resultOf } from '../../../transactions/request.ts';
 import type { TransactionView } from '../../../transactions/view.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { integerAt, keywordAt } from '../arguments.ts';
+import type { Share } from '../clients/cluster-view.ts';
 import { NOT_AN_INTEGER, ReplyError, SYNTAX_ERROR } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { type Found, newScanId, type Part, scanIdOf } from '../prefix-scans.ts';
 import type { Reply } from '../replies.ts';
+import { cursorInShare, positionInShare, SHARE_POSITION_STEP } from '../share-cursors.ts';
 
 const COUNT_DEFAULT = 10;
 /** A slot is split by key hash only above this many keys, or above COUNT if that is larger. */
@@ -173,28 +177,46 @@ function parseScan(args: RequestArguments): ScanRequest | string {
 }
 
 async function scan(context: CommandContext, request: ScanRequest): Promise<Reply> {
+  const share = context.session.clusterView?.share(request.pattern);
+  const { keys, next } = await (share ? scanShare(context, request, share) : scanPart(context, request));
+  return replyPage(next, replyKeys(keys));
+}
+
+async function scanShare(context: CommandContext, request: ScanRequest, share: Share): Promise<Part> {
+  const from = positionInShare(request.from, share);
+  if (share.first === share.end) return { keys: [], next: 0 };
+  const { keys, next } = await scanPart(context, { ...request, from }, share);
+  return { keys, next: cursorInShare(next, share) };
+}
+
+async function scanPart(context: CommandContext, request: ScanRequest, share?: SlotRange): Promise<Part> {
   const { from, count, pattern, type } = request;
   const prefix = prefixOf(pattern);
-  if (isPastEnd(from)) return replyPage(0, replyKeys([]));
-  const listed = prefix.length > 0 ? await scanPrefix(context, request) : undefined;
-  if (listed !== undefined) return replyPage(listed.next, replyKeys(listed.keys));
-  const { keys, next } = await readPart(context, from, count, prefix, type);
-  return replyPage(next, replyKeys(await matchesIn(context, keys, pattern)));
+  if (isPastEnd(from)) return { keys: [], next: 0 };
+  const listed = prefix.length > 0 ? await scanPrefix(context, request, share) : undefined;
+  if (listed !== undefined) return listed;
+  const start = Math.max(from, slotPosition(share?.first ?? 0));
+  const { keys, next } = await readPart(context, start, count, prefix, type);
+  return { keys: await matchesIn(context, keys, pattern, share), next };
 }
 
 /** Undefined if the prefix has too many keys to list. */
-async function scanPrefix(context: CommandContext, request: ScanRequest): Promise<Part | undefined> {
+async function scanPrefix(
+  context: CommandContext,
+  request: ScanRequest,
+  share: SlotRange | undefined,
+): Promise<Part | undefined> {
   const { from, count, hasCount, pattern, type } = request;
   const { host, session, database } = context;
-  const id = from === 0 ? newScanId(host.random) : scanIdOf(from);
+  const id = from === 0 ? coarsened(context, newScanId(host.random)) : scanIdOf(from);
   if (id === undefined) return undefined;
-  const subject = `${database} ${type?.length} ${type} ${latin1(pattern!)}`;
+  const subject = `${share?.first} ${share?.end} ${database} ${type?.length} ${type} ${latin1(pattern!)}`;
   const scan = { id, subject, grants: session.store.access.principal.grants };
   const resumed = from === 0 ? undefined : host.prefixScans.resume(scan, from, count);
   if (resumed !== undefined) return resumed;
   const listed = await readPrefix(context, prefixOf(pattern), type);
   if (listed === undefined) return undefined;
-  const keys = await matchesIn(context, listed, pattern);
+  const keys = await matchesIn(context, listed, pattern, share);
   const isPaged = hasCount && keys.length > WHOLE_SCAN_ELEMENTS_MAX;
   if (from === 0 && !isPaged) return { keys, next: 0 };
   return host.prefixScans.begin(scan, await inScanOrder(context, keys), from, count);
@@ -211,18 +233,33 @@ async function inScanOrder(context: CommandContext, keys: readonly Uint8Array[])
 }
 
 async function matchesIn(
-  { host }: CommandContext,
+  context: CommandContext,
   keys: readonly Uint8Array[],
   pattern: Uint8Array | undefined,
+  share: SlotRange | undefined,
 ): Promise<readonly Uint8Array[]> {
-  if (pattern === undefined) return keys;
-  const glob = new Glob(pattern);
-  return host.service.work.filter(keys, (key) => glob.matches(key));
+  if (pattern === undefined && share === undefined) return keys;
+  const glob = pattern && new Glob(pattern);
+  return context.host.service.work.filter(
+    keys,
+    (key) => glob?.matches(key) !== false && (share === undefined || isInShare(context, key, share)),
+  );
 }
 
-function positionOf({ host: { hasher }, database }: CommandContext, key: Uint8Array): number {
-  hasher.hash(storedKey(database, key));
-  return keyPosition(hasher.hi, hasher.lo);
+function isInShare(context: CommandContext, key: Uint8Array, share: SlotRange): boolean {
+  spendOnScan(key.length + KEY_OVERHEAD_BYTES);
+  return isInRange(share, slotAt(positionOf(context, key)));
+}
+
+function positionOf(context: CommandContext, key: Uint8Array): number {
+  const { hasher } = context.host;
+  hasher.hash(storedKey(context.database, key));
+  return coarsened(context, keyPosition(hasher.hi, hasher.lo));
+}
+
+/** On the cluster port, a cursor's low bits are taken. */
+function coarsened({ session }: CommandContext, position: number): number {
+  return session.clusterView === undefined ? position : position - (position % SHARE_POSITION_STEP);
 }
 
 function replyPage(next: number, writeKeys: Reply): Reply {
@@ -322,10 +359,14 @@ function truncatePart(found: Found[], from: number, next: number, count: number)
 async function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply> {
   const { store } = context.session;
   const call = context.callContext();
+  const share = context.session.clusterView?.share(pattern);
+  if (share !== undefined && share.first === share.end) return replyKeys([]);
   if (!store.readsMajority)
-    return new ResultMemory(call.terms).run((memory) => collectKeys(context, pattern, memory));
+    return new ResultMemory(call.terms).run((memory) => collectKeys(context, pattern, share, memory));
   const run = (view: TransactionView) => view.keyspace.all(filterOf(view, pattern));
-  const names = resultOf(await store.transact({ keys: [], isReadOnly: true, run }, call));
+  const all = resultOf(await store.transact({ keys: [], isReadOnly: true, run }, call));
+  const { work } = context.host.service;
+  const names = share ? await work.filter(all, (name) => isInShare(context, latin1Bytes(name), share)) : all;
   if (names.reduce((sum, name) => sum + name.length, 0) > KEYS_BYTES_MAX) throw new ReplyError(TOO_MANY_KEYS);
   return replyLatin1(names);
 }
@@ -333,13 +374,13 @@ async function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply
 async function collectKeys(
   context: CommandContext,
   pattern: Uint8Array,
+  share: SlotRange | undefined,
   memory: ResultMemory,
 ): Promise<Reply> {
-  const glob = new Glob(pattern);
   const matching: Uint8Array[] = [];
   let bytes = 0;
   for await (const page of eachPage(context, { prefix: prefixOf(pattern) })) {
-    for (const key of await context.host.service.work.filter(page, (each) => glob.matches(each))) {
+    for (const key of await matchesIn(context, page, pattern, share)) {
       matching.push(key);
       bytes += key.length;
       if (bytes > KEYS_BYTES_MAX) throw new ReplyError(TOO_MANY_KEYS);

@@ -1,14 +1,13 @@
 /** Server commands: INFO, TIME, DBSIZE, DEBUG, SHUTDOWN and MODULE. */
 
 import { spend } from '../../../base/work-meter.ts';
-import type { DatabaseKeyCounts } from '../../../service/cluster/key-counts.ts';
 import type { RequestArguments } from '../../../wire/resp/request-parser.ts';
 import { keywordAt } from '../arguments.ts';
 import { SYNTAX_ERROR } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { OK, type Reply } from '../replies.ts';
 import { containerCommand, helpCommand } from './container.ts';
-import { infoSections, infoText, needsKeyCount } from './info.ts';
+import { type InfoKeyCounts, infoSections, infoText, needsKeyCount } from './info.ts';
 import { LATENCY_COMMANDS } from './latency.ts';
 import { MEMORY_COMMANDS } from './memory.ts';
 import { MONITOR } from './monitor.ts';
@@ -111,12 +110,20 @@ function info(context: CommandContext, args: RequestArguments): void {
   const clusterAddress = context.session.clusterView?.address;
   const monitor = context.session.store.monitor();
   const reply =
-    (keyCounts: DatabaseKeyCounts | undefined): Reply =>
+    (keyCounts: InfoKeyCounts | undefined): Reply =>
     (writer) =>
       writer.verbatim(infoText({ host, database, clusterAddress }, monitor, sections, keyCounts));
   if (!needsKeyCount(sections)) return context.reply(reply(undefined));
   // If too few nodes respond to count the keys, still return the other sections: the operator needs them most then.
-  context.replyWith(context.session.store.countDatabases().then(reply, () => reply(undefined)));
+  context.replyWith(countForInfo(context).then(reply, () => reply(undefined)));
+}
+
+/** Clients send INFO by themselves, so it does not use up the one refusal that tells a cluster client of a new map. */
+async function countForInfo({ host, session }: CommandContext): Promise<InfoKeyCounts | undefined> {
+  const counts = await session.store.countDatabases();
+  if (session.clusterView === undefined) return counts;
+  const share = host.clusterMap.own?.share;
+  return share && new Map([...counts].map(([database, count]) => [database, count.within(share)]));
 }
 
 function time(context: CommandContext): void {
@@ -129,7 +136,9 @@ function time(context: CommandContext): void {
 }
 
 async function databaseSize(context: CommandContext): Promise<Reply> {
-  const { keys } = await context.session.store.countKeys(context.callContext());
+  const share = context.session.clusterView?.share();
+  const count = await context.session.store.countKeys(context.callContext());
+  const { keys } = share === undefined ? count : count.within(share);
   return (reply) => reply.integer(keys);
 }
 
