@@ -137,6 +137,11 @@ export class HashEditor extends NamedEditor {
     if (this.hiddenCount > 0) this.#deadlines!.prefetchAll();
   }
 
+  /** {@link prefetch} for {@link rowsOf} on the whole hash. */
+  prefetchAllDeadlines(): void {
+    this.#deadlines?.prefetchAll();
+  }
+
   /** {@link prefetch} for {@link deadlineOf}. */
   prefetchDeadlines(fields: readonly string[]): void {
     if (this.#deadlines === undefined) super.prefetch(fields);

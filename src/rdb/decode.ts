@@ -1,6 +1,7 @@
 /** Decodes one value of an RDB file or of a DUMP payload: whole, or a collection in pieces of bounded size. */
 import { definite } from '../base/errors.ts';
 import { formatBytes } from '../base/quantity.ts';
+import { holdScratch } from '../base/scratch-memory.ts';
 import { spend } from '../base/work-meter.ts';
 import type { Collection, Value } from '../collections/collection.ts';
 import type { CollectionEncoding, Encoding, Templates } from './encodings.ts';
@@ -65,7 +66,8 @@ export function* decodePieces(
         `the ${type} has over ${formatBytes(collectionBytesMax)}, which is the limit`,
       );
     spend(ROW_STEPS);
-    builder.add(row);
+    holdScratch(bytes + ROW_BYTES);
+    if (!builder.add(row)) throw reader.malformed(`a ${type} repeats an element`);
   }
   yield { collection: builder.seal(isWhole), isWhole };
 }

@@ -4,6 +4,7 @@
  */
 import { definite, KvError } from '../base/errors.ts';
 import { formatBytes } from '../base/quantity.ts';
+import { holdScratch } from '../base/scratch-memory.ts';
 import { spend, spendOnCopy, spendOnScan } from '../base/work-meter.ts';
 import { PREFIX } from './format.ts';
 import { decompressLzf, LZF_RATIO_MAX } from './lzf.ts';
@@ -126,6 +127,7 @@ export class RdbReader {
     this.admit(length);
     if (prefix !== PREFIX.lzf) return this.raw(stored);
     spendOnScan(length);
+    holdScratch(length);
     const bytes = decompressLzf(this.raw(stored), length);
     if (bytes === undefined) throw this.malformed('a compressed string is invalid');
     return bytes;

@@ -16,7 +16,8 @@ export interface Row {
 }
 
 export interface Builder {
-  add(row: Row): void;
+  /** @returns false if it already had the member or the field. */
+  add(row: Row): boolean;
   /** Undefined if it is empty. @param isWhole it has all rows of the collection. */
   seal(isWhole: boolean): Collection | undefined;
 }
@@ -26,7 +27,7 @@ export function builderFor(type: CollectionType, nowMs: number): Builder {
   switch (type) {
     case 'list': {
       const list = new ListEditor();
-      return { add: ({ name }) => list.insert(list.size, name), seal: () => list.seal() };
+      return { add: ({ name }) => grows(list, () => list.insert(list.size, name)), seal: () => list.seal() };
     }
     case 'set': {
       const set = new SetEditor();
@@ -34,7 +35,10 @@ export function builderFor(type: CollectionType, nowMs: number): Builder {
     }
     case 'zset': {
       const sortedSet = new SortedSetEditor();
-      return { add: ({ name, number }) => sortedSet.set(name, number!), seal: () => sortedSet.seal() };
+      return {
+        add: ({ name, number }) => grows(sortedSet, () => sortedSet.set(name, number!)),
+        seal: () => sortedSet.seal(),
+      };
     }
     case 'hash': {
       const hash = new HashEditor(undefined, true);
@@ -50,14 +54,20 @@ export function builderFor(type: CollectionType, nowMs: number): Builder {
   }
 }
 
-function addField(hash: HashEditor, { name, value, number: deadlineMs = 0 }: Row, nowMs: number): void {
-  if (deadlineMs !== 0 && deadlineMs <= nowMs) return;
-  hash.set(name, value!);
-  if (deadlineMs === 0) return;
+function grows(editor: ListEditor | SortedSetEditor, edit: () => void): boolean {
+  const { size } = editor;
+  edit();
+  return editor.size > size;
+}
+
+function addField(hash: HashEditor, { name, value, number: deadlineMs = 0 }: Row, nowMs: number): boolean {
+  if (deadlineMs !== 0 && deadlineMs <= nowMs) return true;
+  if (!hash.set(name, value!)) return false;
+  if (deadlineMs === 0) return true;
   if (deadlineMs > FIELD_DEADLINE_MS_MAX) {
     const latest = new Date(FIELD_DEADLINE_MS_MAX).toISOString().slice(0, 10);
     throw definite('BAD_REQUEST', `a field expires after ${latest}; shorten or remove its TTL`);
   }
   requireTimedName(name);
-  hash.setDeadline(name, deadlineMs);
+  return hash.setDeadline(name, deadlineMs);
 }
