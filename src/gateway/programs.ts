@@ -10,6 +10,7 @@ import { workerLoader } from '../service/programs/worker-host.ts';
 import { withLongReads } from '../service/reads/long-reads.ts';
 import { runnerOfTasks } from '../transactions/long/worker-run.ts';
 import type { ProgramHost } from '../transactions/program.ts';
+import { PREVIOUS_REDIS_PROGRAM_NAME } from '../wire/previous-release.ts';
 import { listLoader } from './redis/connection/hosted-session.ts';
 import { workerLoaders } from './redis/connection/worker-session.ts';
 import type { RedisHost } from './redis/host.ts';
@@ -17,7 +18,12 @@ import type { RedisHost } from './redis/host.ts';
 const SHARED_LOADERS = [CONDITIONAL_LOADER, COLLECTION_LOADER, OPERATION_LOADER];
 
 export function programHostOf(host: RedisHost): ProgramHost {
-  return programHost(host.service, [listLoader(host), ...SHARED_LOADERS]);
+  const lists = listLoader(host);
+  return programHost(host.service, [
+    lists,
+    { ...lists, name: PREVIOUS_REDIS_PROGRAM_NAME },
+    ...SHARED_LOADERS,
+  ]);
 }
 
 export function workerMain(ports: LuaEnginePorts): WorkerMain {

@@ -46,8 +46,11 @@ export const TAKES_DAMAGED = { takesDamaged: true } as const;
 /** In the settings of a forwarded collection command. */
 export const CONSUMER_TIMES = { hasConsumerTimes: true } as const;
 
-/** The name of the program of a forwarded MULTI or script. */
-export const REDIS_PROGRAM_NAME = 'redis-3';
+/** The name of the program of a forwarded MULTI or script. 0.8.0 refuses it, because it lacks commands such as RESTORE. */
+export const REDIS_PROGRAM_NAME = 'redis-4';
+
+/** The name under which 0.8.0 sends that program. */
+export const PREVIOUS_REDIS_PROGRAM_NAME = 'redis-3';
 
 /** In the BARRIER of a slot move. It asks for the outstanding promises. */
 export const BARRIER_CALLS = { calls: true } as const;

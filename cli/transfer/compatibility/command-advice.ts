@@ -55,8 +55,8 @@ const ADVICE: readonly (readonly [RegExp, Advice])[] = [
   row('waitaof', 'WAITAOF', {
     remedy: 'remove it: with the default --fsync always, a write is fsynced before its reply',
   }),
-  row('dump restore migrate', 'serialized values', {
-    remedy: 'use COPY or MOVE within the cluster, and "kvcli export" and "kvcli import" between clusters',
+  row('migrate', 'MIGRATE', {
+    remedy: 'use DUMP and RESTORE, or "kvcli export" and "kvcli import"',
   }),
   row('function|(dump|restore)', 'serialized functions', {
     remedy: 'use FUNCTION LIST WITHCODE and FUNCTION LOAD',

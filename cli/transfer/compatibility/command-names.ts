@@ -10,8 +10,8 @@ export const COMMAND_NAMES: ReadonlySet<string> = new Set(
   cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes
   cluster|shards cluster|slots command command|count command|docs command|getkeys command|help
   command|info command|list config config|get config|help config|resetstat config|rewrite config|set
-  copy dbsize debug decr decrby del delex delifeq discard echo eval eval_ro evalsha evalsha_ro exec
-  exists expire expireat expiretime fcall fcall_ro flushall flushdb function function|delete
+  copy dbsize debug decr decrby del delex delifeq discard dump echo eval eval_ro evalsha evalsha_ro
+  exec exists expire expireat expiretime fcall fcall_ro flushall flushdb function function|delete
   function|flush function|help function|kill function|list function|load function|stats geoadd geodist
   geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore
   get getbit getdel getex getrange getset hdel hello hexists hexpire hexpireat hexpiretime hget hgetall
@@ -24,19 +24,18 @@ export const COMMAND_NAMES: ReadonlySet<string> = new Set(
   pfadd pfcount pfmerge ping psetex psubscribe pttl publish pubsub pubsub|channels pubsub|help
   pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub punsubscribe quit quoral
   quoral|get quoral|help quoral|level quoral|multikey quoral|owners quoral|pipeline quoral|set
-  quoral|status quoral|tracking randomkey readonly readwrite rename renamenx reset role rpop rpoplpush
-  rpush rpushx sadd scan scard script script|exists script|flush script|help script|kill script|load
-  sdiff sdiffstore select sentinel sentinel|get-master-addr-by-name sentinel|help sentinel|master
-  sentinel|masters sentinel|replicas sentinel|sentinels sentinel|slaves set setbit setex setnx setrange
-  shutdown sinter sintercard sinterstore sismember slowlog slowlog|get slowlog|help slowlog|len
-  slowlog|reset smembers smismember smove sort sort_ro spop spublish srandmember srem sscan ssubscribe
-  strlen subscribe substr sunion sunionstore sunsubscribe swapdb time touch ttl type unlink unsubscribe
-  unwatch wait watch xack xadd xautoclaim xclaim xdel xgroup xgroup|create xgroup|createconsumer
-  xgroup|delconsumer xgroup|destroy xgroup|help xgroup|setid xinfo xinfo|consumers xinfo|groups
-  xinfo|help xinfo|stream xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim zadd zcard
-  zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount zmpop zmscore zpopmax zpopmin
-  zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank
-  zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore`.split(
-    /\s+/,
-  ),
+  quoral|status quoral|tracking randomkey readonly readwrite rename renamenx reset restore role rpop
+  rpoplpush rpush rpushx sadd scan scard script script|exists script|flush script|help script|kill
+  script|load sdiff sdiffstore select sentinel sentinel|get-master-addr-by-name sentinel|help
+  sentinel|master sentinel|masters sentinel|replicas sentinel|sentinels sentinel|slaves set setbit
+  setex setnx setrange shutdown sinter sintercard sinterstore sismember slowlog slowlog|get
+  slowlog|help slowlog|len slowlog|reset smembers smismember smove sort sort_ro spop spublish
+  srandmember srem sscan ssubscribe strlen subscribe substr sunion sunionstore sunsubscribe swapdb time
+  touch ttl type unlink unsubscribe unwatch wait watch xack xadd xautoclaim xclaim xdel xgroup
+  xgroup|create xgroup|createconsumer xgroup|delconsumer xgroup|destroy xgroup|help xgroup|setid xinfo
+  xinfo|consumers xinfo|groups xinfo|help xinfo|stream xlen xpending xrange xread xreadgroup xrevrange
+  xsetid xtrim zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount zmpop
+  zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem
+  zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank
+  zscan zscore zunion zunionstore`.split(/\s+/),
 );

@@ -95,7 +95,7 @@ t.test('what no application depends on is not reported, and needs no cluster', a
     {},
     ran('psync replconf slaveof cluster|setslot client|capa object|help config|set _FT.DEBUG'),
     ran('scan hpttl memory|usage xinfo|stream client|tracking config|get acl|list module|list readonly'),
-    ran('dump:calls=0,rejected_calls=3,failed_calls=0 object|freq:calls=4,failed_calls=4'),
+    ran('migrate:calls=0,rejected_calls=3,failed_calls=0 object|freq:calls=4,failed_calls=4'),
     info('module:name=vectorset,ver=1 module:name=ReJSON,ver=8 module:name=lua,ver=1'),
     info('maxmemory_policy:allkeys-lru'),
     info('maxmemory:1000'),
@@ -117,7 +117,7 @@ t.test('each difference is reported once, with its evidence and remedy', async (
     [ran('frob:calls=1200'), 'commands/FROB', /FROB \(1,200 calls\), which Quoral lacks; keep a Redis/],
     [ran('digest'), 'commands/DIGEST', /IFEQ or IFNE instead/],
     [ran('object|encoding object|idletime'), 'commands/OBJECT', /ran OBJECT IDLETIME \(2 calls\), but/],
-    [ran('dump restore'), 'commands/serialized values', /COPY/],
+    [ran('migrate'), 'commands/MIGRATE', /DUMP and RESTORE/],
     [ran('swapdb'), 'commands/SWAPDB', /refuses/],
     [ran('wait'), 'commands/WAIT', /returns at once/],
     [ran('waitaof'), 'commands/WAITAOF', /--fsync always/],
@@ -217,10 +217,10 @@ t.test('with --db, remedies name that database', async (t) => {
 });
 
 t.test('rules and names that a node would refuse are listed, without secrets', async (t) => {
-  const rules = `on #${HASH} >hunter2 hunter3 %R~a(b) db=1 -@all +get -dump +dump +select|0 (~x +set)`;
+  const rules = `on #${HASH} >hunter2 hunter3 %R~a(b) db=1 -@all +get -migrate +migrate +select|0 (~x +set)`;
   const { text } = await check({ ...PLAIN, ...users(OPEN_USER, `user a:b ${rules}`) });
   t.matchStrict(text, /refuses the name of user a:b/);
-  t.matchStrict(text, /rules of user a:b \(an unknown rule, db=1, \+dump, \+select\|0, a selector\)/);
+  t.matchStrict(text, /rules of user a:b \(an unknown rule, db=1, \+migrate, \+select\|0, a selector\)/);
   t.notMatch(text, /hunter|abab/);
 });
 
@@ -251,7 +251,7 @@ t.test('what cannot be checked is named', async (t) => {
     [{ 'INFO commandstats': bulk('') }, /applications use \(INFO commandstats: no value/],
     [{ 'ACL LIST': "-ERR unknown command 'ACL'\r\n" }, /\(ACL LIST: unknown command\)/],
     [info('number_of_libraries:2'), /source's 2 function libraries \(FUNCTION LIST: NOPERM\)/],
-    [{ ...ran('dump'), 'ACL LIST': null }, /ran DUMP.*the rest .*closed the connection/s],
+    [{ ...ran('migrate'), 'ACL LIST': null }, /ran MIGRATE.*the rest .*closed the connection/s],
   ];
   for (const [source, pattern] of rows) t.matchStrict((await check({ ...PLAIN, ...source })).text, pattern);
 });
@@ -292,7 +292,7 @@ await testWith(t, ['redis-server'], 'the remedies work on a node, and end the wa
     [
       ['MSET', 'a', 1, 'b', 2],
       ['FUNCTION', 'LOAD', library],
-      ['ACL', 'SETUSER', 'app', 'on', '>pw', '~a*', '+@all', '-@admin', '-dump'],
+      ['ACL', 'SETUSER', 'app', 'on', '>pw', '~a*', '+@all', '-@admin', '-migrate'],
     ],
     ...['--maxmemory', '100mb', '--maxmemory-policy', 'allkeys-lru', '--notify-keyspace-events', 'Ex'],
     ...['--appendonly', 'yes', '--appendfsync', 'always'],

@@ -14,7 +14,7 @@ export const BEFORE_LOGIN = examples('auth nobody wrong, hello 2, reset, quit');
 export const HARMLESS = examples(`
   get k, mget k, strlen k, getrange k 0 1, substr k 0 1, getbit k 0, bitcount k, bitpos k 1, exists k, touch k, type k
   ttl k, pttl k, expiretime k, pexpiretime k, object encoding k, object help, memory usage k, memory help, xgroup help, xinfo help
-  pfcount new, lcs k other, sort_ro new, object freq k, object idletime k, module help
+  dump k, pfcount new, lcs k other, sort_ro new, object freq k, object idletime k, module help
   scan 0, keys *, randomkey, dbsize, watch k, multi, exec, discard, unwatch
   ping, echo x, select 0, readonly, readwrite, asking, info, time, wait 0 0, bitfield_ro k get u8 0
   client id, client getname, client setname x, client setinfo lib-name x, client info, client reply on
@@ -38,6 +38,8 @@ export const HARMLESS = examples(`
 export const SUBSCRIBING = examples('subscribe c, psubscribe c, ssubscribe c');
 
 const LIBRARY = "#!lua\tname=lib\nredis.register_function('f',function()end)";
+/** A string, chosen so that its checksum is ASCII. */
+const PAYLOAD = '\x00\x0511936\x06\x00.Td0DVJG';
 
 export const WRITES = examples(`
   set k 2, setnx new 2, setex k 9 2, psetex k 9000 2, getset k 2, mset k 2, incr k, decr k, incrby k 2, decrby k 2
@@ -48,6 +50,7 @@ export const WRITES = examples(`
   msetnx new 2, rename k new, renamenx k new, copy k new, bitop not new k, quoral set k 2 W 1`).concat(
   onCollections(false),
   `function load replace ${LIBRARY}`,
+  `restore k 0 ${PAYLOAD} replace`,
 );
 
 export const ADMINISTRATIVE = examples(`

@@ -12,6 +12,7 @@ import { CONDITIONAL_DELETES } from './comparisons.ts';
 import { CONFIG_COMMANDS } from './config.ts';
 import { CONNECTION_COMMANDS } from './connection.ts';
 import { COPY_COMMANDS } from './copy.ts';
+import { DUMP_COMMANDS } from './dump.ts';
 import { EXPIRE_COMMANDS } from './expire.ts';
 import { FUNCTION_COMMANDS } from './functions.ts';
 import { GEO_RADIUS_COMMANDS } from './geo-radius.ts';
@@ -46,6 +47,7 @@ export const COMMANDS = compileCommands([
   ...GEO_RADIUS_COMMANDS,
   ...KEY_COMMANDS,
   ...COPY_COMMANDS,
+  ...DUMP_COMMANDS,
   ...SORT_COMMANDS,
   ...EXPIRE_COMMANDS,
   ...SCAN_COMMANDS,
