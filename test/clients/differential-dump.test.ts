@@ -21,7 +21,7 @@ const times = <T>(count: number, make: (i: number) => T): T[] =>
 const integer = () => `${BigInt.asIntN(pick([7, 13, 16, 24, 32, 64]), BigInt(random.u32()) ** 3n)}`;
 const bytes = (length: number, alphabet = 256) => Buffer.from(times(length, () => random.below(alphabet)));
 const short = () => pick([integer, () => bytes(random.below(9)), () => pick(['007', '-0', '+1', '1.0'])])();
-const any = () => (random.below(20) > 0 ? short() : bytes(pick(LENGTHS), pick([2, 256])));
+const mixed = () => (random.below(20) > 0 ? short() : bytes(pick(LENGTHS), pick([2, 256])));
 const score = () => pick([pick(SCORES), random.below(99), (random.next() - 0.5) * 10 ** random.below(30)]);
 
 const BUILDERS: Record<string, (key: string, count: number, word: () => string | Buffer) => Command[]> = {
@@ -70,7 +70,7 @@ await testWith(t, ['redis-server'], 'DUMP and RESTORE', async (t) => {
       await Promise.all([from, to].map((address) => send(address, [['FLUSHALL']])));
       const keys = Object.keys(BUILDERS).flatMap((type) => times(KEYS_PER_TYPE, (i) => `${type}:${i}`));
       const build = (key: string) =>
-        BUILDERS[key.split(':')[0]!]!(key, pick([1, 4, 30, 250]), pick([integer, short, any]));
+        BUILDERS[key.split(':')[0]!]!(key, pick([1, 4, 30, 250]), pick([integer, short, mixed]));
       await send(from, keys.flatMap(build));
       const payloads = await send(
         from,

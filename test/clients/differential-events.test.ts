@@ -1,6 +1,7 @@
 /** The same commands cause the same keyspace notifications, in the same order, on Redis and on Quoral. */
 import t from 'tap';
 import { EVENTS_BY_CLASS } from '../../src/ops/key-events.ts';
+import { PAYLOAD } from '../gateway/redis/every-command.ts';
 import { RealCluster } from '../support/real-cluster.ts';
 import { cases, EXAMPLE_CASES, OPTION_CASES } from './differential/collections/cases.ts';
 import { Pair, wordsOf } from './differential/collections/pair.ts';
@@ -25,17 +26,15 @@ const KEY_CASES = cases(`
   set @k 1; expire @k 900; expire @k 900 nx; persist @k; persist @k; pexpireat @k 1; expire @k 900
   set @k 1; getex @k; getex @k ex 900; getex @k persist; getex @k persist; getex @k pxat 1
   rename @h @k; rename @k @k; rename @k @l; renamenx @l @z; copy @l @k; copy @l @k; copy @l @k replace
+  restore @k 900000 ${PAYLOAD}; restore @k 0 ${PAYLOAD} replace; restore @k 1 ${PAYLOAD} replace absttl; restore @k 1 ${PAYLOAD} absttl
   copy @h @k db 2; move @h 3; move @h 3
   hset @k a 1; hset @k a 1; hsetnx @k a 1; hincrby @k a 0; hdel @k b; hdel @k a
   rpush @k a; lset @k 0 a; ltrim @k 0 -1; lmove @k @k left right; lmove @k @k2 left left; ltrim @k2 1 0; ltrim @k2 0 0
   sadd @k a; sadd @k2 a; smove @k @k2 a; smove @k2 @k a; spop @k 5
   zadd @k 1 a; zadd @k 1 a; zincrby @k 0 a; zadd @k incr 1 a; zunionstore @k 1 @absent`);
 
-/**
- * Redis 7.0 sends `restore` for a command that Quoral lacks, has no TTLs on fields, and evicts by another policy. Tests on virtual
- * clusters cover these.
- */
-const NOT_COMPARED = ['restore', 'hexpire', 'hpersist', 'hexpired', 'evicted'];
+/** Redis 7.0 has no TTLs on fields, and evicts by another policy. Tests on virtual clusters cover these. */
+const NOT_COMPARED = ['hexpire', 'hpersist', 'hexpired', 'evicted'];
 
 /** The messages up to a marker, or up to `last`. */
 async function messagesOf(listener: RespClient, last: string): Promise<string[]> {

@@ -116,10 +116,10 @@ longTest('a value beyond a limit is refused, and the key stays', async (t) => {
   const payload = await client.run('RPUSH', 'long', 'x'.repeat(2000)).then(() => dump('long'));
   const small = await start({ nodes: ['a'], options: { collectionBytesMax: 1024 } });
   await small.client.run('SET', 'k', 'old');
-  t.match(await small.client.run('RESTORE', 'k', '0', payload, 'REPLACE'), /^-ERR .*1024/);
+  t.matchStrict(await small.client.run('RESTORE', 'k', '0', payload, 'REPLACE'), /^-ERR .*1024/);
   t.equal(await small.client.run('GET', 'k'), '"old"');
   await client.run('SETRANGE', 'huge', '16711679', 'x');
-  t.match(await client.run('DUMP', 'huge'), /^-ERR the payload would have over 16711680 bytes; copy/);
+  t.matchStrict(await client.run('DUMP', 'huge'), /^-ERR the payload would have over 16711680 bytes; copy/);
 });
 
 longTest('a full node dumps, and refuses to restore', async (t) => {
@@ -131,6 +131,6 @@ longTest('a full node dumps, and refuses to restore', async (t) => {
     space.report = () => {};
     Space.prototype.report.call(space, resource, 'short');
     await cluster.run(1000);
-    t.match(await client.run('RESTORE', 'new', '0', await dump('k')), /^-OOM /, resource);
+    t.matchStrict(await client.run('RESTORE', 'new', '0', await dump('k')), /^-OOM /, resource);
   }
 });

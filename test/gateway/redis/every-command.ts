@@ -39,7 +39,7 @@ export const SUBSCRIBING = examples('subscribe c, psubscribe c, ssubscribe c');
 
 const LIBRARY = "#!lua\tname=lib\nredis.register_function('f',function()end)";
 /** A string, chosen so that its checksum is ASCII. */
-const PAYLOAD = '\x00\x0511936\x06\x00.Td0DVJG';
+export const PAYLOAD = '\x00\x0511936\x06\x00.Td0DVJG';
 
 export const WRITES = examples(`
   set k 2, setnx new 2, setex k 9 2, psetex k 9000 2, getset k 2, mset k 2, incr k, decr k, incrby k 2, decrby k 2
