@@ -3,8 +3,9 @@
  * checks are right. Each application gets fresh servers, so that none depends on a setting that another has changed.
  */
 import t from 'tap';
+import { type ClusterProgram, checkClusterClients } from '../clients/failover/cluster-scenario.ts';
 import { startRedis } from '../clients/servers.ts';
-import { isInstalled } from '../clients/tools.ts';
+import { isInstalled, type ToolName } from '../clients/tools.ts';
 import { RealCluster } from '../support/real-cluster.ts';
 import { install } from './install.ts';
 import { readChecks } from './report.ts';
@@ -27,14 +28,22 @@ const APPLICATIONS = new Map<string, Toolchain>([
   ['rails', RUBY],
 ]);
 
+/** These programs run together, as `cluster-mode`, and only against Quoral. */
+const CLUSTER_PROGRAMS = [
+  { name: 'cluster-java', toolchain: JAVA, clients: ['jedis', 'lettuce'] },
+  { name: 'cluster-go', toolchain: GO, clients: ['go-redis', 'go-universal'] },
+  { name: 'cluster-python', toolchain: PYTHON, clients: ['redis-py', 'glide'] },
+];
+
 /** The options that the manual asks for. */
 const NODE_OPTIONS = new Map(['jedis', 'redis-py'].map((name) => [name, ['--redis-hello-server', 'redis']]));
 
 const words = process.argv.slice(2);
 const isAgainstRedis = words.includes('--redis');
 const names = words.filter((word) => word !== '--redis');
-if (names.some((name) => !APPLICATIONS.has(name))) {
-  console.error(`usage: npm run applications -- [--redis] [${[...APPLICATIONS.keys()].join(' | ')} ...]`);
+const known = [...APPLICATIONS.keys(), ...(isAgainstRedis ? [] : ['cluster-mode'])];
+if (names.some((name) => !known.includes(name))) {
+  console.error(`usage: npm run applications -- [--redis] [${known.join(' | ')} ...]`);
   process.exit(2);
 }
 
@@ -43,9 +52,7 @@ t.setTimeout(0);
 for (const [name, toolchain] of APPLICATIONS) {
   if (names.length > 0 && !names.includes(name)) continue;
   t.test(name, { timeout: 0 }, async (t) => {
-    const tools = isAgainstRedis ? [...toolchain.tools, 'redis-server' as const] : toolchain.tools;
-    const missing = tools.filter((tool) => !isInstalled(tool));
-    if (missing.length > 0) throw new Error(`install ${missing.join(' and ')} to run ${name}`);
+    requireTools(name, isAgainstRedis ? [...toolchain.tools, 'redis-server'] : toolchain.tools);
     const folder = await install(t, name, toolchain);
     const { addresses } = await (isAgainstRedis
       ? startRedis(t)
@@ -57,4 +64,20 @@ for (const [name, toolchain] of APPLICATIONS) {
       t.ok(failure === undefined, name, { failure, at: null, stack: '' });
     if (!t.passing()) process.stderr.write(program.stderr.slice(-8000));
   });
+}
+
+if ((names.length > 0 ? names : known).includes('cluster-mode'))
+  t.test('cluster-mode', { timeout: 0 }, async (t) => {
+    const programs: ClusterProgram[] = [];
+    for (const { name, toolchain, clients } of CLUSTER_PROGRAMS) {
+      requireTools(name, toolchain.tools);
+      const folder = await install(t, name, toolchain);
+      programs.push({ clients, start: (addresses) => toolchain.start(t, folder, addresses) });
+    }
+    await checkClusterClients(t, programs);
+  });
+
+function requireTools(name: string, tools: readonly ToolName[]): void {
+  const missing = tools.filter((tool) => !isInstalled(tool));
+  if (missing.length > 0) throw new Error(`install ${missing.join(' and ')} to run ${name}`);
 }
