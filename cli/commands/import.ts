@@ -1,11 +1,20 @@
-/** `kvcli import FILE|-`: opens the input and the rejects file, detects the format, and starts an {@link ImportRun}. */
+/** `kvcli import FILE|-`: opens the input and the rejects file, detects the format, and starts an {@link ImportRun} for records. */
 import { redisCliOptions } from '../hosts.ts';
 import type { ExitCode, Session } from '../session.ts';
 import { fileError } from '../system-error.ts';
 import { AtomicFile, hasContent, isSameFile, openSource, type Source } from '../transfer/files.ts';
+import { recognizeDirectory } from '../transfer/input/directory.ts';
 import type { Item } from '../transfer/input/item.ts';
 import { KeyedObjects } from '../transfer/input/keyed-objects.ts';
-import { type Items, type ReadOptions, readItems } from '../transfer/input/read-items.ts';
+import { PeekableStream } from '../transfer/input/peekable-stream.ts';
+import {
+  type Items,
+  type ReadOptions,
+  readItems,
+  unsupportedFormatError,
+} from '../transfer/input/read-items.ts';
+import { decompressed } from '../transfer/input/text.ts';
+import { MAGIC_BYTES, type RdbInput, rdbVersionIn } from '../transfer/rdb/rdb-file.ts';
 import { UsageError } from '../usage-error.ts';
 import { ImportRun, type RunOptions } from './import-run.ts';
 
@@ -26,32 +35,63 @@ export interface RejectsOptions {
   readonly force: boolean;
 }
 
-export async function importRecords(
+/** An open input, after decompression. */
+export interface ImportInput extends RdbInput {
+  readonly isRdb: boolean;
+  /** Both count the bytes before decompression. */
+  readonly totalBytes: number | undefined;
+  doneBytes(): number;
+}
+
+/** Opens the input for the duration of `use`. */
+export async function withInput(
   session: Session,
   path: string,
-  options: ImportOptions,
+  options: RejectsOptions,
+  use: (input: ImportInput) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const name = path === '-' ? 'standard input' : path;
   if (options.rejects !== undefined && (await isSameFile(path, options.rejects)))
     throw new UsageError(`${options.rejects} is the input file: choose another file for --rejects`);
   await checkRejects(options);
-  const source = await openInput(session, path);
-  let rejects: AtomicFile | undefined;
+  const { chunks, totalBytes, close } = await openInput(session, path);
   try {
     let doneBytes = 0;
-    const counted = counting(source.chunks, (bytes) => {
+    const counted = counting(chunks, (bytes) => {
       doneBytes += bytes;
     });
-    const items = await itemsOf(counted, session, { path, name }, options);
-    rejects = options.rejects === undefined ? undefined : await AtomicFile.create(options.rejects);
-    const input = { ...items, totalBytes: source.totalBytes, doneBytes: () => doneBytes };
+    const stream = await peeked(counted).catch((error: unknown) => {
+      throw error instanceof UsageError ? error : fileError('read', name, error);
+    });
+    return await use({
+      name,
+      path: totalBytes === undefined ? undefined : path,
+      isRdb: rdbVersionIn(stream.bytes) !== undefined,
+      chunks: stream.all(),
+      totalBytes,
+      doneBytes: () => doneBytes,
+    });
+  } finally {
+    close();
+  }
+}
+
+export async function importRecords(
+  session: Session,
+  path: string,
+  { name, chunks, totalBytes, doneBytes }: ImportInput,
+  options: ImportOptions,
+): Promise<ExitCode> {
+  const items = await itemsOf(chunks, session, { path, name }, options);
+  const rejects = options.rejects === undefined ? undefined : await AtomicFile.create(options.rejects);
+  try {
+    const input = { ...items, totalBytes, doneBytes };
     const run = new ImportRun({ session, client: await session.client(), options, input, rejects });
     const exitCode = await run.run(name);
     await rejects?.commit();
     return exitCode;
   } finally {
     await rejects?.discard();
-    source.close();
   }
 }
 
@@ -63,8 +103,18 @@ export async function checkRejects({ rejects, force }: RejectsOptions): Promise<
   );
 }
 
-function openInput({ input }: Session, path: string): Source | Promise<Source> {
-  if (path !== '-') return openSource(path);
+async function peeked(chunks: AsyncIterable<Uint8Array>): Promise<PeekableStream> {
+  const stream = new PeekableStream(await decompressed(chunks));
+  await stream.atLeast(MAGIC_BYTES);
+  return stream;
+}
+
+async function openInput({ input, hosts }: Session, path: string): Promise<Source> {
+  if (path !== '-') {
+    const directory = await recognizeDirectory(path);
+    if (directory === undefined) return openSource(path);
+    throw unsupportedFormatError(directory, { path, redisServer: redisCliOptions(hosts[0]!) });
+  }
   if (input === undefined) throw new UsageError('cannot import standard input at the prompt; specify a file');
   return { chunks: input, totalBytes: undefined, close: () => {} };
 }

@@ -12,7 +12,12 @@ import { DIFFERENCES, Findings, isFailure } from '../transfer/migration/findings
 import { FinishRequest } from '../transfer/migration/follow/finish-request.ts';
 import { Follower } from '../transfer/migration/follow/follower.ts';
 import { Migration, type MigrationOptions, workOf } from '../transfer/migration/migration.ts';
-import { type OpenSides, openSides, type SidesOptions } from '../transfer/migration/open-sides.ts';
+import {
+  noClusterWarning,
+  type OpenSides,
+  openSides,
+  type SidesOptions,
+} from '../transfer/migration/open-sides.ts';
 import { type Outcome, report, stopReason, type Tally } from '../transfer/migration/report.ts';
 import type { Scope, Store } from '../transfer/migration/store.ts';
 import { hiddenOnEitherSide } from '../transfer/migration/views.ts';
@@ -39,9 +44,20 @@ export async function migrate(session: Session, text: string, options: MigrateOp
   const url = parseRedisUrl(text, options.role);
   const scope = scopeOf(session, url, options);
   await checkRejects(options);
+  return runAndReport(session, options, (findings) =>
+    new Run(session, { ...options, url, scope }, findings).run(),
+  );
+}
+
+/** Gives `run` the findings that fill the rejects file, and prints its outcome. */
+export async function runAndReport(
+  session: Session,
+  options: RejectsOptions,
+  run: (findings: Findings) => Promise<Outcome>,
+): Promise<ExitCode> {
   const rejects = options.rejects === undefined ? undefined : await AtomicFile.create(options.rejects);
   try {
-    const outcome = await new Run(session, { ...options, url, scope }, new Findings(rejects)).run();
+    const outcome = await run(new Findings(rejects));
     // A reader that stops early, such as `head`, must not turn a failure into a success.
     await report(session, outcome).catch((error: unknown) => {
       if (!(error instanceof OutputClosed)) throw error;
@@ -81,7 +97,7 @@ class Run {
   }
 
   async run(): Promise<Outcome> {
-    const { clock, hosts } = this.#session;
+    const { clock } = this.#session;
     const { mode, role, follows, finishFile } = this.#options;
     const request =
       follows && mode === 'copy' ? await FinishRequest.open(this.#session, finishFile) : undefined;
@@ -93,8 +109,7 @@ class Run {
       if (functionLibraries > 0 && role === 'source' && mode !== 'dry-run')
         this.#warn(functionsWarning(functionLibraries));
       for (const warning of warnings) this.#warn(warning);
-      if (!sides.hasCluster)
-        this.#warn(`cannot connect to the cluster at ${hosts.join(', ')}, so the default limits apply`);
+      if (!sides.hasCluster) this.#warn(noClusterWarning(this.#session));
       this.#warnOfReplica();
       await this.#checkViews();
       if (follows && !this.#options.isShard && sides.hasCluster) await this.#warnOfKeysIn(sides.target);

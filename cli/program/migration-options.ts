@@ -1,7 +1,7 @@
 /** The options that `import` and `export` take for a Redis URL. */
 import { latin1 } from '../../src/base/bytes.ts';
 import { argument, type Command } from '../command-line.ts';
-import { migrate } from '../commands/migrate.ts';
+import { type MigrateOptions, migrate } from '../commands/migrate.ts';
 import type { ExitCode, Session } from '../session.ts';
 import { decodeArgument } from '../text/byte-encoding.ts';
 import { parseDurationMs } from '../text/duration.ts';
@@ -37,20 +37,25 @@ export const CONCURRENCY_DEFAULT = 256;
 const TTL_TOLERANCE_MS_DEFAULT = 5000;
 const FINISH_TIMEOUT_MS_DEFAULT = 60_000;
 
-/** The flags that {@link addMigrationOptions} adds. */
-export const MIGRATION_FLAGS: readonly (keyof MigrationFlags)[] = [
-  'dryRun',
-  'verify',
+/** Those of {@link MIGRATION_FLAGS} that need a running Redis. */
+export const SERVER_FLAGS: readonly (keyof MigrationFlags)[] = [
   'follow',
   'finishFile',
   'finishTimeout',
-  'ttlTolerance',
-  'shard',
-  'dropFieldTtls',
   'replace',
   ...(['source', 'target'] as const).flatMap((role) =>
     (['PasswordFile', 'TlsCa', 'TlsCert', 'TlsKey'] as const).map((name) => `${role}${name}` as const),
   ),
+];
+
+/** The flags that {@link addMigrationOptions} adds. */
+export const MIGRATION_FLAGS: readonly (keyof MigrationFlags)[] = [
+  'dryRun',
+  'verify',
+  ...SERVER_FLAGS,
+  'ttlTolerance',
+  'shard',
+  'dropFieldTtls',
 ];
 
 /** @param role of Redis. */
@@ -99,6 +104,10 @@ export function runMigration(
   role: Role,
   flags: MigrationFlags,
 ): Promise<ExitCode> {
+  return migrate(session, url, migrationOptionsOf(session, role, flags));
+}
+
+export function migrationOptionsOf(session: Session, role: Role, flags: MigrationFlags): MigrateOptions {
   checkCombination(flags);
   const {
     concurrency = CONCURRENCY_DEFAULT,
@@ -108,7 +117,7 @@ export function runMigration(
     quiet = false,
     rejects,
   } = flags;
-  return migrate(session, url, {
+  return {
     role,
     mode: flags.dryRun ? 'dry-run' : flags.verify ? 'verify' : 'copy',
     follows: flags.follow === true,
@@ -128,7 +137,7 @@ export function runMigration(
     force,
     quiet,
     rejects,
-  });
+  };
 }
 
 function checkCombination(flags: MigrationFlags): void {

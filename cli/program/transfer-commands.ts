@@ -2,7 +2,8 @@
 
 import { argument, type Command, integerParser, Option } from '../command-line.ts';
 import { exportRecords } from '../commands/export.ts';
-import { importRecords } from '../commands/import.ts';
+import { type ImportInput, importRecords, withInput } from '../commands/import.ts';
+import { importRdb } from '../commands/import-rdb.ts';
 import { writeWarning } from '../output/warning.ts';
 import type { ExitCode, Session } from '../session.ts';
 import { EXPORT_FORMATS, type ExportFormat } from '../transfer/export-format.ts';
@@ -18,14 +19,16 @@ import {
   givenOption,
   MIGRATION_FLAGS,
   type MigrationFlags,
+  migrationOptionsOf,
   runMigration,
+  SERVER_FLAGS,
 } from './migration-options.ts';
 
 export function addTransferCommands(program: Command, action: ActionMaker): void {
   const importing = program
     .command('import <source>')
     .description(
-      'import a JSON or CSV file (- reads standard input), or a running Redis from its redis:// URL',
+      'import a JSON, CSV or RDB file (- reads standard input), or a running Redis from its redis:// URL',
     )
     .addOption(new Option('--format <format>', 'input format (default: detected)').choices(FORMATS))
     .option(
@@ -42,6 +45,7 @@ export function addTransferCommands(program: Command, action: ActionMaker): void
       'etcd: skip, permanent, or a TTL for leased keys',
       argument(parseLeasePolicy),
     )
+    .option('--source-db <n>', 'RDB: import only this database of the file', integerParser(0, 2 ** 31))
     .option(
       '--concurrency <n>',
       'maximum number of records in flight',
@@ -101,6 +105,7 @@ interface ImportFlags extends MigrationFlags {
   readonly encoding?: string;
   readonly leases?: LeasePolicy;
   readonly quotes: boolean;
+  readonly sourceDb?: number;
 }
 
 interface ExportFlags extends MigrationFlags {
@@ -109,8 +114,12 @@ interface ExportFlags extends MigrationFlags {
 
 const FILE_FLAGS = ['format', 'columns', 'keyColumn', 'view', 'encoding', 'leases'] as const;
 
+function givenTextOption(flags: ImportFlags): string | undefined {
+  return flags.quotes ? givenOption(flags, FILE_FLAGS) : '--no-quotes';
+}
+
 function runRedisImport(session: Session, url: string, flags: ImportFlags): Promise<ExitCode> {
-  const misplaced = flags.quotes ? givenOption(flags, FILE_FLAGS) : '--no-quotes';
+  const misplaced = givenTextOption(flags) ?? givenOption(flags, ['sourceDb']);
   if (misplaced !== undefined) throw new UsageError(`${misplaced} applies to files, not to a Redis source`);
   return runMigration(session, url, 'source', flags);
 }
@@ -134,12 +143,36 @@ function runExport(session: Session, file: string, flags: ExportFlags): Promise<
 }
 
 function runImport(session: Session, file: string, flags: ImportFlags): Promise<ExitCode> {
-  const misplaced = givenOption(flags, MIGRATION_FLAGS);
+  const misplaced = givenOption(flags, SERVER_FLAGS);
   if (misplaced !== undefined)
     throw new UsageError(`${misplaced} applies to a redis:// source, not to a file`);
+  if (flags.view !== undefined && flags.keyColumn === undefined)
+    throw new UsageError('--view needs --key-column');
+  return withInput(session, file, { rejects: flags.rejects, force: flags.force === true }, (input) =>
+    input.isRdb ? runRdbImport(session, input, flags) : runTextImport(session, file, input, flags),
+  );
+}
+
+function runRdbImport(session: Session, input: ImportInput, flags: ImportFlags): Promise<ExitCode> {
+  const misplaced = givenTextOption(flags);
+  if (misplaced !== undefined) throw new UsageError(`${misplaced} does not apply to an RDB file`);
+  return importRdb(session, input, {
+    ...migrationOptionsOf(session, 'source', flags),
+    sourceDb: flags.sourceDb,
+  });
+}
+
+function runTextImport(
+  session: Session,
+  file: string,
+  input: ImportInput,
+  flags: ImportFlags,
+): Promise<ExitCode> {
+  const misplaced = givenOption(flags, [...MIGRATION_FLAGS, 'sourceDb']);
+  if (misplaced !== undefined)
+    throw new UsageError(`${misplaced} applies to data from Redis, but ${input.name} is not an RDB file`);
   const { strict = false, force = false, quiet = false, rejects, format, columns, encoding } = flags;
   const { concurrency, attempts, keyColumn, view } = flags;
-  if (view !== undefined && keyColumn === undefined) throw new UsageError('--view needs --key-column');
   const reading = {
     format,
     columns,
@@ -149,7 +182,15 @@ function runImport(session: Session, file: string, flags: ImportFlags): Promise<
     hasQuotes: flags.quotes,
     leases: flags.leases,
   };
-  return importRecords(session, file, { ...reading, concurrency, attempts, strict, rejects, force, quiet });
+  return importRecords(session, file, input, {
+    ...reading,
+    concurrency,
+    attempts,
+    strict,
+    rejects,
+    force,
+    quiet,
+  });
 }
 
 const IMPORT_HELP = `
@@ -161,6 +202,8 @@ The format is detected from the first bytes. gzip and UTF-16 are supported.
                a key named "key"
   CSV, TSV     a header row with key, value and optionally expiresAt, in any order; or use --columns
   etcd         the output of "etcdctl get --prefix PREFIX -w json"; a key with a lease fails without --leases
+  RDB          a dump of Redis 5 to 8 or of Valkey, with its databases, TTLs and functions; it is checked whole
+               before anything is stored, and then copied like a running Redis
 
 A "value" that is an object is stored as its JSON. With --key-column id, each CSV row or JSON object is stored whole, as
 JSON, and a row whose key is missing or repeated fails. Several columns, such as user,id, are joined with colons. With

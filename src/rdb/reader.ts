@@ -45,6 +45,8 @@ const NO_BYTES: Buffer = Buffer.alloc(0);
 /** Every method throws {@link MalformedRdb}, and those that return a string also KvError `TOO_LARGE`. */
 export class RdbReader {
   offset: number;
+  /** How much longer the skipped strings would be after decompression. */
+  skippedGrowthBytes = 0;
   readonly #source: ByteSource;
   readonly #limits: ReaderLimits;
   #window = NO_BYTES;
@@ -84,6 +86,10 @@ export class RdbReader {
   /** A length or any other unsigned number. It is rounded above 2^53. */
   length(): number {
     return Number(this.#lengthAfter(this.byte()));
+  }
+
+  skipLengths(count: number): undefined {
+    for (let left = count; left > 0; left--) this.length();
   }
 
   exactLength(): bigint {
@@ -142,7 +148,7 @@ export class RdbReader {
     const prefix = this.byte();
     const stored =
       prefix === PREFIX.lzf ? this.length() : (INTEGER_BYTES[prefix] ?? this.#lengthAfter(prefix));
-    if (prefix === PREFIX.lzf) this.length();
+    if (prefix === PREFIX.lzf) this.skippedGrowthBytes += Math.max(0, this.length() - Number(stored));
     this.skip(Number(stored));
   }
 

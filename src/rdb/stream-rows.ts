@@ -46,10 +46,10 @@ export function* streamRows(reader: RdbReader, revision: number): Generator<Row>
 
 export function skipStream(reader: RdbReader, revision: number): void {
   for (let strings = 2 * reader.count(); strings > 0; strings--) reader.skipString();
-  skipLengths(reader, revision >= 2 ? 8 : 3);
+  reader.skipLengths(revision >= 2 ? 8 : 3);
   for (let groups = reader.count(); groups > 0; groups--) {
     reader.skipString();
-    skipLengths(reader, revision >= 2 ? 3 : 2);
+    reader.skipLengths(revision >= 2 ? 3 : 2);
     for (let pending = reader.count(); pending > 0; pending--) {
       reader.skip(ID_BYTES + TIME_BYTES);
       reader.length();
@@ -127,15 +127,15 @@ function* groupRows(reader: RdbReader, revision: number, group: string): Generat
 }
 
 function skipProducers(reader: RdbReader): void {
-  skipLengths(reader, 2);
+  reader.skipLengths(2);
   for (let producers = reader.count(); producers > 0; producers--) {
     reader.skipString();
     for (let ids = reader.count(); ids > 0; ids--) {
       reader.skipString();
-      skipLengths(reader, 2);
+      reader.skipLengths(2);
     }
   }
-  skipLengths(reader, 2);
+  reader.skipLengths(2);
 }
 
 function newName(reader: RdbReader, names: Set<string>): string {
@@ -147,10 +147,6 @@ function newName(reader: RdbReader, names: Set<string>): string {
 
 function readId(reader: RdbReader): StreamId {
   return idOf(reader.exactLength(), reader.exactLength());
-}
-
-function skipLengths(reader: RdbReader, count: number): void {
-  for (let left = count; left > 0; left--) reader.length();
 }
 
 function rowOf(section: number, [name, value]: readonly string[]): Row {

@@ -83,13 +83,6 @@ test('an unsupported format is reported with advice, and nothing is stored', asy
     ],
     ['SET user:7 Ada\nSET user:8 "Zoe"\n', /a list of Redis commands; redis-cli -p 7400 --pipe < FILE$/],
     ['*3\r\n$3\r\nSET\r\n$6\r\nuser:7\r\n$3\r\nAda\r\n', /\(RESP\); redis-cli -p 7400 --pipe < FILE$/],
-    [
-      latin1('REDIS0010\xfa\tredis-ver'),
-      /a Redis dump \(RDB\); .* redis-server .* kvcli -p 7400 import redis:/,
-    ],
-    [latin1('VALKEY080\xfa\nvalkey-ver'), /a Redis dump \(RDB\)/],
-    [gzipSync(latin1('REDIS0011\xfa\tredis-ver')), /a Redis dump \(RDB\); save it uncompressed/],
-    [latin1('REDIS0010\xfa\tredis-ver\x067.0.15\xfa\x08aof-base\xc0\x01'), /\(AOF\); .* --appendonly yes/],
     ['*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n', /\(AOF\); .* --appendonly yes; .* kvcli -p 7400 import redis:/],
     ['file appendonly.aof.1.base.rdb seq 1 type b\n', /\(AOF\)/],
     [latin1('\x89QUORAL-BAK\r\n\n\0\x01'), /is a backup; kvcli -p 7400 restore FILE$/],

@@ -15,7 +15,7 @@ import { type KeyedObjects, withoutDuplicates } from './keyed-objects.ts';
 import { PeekableStream } from './peekable-stream.ts';
 import { isEtcdDump, PEEK_BYTES_MAX, recognize, type Shape, type UnsupportedFormat } from './shape.ts';
 import { type GivenColumns, readTable } from './table.ts';
-import { asUtf8, decompressed } from './text.ts';
+import { asUtf8 } from './text.ts';
 
 export const FORMATS = ['jsonl', 'json', 'csv', 'tsv'] as const;
 export type Format = (typeof FORMATS)[number];
@@ -56,7 +56,7 @@ export async function readItems(
   source: AsyncIterable<Uint8Array>,
   options: ReadOptions,
 ): Promise<Items | undefined> {
-  const stream = new PeekableStream(await asUtf8(await decompressed(source), options.encoding));
+  const stream = new PeekableStream(await asUtf8(source, options.encoding));
   const shape = await shapeOf(stream, options);
   if (shape === undefined) {
     options.note('it is empty; check whether the command that produced it failed');
@@ -147,9 +147,9 @@ function isFullyPeeked({ bytes, isEnded }: PeekableStream): boolean {
   return isEnded || bytes.length >= PEEK_BYTES_MAX;
 }
 
-function unsupportedFormatError(
+export function unsupportedFormatError(
   { description: what, advice: way }: UnsupportedFormat,
-  { path, redisServer }: ReadOptions,
+  { path, redisServer }: Pick<ReadOptions, 'path' | 'redisServer'>,
 ): UsageError {
   const advice = way
     .replace('SERVER', () => redisServer)

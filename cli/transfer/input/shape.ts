@@ -31,22 +31,13 @@ export const PEEK_BYTES_MAX = 64 * 1024;
 
 const PIPE = 'redis-cli SERVER --pipe < FILE';
 const IMPORT_SERVED = 'then run: kvcli SERVER import redis://127.0.0.1:6390';
-const RDB_MAGIC = /^(REDIS\d{4}|VALKEY\d{3})/;
-const RDB: UnsupportedFormat = {
-  description: 'a Redis dump (RDB)',
-  advice:
-    'save it uncompressed as DIR/dump.rdb, and serve it with the same or a newer version of Redis or Valkey: ' +
-    `redis-server --bind 127.0.0.1 --port 6390 --dir DIR --save ''; ${IMPORT_SERVED}`,
-};
-const SERVE_AOF =
-  'copy the whole appendonlydir, or appendonly.aof, into DIR, and serve it: ' +
-  `redis-server --bind 127.0.0.1 --port 6390 --dir DIR --appendonly yes; ${IMPORT_SERVED}`;
 /** Redis starts an AOF with a SELECT, or with a timestamp or its functions before that. */
 const AOF_START =
   /^(#TS:\d+\r\n|\*2\r\n\$6\r\nSELECT\r\n|\*3\r\n\$8\r\nFUNCTION\r\n|file \S+ seq \d+ type [bih])/;
-/** The flag in the header of an RDB that is the base of an AOF, and so lacks the later writes. */
-const AOF_BASE_FLAGS = ['aof-base\xc0\x01', 'aof-preamble\xc0\x01'];
-const AOF: UnsupportedFormat = { description: 'part of a Redis append-only file (AOF)', advice: SERVE_AOF };
+export const AOF: UnsupportedFormat = {
+  description: 'part of a Redis append-only file (AOF)',
+  advice: serveAof('the whole appendonlydir, or appendonly.aof,'),
+};
 const MAGIC: readonly [beginning: string, foreign: UnsupportedFormat][] = [
   [BACKUP_MAGIC.toString('latin1'), { description: 'a backup', advice: 'kvcli SERVER restore FILE' }],
   [
@@ -92,7 +83,6 @@ export function recognize(
 ): Shape | UnsupportedFormat | 'unknown' | undefined {
   const raw = Buffer.from(head).toString('latin1');
   for (const [magic, foreign] of MAGIC) if (raw.startsWith(magic)) return foreign;
-  if (RDB_MAGIC.test(raw)) return AOF_BASE_FLAGS.some((flag) => raw.includes(flag)) ? AOF : RDB;
   if (AOF_START.test(raw)) return AOF;
   const text = Buffer.from(head).toString().trimStart();
   const isLong = isWhole || head.length >= PEEK_BYTES_MAX;
@@ -119,6 +109,12 @@ export function recognize(
 export function isEtcdDump(text: string): boolean | undefined {
   if (ETCD_START.test(text)) return true;
   return ETCD_UNDECIDED.test(text) ? undefined : false;
+}
+
+/** An AOF holds commands, which only a Redis can replay. @param options more options of the server. */
+export function serveAof(files: string, options = ''): string {
+  const server = `redis-server --bind 127.0.0.1 --port 6390 --dir DIR --appendonly yes${options}`;
+  return `copy ${files} into DIR, and serve it: ${server}; ${IMPORT_SERVED}`;
 }
 
 function recognizeLines(

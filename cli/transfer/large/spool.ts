@@ -47,7 +47,7 @@ export class Spool {
       this.#file ??= openUnlinked();
       writeFileSync(this.#file, block);
     } catch (error) {
-      throw failure('write', error);
+      throw temporaryFileError('write', error);
     }
     this.#fileBytes += block.length;
     return { position, length: block.length };
@@ -58,19 +58,19 @@ export class Spool {
     try {
       if (readSync(this.#file!, block, 0, length, position) < length) throw new Error('it was truncated');
     } catch (error) {
-      throw failure('read', error);
+      throw temporaryFileError('read', error);
     }
     return block;
   }
 }
 
-function openUnlinked(): number {
+export function openUnlinked(): number {
   const path = join(tmpdir(), `kvcli-${randomBytes(8).toString('hex')}`);
   const file = openSync(path, 'wx+', 0o600);
   unlinkSync(path);
   return file;
 }
 
-function failure(action: 'read' | 'write', error: unknown): Error {
+export function temporaryFileError(action: 'read' | 'write', error: unknown): Error {
   return fileError(action, `a temporary file in ${tmpdir()} ($TMPDIR)`, error);
 }

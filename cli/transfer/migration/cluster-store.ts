@@ -198,7 +198,7 @@ export class ClusterStore implements Target {
   #locate({ database: inRedis, name }: StoreKey): Uint8Array | KeyProblem {
     const [database, key] = [this.databaseFor(inRedis), latin1Bytes(name)];
     if (database >= DATABASE_COUNT) {
-      const remedy = `copy it into another with redis://HOST/${inRedis} and --db`;
+      const remedy = `copy it into another with redis://HOST/${inRedis} and --db, or from a file with --source-db ${inRedis} and --db`;
       return new KeyProblem('database', `Quoral has databases 0 to ${DATABASE_COUNT - 1} only; ${remedy}`);
     }
     const stored = storedKey(database, key);

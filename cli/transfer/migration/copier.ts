@@ -8,14 +8,14 @@ import { hasFieldTtls } from '../large/timed-hash.ts';
 import { CLOCK_ERROR_MS } from '../remote-clock.ts';
 import { CAPPED_FROM_MS, differenceOf } from './difference.ts';
 import { KeyProblem, type Reason } from './findings.ts';
-import type { Guard, KeyState, Sides, StoreKey } from './store.ts';
+import type { Guard, KeyState, Sides, Snapshot, Store, StoreKey } from './store.ts';
 import { type Summary, summaryOf, UNREADABLE } from './summary.ts';
 
 export type Mode = 'copy' | 'dry-run' | 'verify';
 
-export interface CopierParts {
+export interface CopierParts<Source extends Store | Snapshot = Store> {
   readonly session: Pick<Session, 'clock' | 'signal'>;
-  readonly sides: Sides;
+  readonly sides: Sides<Source>;
   readonly largeValues: LargeValues;
   readonly ttlToleranceMs: number;
 }
@@ -28,11 +28,11 @@ export interface Original extends KeyState {
 /** A read of the target fails for these reasons only if it finds a value that was not copied from the cluster. */
 const UNREADABLE_REASONS: readonly Reason[] = ['type', 'size', 'expiry'];
 
-export class Copier {
-  readonly sides: Sides;
-  readonly #parts: CopierParts;
+export class Copier<Source extends Store | Snapshot = Store> {
+  readonly sides: Sides<Source>;
+  readonly #parts: CopierParts<Source>;
 
-  constructor(parts: CopierParts) {
+  constructor(parts: CopierParts<Source>) {
     this.sides = parts.sides;
     this.#parts = parts;
   }
@@ -63,9 +63,10 @@ export class Copier {
     });
   }
 
-  /** For a key of the target. */
+  /** For a key of the target. With a snapshot, it must be one that the snapshot lacks. */
   async requireInSource(key: StoreKey): Promise<void> {
-    if (await this.sides.source.has(key)) return;
+    const source: Store | Snapshot = this.sides.source;
+    if ('has' in source && (await source.has(key))) return;
     const difference = this.differenceOf(undefined, await this.inTarget(key));
     if (difference !== undefined) throw difference;
   }

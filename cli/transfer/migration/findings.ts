@@ -16,6 +16,7 @@ export type Reason =
   | 'size'
   | 'expiry'
   | 'database'
+  | 'function'
   | 'source'
   | 'target'
   | 'cluster'

@@ -12,7 +12,7 @@ import { Copier, type Mode } from './copier.ts';
 import { type Findings, KeyBusy, type KeyProblem, keyText, STRICT_STOP } from './findings.ts';
 import { KeyTasks } from './key-tasks.ts';
 import { stopReason, type Tally } from './report.ts';
-import type { Sides, Store, StoreKey } from './store.ts';
+import type { Sides, Snapshot, Store, StoreKey } from './store.ts';
 
 export interface MigrationOptions {
   readonly mode: Mode;
@@ -27,7 +27,7 @@ export interface MigrationOptions {
 
 export interface MigrationParts {
   readonly session: Session;
-  readonly sides: Sides;
+  readonly sides: Sides<Store | Snapshot>;
   readonly findings: Findings;
   readonly progress: Progress;
   readonly warn: (warning: string) => void;
@@ -45,8 +45,14 @@ export interface Forecast {
 const KEY_BYTES = 1024;
 
 /** The total for the progress. A verification passes over both sides, which should have the same keys. */
-export function workOf({ source }: Sides, { mode, isShard }: MigrationOptions): number | undefined {
-  return (source.keyCount ?? 0) * KEY_BYTES * (mode === 'verify' && !isShard ? 2 : 1) || undefined;
+export function workOf(
+  { source }: Sides<Store | Snapshot>,
+  { mode, isShard }: MigrationOptions,
+): number | undefined {
+  return (
+    (source.keyCount ?? 0) * KEY_BYTES * (mode === 'verify' && !isShard && 'has' in source ? 2 : 1) ||
+    undefined
+  );
 }
 
 export class Migration implements Tally {
@@ -58,7 +64,7 @@ export class Migration implements Tally {
   bytes = 0;
   readonly #parts: MigrationParts;
   readonly #options: MigrationOptions & Forecast;
-  readonly #copier: Copier;
+  readonly #copier: Copier<Store | Snapshot>;
   readonly #tasks: KeyTasks;
   #steps = 0;
 
@@ -74,9 +80,11 @@ export class Migration implements Tally {
     const { source, target } = this.#parts.sides;
     const { mode, isShard, listsExtraKeys } = this.#options;
     try {
-      await this.#pass(source, (key) => this.#onSourceKey(key));
-      if ((mode === 'verify' || listsExtraKeys) && !isShard)
-        await this.#pass(target, (key) => this.#copier.requireInSource(key));
+      await this.#pass(source.pages(), (key) => this.#onSourceKey(key));
+      if ((mode === 'verify' || listsExtraKeys) && !isShard) {
+        const pages = 'has' in source ? target.pages() : source.lacking(target.pages());
+        await this.#pass(pages, (key) => this.#copier.requireInSource(key));
+      }
       await Promise.all([source.check(true), target.check(true)]);
     } catch (error) {
       await this.#tasks.finish().catch(() => {});
@@ -85,7 +93,10 @@ export class Migration implements Tally {
     if (this.#parts.session.signal.aborted) this.stopped = 'interrupted';
   }
 
-  async #pass(store: Store, task: (key: StoreKey) => Promise<void>): Promise<void> {
+  async #pass(
+    pages: AsyncIterable<readonly StoreKey[]>,
+    task: (key: StoreKey) => Promise<void>,
+  ): Promise<void> {
     const { sides, progress } = this.#parts;
     const step = async (key: StoreKey) => {
       try {
@@ -96,7 +107,7 @@ export class Migration implements Tally {
         await sides.target.check();
       }
     };
-    for await (const page of store.pages()) for (const key of page) await this.#tasks.start(key, step);
+    for await (const page of pages) for (const key of page) await this.#tasks.start(key, step);
     await this.#tasks.finish();
   }
 

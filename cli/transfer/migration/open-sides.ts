@@ -52,11 +52,11 @@ export async function openSides(
   options: SidesOptions,
   leftovers = new Leftovers(),
 ): Promise<OpenSides> {
-  const { role, mode, scope, follows, retries, replaces } = options;
+  const { role, mode, scope, follows, replaces } = options;
   const servers: RedisServer[] = [];
-  let trial: TrialCluster | undefined;
+  let opened: OpenCluster | undefined;
   const close = () => {
-    trial?.close();
+    opened?.close();
     for (const server of servers) server.close();
   };
   try {
@@ -64,15 +64,8 @@ export async function openSides(
     const connect = async (isWriter = false) =>
       servers[servers.push(await RedisServer.open({ ...serverOptions, isWriter })) - 1]!;
     const redis = await connect();
-    const limits = await limitsOf(session, role === 'source' && mode === 'dry-run');
-    const hasCluster = limits !== DEFAULT_LIMITS;
-    const reader = follows && hasCluster ? await withMajorityReads(session) : session;
-    const isSource = role === 'target';
-    const dropsFieldTtls = isSource && options.dropsFieldTtls;
-    const clusterOptions = { limits, scope, retries, isSource, dropsFieldTtls };
-    if (role === 'source' && mode === 'dry-run' && hasCluster && (await userWithRules(session)))
-      trial = await TrialCluster.open(reader, clusterOptions);
-    const cluster = trial ?? new ClusterStore(reader, clusterOptions);
+    opened = await openCluster(session, options);
+    const { cluster, limits, hasCluster } = opened;
     const collectionBytesMax = limits.collectionBytesMax ?? COLLECTION_BYTES_MAX_DEFAULT;
     const reading = { scope, collectionBytesMax, canWait: follows };
     const clocks = [redis.clock, hasCluster || !redis.clock ? cluster.clock : undefined].filter(
@@ -102,6 +95,34 @@ export async function openSides(
     close();
     throw error;
   }
+}
+
+export interface OpenCluster extends Pick<OpenSides, 'hasCluster' | 'close'> {
+  readonly cluster: ClusterStore;
+  readonly limits: typeof DEFAULT_LIMITS;
+}
+
+/** The caller must close the result. @throws UsageError or KvError */
+export async function openCluster(
+  session: Session,
+  options: Pick<SidesOptions, 'role' | 'mode' | 'scope' | 'follows' | 'retries' | 'dropsFieldTtls'>,
+): Promise<OpenCluster> {
+  const { role, mode, scope, follows, retries } = options;
+  const isTrial = role === 'source' && mode === 'dry-run';
+  const limits = await limitsOf(session, isTrial);
+  const hasCluster = limits !== DEFAULT_LIMITS;
+  const reader = follows && hasCluster ? await withMajorityReads(session) : session;
+  const isSource = role === 'target';
+  const dropsFieldTtls = isSource && options.dropsFieldTtls;
+  const clusterOptions = { limits, scope, retries, isSource, dropsFieldTtls };
+  const needsTrial = isTrial && hasCluster && (await userWithRules(session));
+  const trial = needsTrial ? await TrialCluster.open(reader, clusterOptions) : undefined;
+  const cluster = trial ?? new ClusterStore(reader, clusterOptions);
+  return { cluster, limits, hasCluster, close: () => trial?.close() };
+}
+
+export function noClusterWarning({ hosts }: Session): string {
+  return `cannot connect to the cluster at ${hosts.join(', ')}, so the default limits apply`;
 }
 
 async function serverOptionsOf(session: Session, options: SidesOptions): Promise<ServerOptions> {

@@ -1,5 +1,5 @@
 /** Prints the outcome of a migration, as text or JSON. */
-import { compareBytes } from '../../../src/base/bytes.ts';
+import { compareBytes, latin1 } from '../../../src/base/bytes.ts';
 import { formatDuration } from '../../../src/base/duration.ts';
 import { formatCount, plural } from '../../../src/base/quantity.ts';
 import { VALUE_TYPES, type ValueType } from '../../../src/collections/collection.ts';
@@ -10,7 +10,7 @@ import { FILTERED } from '../cluster-view.ts';
 import type { Compatibility } from '../compatibility/compatibility.ts';
 import type { Role } from '../redis/pipeline.ts';
 import type { Mode } from './copier.ts';
-import { type Findings, findingJson, keyText } from './findings.ts';
+import { type Finding, type Findings, findingJson, keyText } from './findings.ts';
 
 export interface Tally {
   /** The keys that were handled. */
@@ -36,6 +36,8 @@ export interface Outcome {
   /** Of Redis. */
   readonly role: Role;
   readonly tally: Tally;
+  /** The function libraries of an RDB file that were loaded, would be loaded or match. */
+  readonly libraries?: number;
   /** From the dry run of an import. `warnings` has the same as text. */
   readonly compatibility: Compatibility | undefined;
   readonly findings: Findings;
@@ -79,6 +81,7 @@ export function report(session: Session, outcome: Outcome): Promise<void> {
 function jsonOf({
   mode,
   tally,
+  libraries,
   compatibility,
   findings,
   warnings,
@@ -91,6 +94,7 @@ function jsonOf({
     keys: tally.keys,
     [WORDS[mode].field]: passedCount(tally),
     types: Object.fromEntries(VALUE_TYPES.map((type) => [type, tally.passed.get(type) ?? 0])),
+    ...(libraries !== undefined && { libraries }),
     expired: tally.gone,
     evicted: evicted ?? null,
     failed: findings.total,
@@ -108,11 +112,11 @@ function jsonOf({
 
 async function writeText(
   session: Session,
-  { mode, role, tally, findings, filtered, evicted, resent, elapsedMs }: Outcome,
+  { mode, role, tally, libraries, findings, filtered, evicted, resent, elapsedMs }: Outcome,
 ): Promise<void> {
   const [{ output }, { follow }] = [session, tally];
   for (const finding of findings.listed)
-    await writeLine(output, `${keyText(finding, session)}: ${finding.message}`);
+    await writeLine(output, `${subjectOf(finding, session)}: ${finding.message}`);
   const unlisted = findings.total - findings.listed.length;
   if (unlisted > 0)
     await writeLine(output, `and ${plural(unlisted, 'more key')}; --rejects FILE lists them all`);
@@ -121,12 +125,14 @@ async function writeText(
   if (mode === 'verify' && passed === 0 && findings.counts.has('missing'))
     output.note('kvcli: --verify only compares; run the command without it to copy the keys');
   const types = VALUE_TYPES.map((type) => [type, tally.passed.get(type) ?? 0] as const);
+  const functions = libraries ? ` and ${plural(libraries, 'function library', 'function libraries')}` : '';
   const parts = [
-    `${words.passed} ${plural(passed, 'key')}${breakdown(types)} in ${formatDuration(elapsedMs)}`,
+    `${words.passed} ${plural(passed, 'key')}${breakdown(types)}${functions} in ${formatDuration(elapsedMs)}`,
   ];
   if (follow) parts.push(`followed ${plural(follow.changes, 'change')}`);
   if (typeof follow?.pauseMs === 'number') parts.push(`finishing took ${formatDuration(follow.pauseMs)}`);
-  if (tally.gone > 0) parts.push(`${formatCount(tally.gone)} expired or deleted meanwhile`);
+  if (tally.gone > 0)
+    parts.push(`${formatCount(tally.gone)} expired${libraries === undefined ? ' or deleted meanwhile' : ''}`);
   if (resent > 0) parts.push(`${formatCount(resent)} retried`);
   const { red } = output.colour;
   if (evicted) parts.push(red(`${formatCount(evicted)} evicted by the ${role}`));
@@ -138,6 +144,12 @@ async function writeText(
   else if (findings.total === 0) parts.push(words.noneFailed);
   if (filtered) parts.push(FILTERED);
   await writeLine(output, parts.join('; '));
+}
+
+function subjectOf(finding: Finding, session: Session): string {
+  return finding.reason === 'function'
+    ? `function library ${latin1(finding.key)}`
+    : keyText(finding, session);
 }
 
 function passedCount({ passed }: Tally): number {

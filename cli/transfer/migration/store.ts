@@ -42,6 +42,12 @@ export interface Store {
   openFeed(): Promise<ChangeFeed>;
 }
 
+/** A source that never changes, and cannot look up a key. It reads only the keys that its own pages have yielded. */
+export interface Snapshot extends Omit<Store, 'has' | 'openFeed'> {
+  /** Those of the keys that it does not have. */
+  lacking(pages: AsyncIterable<readonly StoreKey[]>): AsyncIterable<readonly StoreKey[]>;
+}
+
 /** Decides whether a key may be changed. The store makes the change only if the key stays as it was when this was called. */
 export type Guard = () => Promise<boolean>;
 
@@ -56,8 +62,8 @@ export interface Target extends Store {
 }
 
 /** One connection to each side. */
-export interface Sides {
-  readonly source: Store;
+export interface Sides<Source extends Store | Snapshot = Store> {
+  readonly source: Source;
   readonly target: Target;
   readonly precision: Precision;
   /** The wall clock of each side that tells it, or else of kvcli. The deadlines of fields count on these. */
