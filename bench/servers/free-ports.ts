@@ -7,26 +7,26 @@
  */
 import { randomInt } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
-import { HTTP_PORT_STEP, isPortFree, takenPort } from '../../cli/dev/ports.ts';
+import { CLUSTER_PORT_STEP, HTTP_PORT_STEP, isPortFree, takenPort } from '../../cli/dev/ports.ts';
 import type { Address } from '../../src/ports/network.ts';
 
 export const HOST = '127.0.0.1';
-const FIRST_PORT = 12_000;
+const FIRST_PORT = 11_000;
 /** The ephemeral range starts at 32768 on Linux, and at 49152 on macOS and Windows. */
 const END_PORT = 32_000;
 const BLOCK_SIZE = 25;
 const USABLE_PER_BLOCK = BLOCK_SIZE - 1;
 
-/** The first port of each block. Every second thousand is left for the HTTP ports that `kvd dev` derives from its base port. */
+/** The first port of each block. Two of three thousands are left for the HTTP and cluster ports that `kvd dev` derives from its base port. */
 const BLOCKS = Array.from(
   { length: (END_PORT - FIRST_PORT) / BLOCK_SIZE },
   (_, i) => FIRST_PORT + i * BLOCK_SIZE,
-).filter((port) => (port - FIRST_PORT) % (2 * HTTP_PORT_STEP) < HTTP_PORT_STEP);
+).filter((port) => (port - FIRST_PORT) % (CLUSTER_PORT_STEP + HTTP_PORT_STEP) < HTTP_PORT_STEP);
 
 /** The unassigned ports of each block that this process holds. */
 const held: number[][] = [];
 
-/** Reserves `count` consecutive ports and their `kvd dev` HTTP ports until this process exits. Resolves with the first. */
+/** Reserves `count` consecutive ports and their `kvd dev` HTTP and cluster ports until this process exits. Resolves with the first. */
 export async function freeBasePort(count: number): Promise<number> {
   if (count > USABLE_PER_BLOCK)
     throw new RangeError(`cannot reserve ${count} consecutive ports: the limit is ${USABLE_PER_BLOCK}`);

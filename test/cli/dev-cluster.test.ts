@@ -186,9 +186,9 @@ test('all nodes join the first, and the banner lists commands to try', async (t)
   t.strictSame(
     children.map(({ args }) => args.join(' ')),
     [
-      '--name n1 --listen 127.0.0.1:7400 --data data/n1 --http 127.0.0.1:8400 --fsync always',
-      '--name n2 --listen 127.0.0.1:7401 --data data/n2 --join 127.0.0.1:7400 --http 127.0.0.1:8401 --fsync always',
-      '--name n3 --listen 127.0.0.1:7402 --data data/n3 --join 127.0.0.1:7400 --http 127.0.0.1:8402 --fsync always',
+      '--name n1 --listen 127.0.0.1:7400 --data data/n1 --http 127.0.0.1:8400 --redis-cluster-listen 127.0.0.1:9400 --fsync always',
+      '--name n2 --listen 127.0.0.1:7401 --data data/n2 --join 127.0.0.1:7400 --http 127.0.0.1:8401 --redis-cluster-listen 127.0.0.1:9401 --fsync always',
+      '--name n3 --listen 127.0.0.1:7402 --data data/n3 --join 127.0.0.1:7400 --http 127.0.0.1:8402 --redis-cluster-listen 127.0.0.1:9402 --fsync always',
     ],
   );
   t.equal(
@@ -207,6 +207,7 @@ Web console: http://127.0.0.1:8400/
   kvcli get greeting
   kvcli status
 
+Ports for Redis clients in cluster mode: 127.0.0.1:9400,127.0.0.1:9401,127.0.0.1:9402
 Ctrl-C stops all nodes and keeps their data.
 `,
   );
@@ -222,7 +223,10 @@ Ctrl-C stops all nodes and keeps their data.
 
 test('other ports are named in the commands', async (t) => {
   const { exitCode, output, process } = await devUp({ basePort: 7500, nodes: 1 });
-  t.matchStrict(output.text, / {2}kvcli -h 127\.0\.0\.1:7500 status\n\nCtrl-C/);
+  t.matchStrict(
+    output.text,
+    / {2}kvcli -h 127\.0\.0\.1:7500 status\n\n.*cluster mode: 127\.0\.0\.1:9500\nCtrl-C/,
+  );
   process.send('SIGTERM');
   t.equal(await exitCode, 0);
 });
@@ -261,7 +265,7 @@ test('a node that dies is reported once, with its restart command', async (t) =>
   children[1]!.log('{"level":"warn","msg":"a member is down","event":"down","member":"n1"}');
   t.strictSame(output.notes, [
     'n1 │ (pid 1000) was killed by SIGKILL',
-    `restart it with:\n  node /opt/kvd.js --name n1 --listen 127.0.0.1:7400 --data '${resolve('my data/n1')}' --join 127.0.0.1:7401 --http 127.0.0.1:8400`,
+    `restart it with:\n  node /opt/kvd.js --name n1 --listen 127.0.0.1:7400 --data '${resolve('my data/n1')}' --join 127.0.0.1:7401 --http 127.0.0.1:8400 --redis-cluster-listen 127.0.0.1:9400`,
   ]);
   t.equal(children.length, 3, 'it is not started again');
   process.send('SIGINT');
@@ -389,22 +393,26 @@ test('a taken port is named, with ports that are free', async (t) => {
   ]);
 });
 
-test('HTTP is disabled when one of its ports is taken or out of range', async (t) => {
-  for (const [basePort, port] of [
-    [7400, 8401],
-    [65_000, 66_002],
+test('HTTP or cluster mode is disabled when one of its ports is taken or out of range', async (t) => {
+  for (const [basePort, port, clusterPort] of [
+    [7400, 8401, 9402],
+    [65_000, 66_002, 67_002],
   ] as const) {
     const { exitCode, children, output, process } = dev(
       { basePort },
       undefined,
       [],
-      async (_, p) => p !== 8401,
+      async (_, p) => p !== 8401 && p !== 9402,
     );
     await turns();
-    t.strictSame(output.notes, [`kvd dev: port ${port} on 127.0.0.1 is unavailable, so HTTP is disabled`]);
+    t.strictSame(output.notes, [
+      `kvd dev: port ${port} on 127.0.0.1 is unavailable, so HTTP is disabled`,
+      `kvd dev: port ${clusterPort} on 127.0.0.1 is unavailable, so Redis cluster mode is disabled`,
+    ]);
     t.notMatch(output.text, /Web console/);
     t.equal(children.length, 3);
-    for (const { args } of children) t.notOk(args.includes('--http'));
+    for (const { args } of children)
+      t.notOk(args.includes('--http') || args.includes('--redis-cluster-listen'));
     process.send('SIGINT');
     t.equal(await exitCode, 0);
   }
