@@ -7,6 +7,8 @@ import type { RedisHost } from '../../gateway/redis/host.ts';
 /** A new connection gets this long, so that it can ask for the master or the node's state, and its client does not reconnect in a loop. */
 const NEW_CONNECTION_MS = 1000;
 
+const IOREDIS_SHARD_SUBSCRIBER = 'ioredis-cluster(ssubscriber)';
+
 export class ClientMover {
   readonly #host: RedisHost;
   readonly #disconnectsWhenCutOff: boolean;
@@ -33,8 +35,10 @@ export class ClientMover {
     });
   }
 
+  /** Whether any client would follow an event or a redirection to another node. */
   get hasListeners(): boolean {
-    return this.#failovers.some(({ hasListeners }) => hasListeners);
+    const hasClusterClients = this.#host.clients.all().some(({ clusterView }) => clusterView !== undefined);
+    return hasClusterClients || this.#failovers.some(({ hasListeners }) => hasListeners);
   }
 
   /** Call it after the routing has been updated. */
@@ -44,9 +48,11 @@ export class ClientMover {
     commonMaster.update();
     clusterMap.update();
     for (const failover of this.#failovers) failover.announceFailures(nowMs);
-    if (!service.routing.isCutOff) return;
+    const { isCutOff } = service.routing;
+    if (!isCutOff && !clusterMap.isAgreed) return;
     for (const client of clients.all())
-      if (this.#mustLeave(client, nowMs)) client.faults.run(() => client.closeAfterReplies());
+      if (isCutOff ? this.#mustLeave(client, nowMs) : mustResubscribe(client))
+        client.faults.run(() => client.closeAfterReplies());
   }
 
   /** A client of a sentinel port that knows no master must listen to another. A cluster client looks for a new map once it is disconnected. */
@@ -56,4 +62,10 @@ export class ClientMover {
       (this.#disconnectsWhenCutOff || clusterView !== undefined) && nowMs - connectedMs >= NEW_CONNECTION_MS
     );
   }
+}
+
+/** When a shard channel moves, ioredis subscribes on the new node without leaving the old one, and would get each message twice. */
+function mustResubscribe({ clusterView, subscriptions, name }: Client): boolean {
+  if (subscriptions === undefined || !name.startsWith(IOREDIS_SHARD_SUBSCRIBER)) return false;
+  return clusterView?.hasLostChannel(subscriptions.namesOf('shard')) === true;
 }

@@ -29,7 +29,7 @@ import { MembershipFrames, type MembershipFramesOptions } from './membership-fra
 const RUN_ID_DIGITS = 40;
 /** The polling interval while client requests drain. */
 const DRAIN_POLL_MS = 5;
-/** How long a stopping node keeps serving while Sentinel clients move. */
+/** How long a stopping node keeps serving while Sentinel and cluster clients move. */
 const MOVE_MS = 500;
 
 export interface InboundOptions extends MembershipFramesOptions {
@@ -120,7 +120,7 @@ export class Inbound {
     for (const connection of this.#connections) connection.checkStuck();
   }
 
-  /** Tells peers and Sentinel clients to use another node. Resolves when the clients that listen have left, or have had time to. */
+  /** Tells peers, Sentinel clients and cluster clients to use another node. Resolves when the clients that listen have left, or have had time to. */
   async moveClients(): Promise<void> {
     const { service, parts } = this.#options;
     service.routing.stop();

@@ -120,8 +120,8 @@ t.test('a lone command for another node is redirected, and no later one overtake
 t.test('functions, messages and keyspace events take effect once', async (t) => {
   const all = await masters('abc');
   t.strictSame(await onEach(all, 'FUNCTION', 'LOAD', LIBRARY), Array(3).fill('"lib"'));
-  t.match(await a.run('FUNCTION', 'LOAD', `${LIBRARY} `), 'already exists');
-  t.match(await main.run('FUNCTION', 'LOAD', LIBRARY), 'already exists');
+  t.matchStrict(await a.run('FUNCTION', 'LOAD', `${LIBRARY} `), /already exists/);
+  t.matchStrict(await main.run('FUNCTION', 'LOAD', LIBRARY), /already exists/);
   t.strictSame(await onEach(all, 'FCALL', 'f', '0'), Array(3).fill(':7'));
   t.strictSame(await onEach(all, 'FUNCTION', 'DELETE', 'lib'), Array(3).fill('+OK'));
 
@@ -169,7 +169,7 @@ t.test('the shares of all masters have each key once', async (t) => {
 t.test('a changed map fails a scan and a count, until the client has read it', async (t) => {
   const [first, second] = (await masters('ab')) as [RespClient, RespClient];
   const cursor = textsIn(await first.run('SCAN', '0'))[0]!;
-  t.match(await second.run('SCAN', cursor), 'another node');
+  t.matchStrict(await second.run('SCAN', cursor), /another node/);
   cluster.crash('c');
   await cluster.run(1500);
   for (const line of ['DBSIZE', 'KEYS *', 'SCAN 0'])
@@ -177,12 +177,22 @@ t.test('a changed map fails a scan and a count, until the client has read it', a
   await checkMap('ab');
   t.matchStrict(await second.run('DBSIZE'), /^-CLUSTERDOWN/, 'another client may have read the map');
   await first.run('CLUSTER', 'SLOTS');
-  t.match(await first.run('SCAN', cursor), 'changed during this scan');
+  t.matchStrict(await first.run('SCAN', cursor), /changed during this scan/);
   t.equal(await sum([first, second], 'DBSIZE'), KEYS.length);
   t.strictSame(await scanAll([first, second], 'COUNT', '200'), KEYS);
 
+  const other = await subscriber(cluster, 'b:9400', 'SSUBSCRIBE foo');
+  const ioredis = await subscriber(cluster, 'b:9400', 'CLIENT SETNAME ioredis-cluster(ssubscriber)');
+  await ioredis.run('SSUBSCRIBE', 'foo');
+  await cluster.run(500);
+  t.notOk(ioredis.isClosed);
   await cluster.until(cluster.start('c'));
   await cluster.run(2000);
+  t.strictSame(
+    [other.isClosed, ioredis.isClosed],
+    [false, true],
+    'ioredis must leave a channel that has moved',
+  );
   t.matchStrict(await first.run('DBSIZE'), /^-CLUSTERDOWN/);
   await checkMap('abc');
 });

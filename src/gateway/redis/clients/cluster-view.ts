@@ -4,6 +4,7 @@
  * Most clients read the map again only after an error. Keys work with any map, but a client with an outdated one would leave a new node
  * idle, and would miss a share of the commands that it sends to every master.
  */
+import { latin1Bytes } from '../../../base/bytes.ts';
 import { userKey } from '../../../base/databases.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { splitAddress } from '../../../ports/network.ts';
@@ -51,6 +52,8 @@ export class ClusterView {
   #known: SlotMap;
   /** The slots that have been redirected under one map. */
   #moved: { readonly map: SlotMap; readonly slots: Set<number> } | undefined;
+  /** The last state in which {@link hasLostChannel} looked at the channels. */
+  #checked: { readonly map: SlotMap; readonly channels: number } | undefined;
   #selfRedirectedMs = Number.NEGATIVE_INFINITY;
 
   constructor(address: string, cluster: ClusterMap, clock: Pick<Clock, 'monotonicMs'>) {
@@ -83,6 +86,14 @@ export class ClusterView {
     return (
       this.owns(key) || (this.#firstSlots !== undefined && isInRange(this.#firstSlots, redisSlotOf(key)))
     );
+  }
+
+  /** Whether an agreed map gives one of the connection's shard channels to another node. */
+  hasLostChannel(channels: ReadonlySet<string>): boolean {
+    const { map, isAgreed } = this.#cluster;
+    if (!isAgreed || (this.#checked?.map === map && this.#checked.channels === channels.size)) return false;
+    this.#checked = { map, channels: channels.size };
+    return channels.values().some((channel) => !this.owns(latin1Bytes(channel)));
   }
 
   /** Whether {@link redirectionOf} can return anything. */

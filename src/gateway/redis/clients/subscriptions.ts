@@ -84,6 +84,10 @@ export class Subscriptions implements Subscriber {
     return this.#names.channel.has(channel) || this.#patternsOf(channel).length > 0;
   }
 
+  namesOf(kind: TopicKind): ReadonlySet<string> {
+    return this.#names[kind];
+  }
+
   countOf(kind: TopicKind): number {
     return this.#names[kind].size;
   }
