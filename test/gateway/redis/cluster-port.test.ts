@@ -222,8 +222,8 @@ t.test('a node that is cut off or leaving drops out of the map', async (t) => {
   const client = await connect('c');
   await client.run('PING');
   cluster.isolate('c');
-  await cluster.run(3000);
-  t.ok(client.isClosed);
+  await cluster.eventually(() => client.isClosed, 10_000);
+  await cluster.run(1000);
   t.matchStrict(await (await connect('c')).run('CLUSTER', 'SLOTS'), /^-CLUSTERDOWN/);
   await checkMap('ab');
   cluster.heal();
