@@ -86,6 +86,11 @@ const VALKEY: Readonly<Record<number, Encoding>> = {
     rows: counted((reader) => ({ ...field(reader), number: valkeyDeadline(reader.time()) })),
     skip: many(string, string, eightBytes),
   },
+  [TYPE.valkeyPathHash]: {
+    type: 'foreign',
+    describe: () => 'a path hash',
+    skip: many(string, many(string, string)),
+  },
 };
 
 const TIMED_SET = { type: 'foreign', describe: () => 'a set whose members have TTLs' } as const;

@@ -22,6 +22,7 @@ export const TYPE = {
   setListpack: 20,
   stream3: 21,
   valkeyTimedHash: 22,
+  valkeyPathHash: 23,
   timedHash: 24,
   timedHashListpack: 25,
   stream4: 26,

@@ -86,7 +86,9 @@ export class Listpack extends Packed {
   text(): string {
     const start = this.at;
     const text = this.#content(this.takeByte());
-    this.take(backLengthBytes(this.at - start));
+    // Valkey and Redis 8.8 to 8.10 correct the bounds of `backLengthBytes`. Where the others differ, they begin with a zero.
+    const bytes = this.at - start;
+    this.take(this.bytes[this.at] === 0 ? backLengthBytes(bytes) : Math.ceil((32 - Math.clz32(bytes)) / 7));
     return text;
   }
 

@@ -9,7 +9,7 @@ import { CHECKSUM_BYTES } from '../../../src/rdb/format.ts';
 import { type ByteSource, CUT_SHORT, type RdbReader } from '../../../src/rdb/reader.ts';
 import { UsageError } from '../../usage-error.ts';
 import type { RdbFile } from './rdb-file.ts';
-import { Records } from './records.ts';
+import { Records, UnknownRecord } from './records.ts';
 
 export interface Contents {
   /** By database. */
@@ -90,7 +90,15 @@ function requireEnd(reader: RdbReader): void {
   throw problem;
 }
 
-function damaged({ name }: RdbFile, offset: number, { message }: KvError): UsageError {
+function damaged({ name }: RdbFile, offset: number, error: KvError): UsageError {
+  const { message } = error;
+  if (error instanceof UnknownRecord)
+    return new UsageError(
+      `${name} is damaged or of an unknown format at offset ${formatCount(offset)}: ${message}`,
+      {
+        advice: 'nothing was stored; if a server can load the file, import from its redis:// URL',
+      },
+    );
   const state = message === CUT_SHORT ? 'cut short or damaged' : 'damaged';
   return new UsageError(`${name} is ${state} at offset ${formatCount(offset)}: ${message}`, {
     advice: 'nothing was stored; copy or export the file again',

@@ -1,7 +1,7 @@
 /** Walks through the records of an RDB file. It moves past each value without decoding it. */
 import { type Encoding, encodingOf, moduleName, skipModuleData } from '../../../src/rdb/encodings.ts';
 import { VALKEY_VERSION_MIN } from '../../../src/rdb/format.ts';
-import { type ByteSource, RdbReader } from '../../../src/rdb/reader.ts';
+import { type ByteSource, MalformedRdb, RdbReader } from '../../../src/rdb/reader.ts';
 import type { StoreKey } from '../migration/store.ts';
 import { MAGIC_BYTES, rdbVersionIn } from './rdb-file.ts';
 
@@ -44,6 +44,9 @@ const OPCODE = {
 
 /** Redis's own limit, for a key's name. */
 const LIMITS = { stringBytesMax: 512 * 1024 * 1024 };
+
+/** Either the file is damaged, or its format is one that kvcli does not read. */
+export class UnknownRecord extends MalformedRdb {}
 
 export class Records {
   readonly reader: RdbReader;
@@ -117,8 +120,9 @@ export class Records {
       case OPCODE.slot:
         return reader.skipLengths(3);
       default:
-        throw reader.malformed(
-          `a record has the type ${code}, which kvcli does not know in RDB ${this.version}`,
+        throw new UnknownRecord(
+          `RDB ${this.version} has no record of type ${code} that kvcli knows`,
+          reader.offset,
         );
     }
   }

@@ -74,7 +74,7 @@ await test('a cut or damaged file stores nothing, and fails with its offset', as
     [SAMPLE.subarray(0, 9), /cut short or damaged at offset 9: /],
     [SAMPLE.subarray(0, -1), /cut short or damaged at offset [\d,]+: .*nothing was stored/],
     [fileOf('\0\x01a\x01b').with(13, 0x63), /damaged at offset 23: the checksum/],
-    [fileOf('\0\x01a\x01b', '\x63'), /offset 15: a record has the type 99/],
+    [fileOf('\0\x01a\x01b', '\x63'), /unknown format at offset 15: .* type 99/],
     [Buffer.concat([fileOf(), SAMPLE]), /offset 18: more data follows/],
     [gzipSync(SAMPLE).subarray(0, -100), /unexpected end of file/],
   ];
@@ -94,7 +94,7 @@ await test('what cannot be stored is named, and the other keys are stored', asyn
     '\x10\x06broken\x03abc',
     `\xfc\x01${'\0'.repeat(7)}\0\x03old\x01v`,
     '\0\x04kept\x01v',
-    '\x02\x05large\x02\x28' + 'a'.repeat(40) + '\x28' + 'b'.repeat(40),
+    `\x02\x05large\x02\x28${'a'.repeat(40)}\x28${'b'.repeat(40)}`,
     '\xfe\x14\0\x03far\x01v',
   );
   const run = await piped(file, [], withLimits({ collectionBytesMax: 64 }));

@@ -59,6 +59,8 @@ function commandsOf(random: SeededRandom, index: number, size: number): Command[
     ['HPEXPIREAT', timed, future(), 'FIELDS', 1, 'f2'],
     ['PEXPIREAT', `list:${index}`, future()],
     ...Array.from({ length: Math.min(size, 40) }, (_, i) => entry(i)),
+    // Servers differ in how a listpack ends an item of this size.
+    ['XADD', stream, '100-0', 'field', 'x'.repeat(16_378)],
     ['XGROUP', 'CREATE', stream, 'idle', '$'],
     ['XGROUP', 'CREATE', stream, 'busy', 0],
     ...['zoe', 'ada', 'zoe'].map((name) => [
