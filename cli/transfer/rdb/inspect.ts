@@ -6,7 +6,7 @@ import { KvError } from '../../../src/base/errors.ts';
 import { formatCount } from '../../../src/base/quantity.ts';
 import { crc64 } from '../../../src/rdb/crc64.ts';
 import { CHECKSUM_BYTES } from '../../../src/rdb/format.ts';
-import { type ByteSource, CUT_SHORT, type RdbReader } from '../../../src/rdb/reader.ts';
+import type { ByteSource, RdbReader } from '../../../src/rdb/reader.ts';
 import { UsageError } from '../../usage-error.ts';
 import type { RdbFile } from './rdb-file.ts';
 import { Records, UnknownRecord } from './records.ts';
@@ -99,8 +99,7 @@ function damaged({ name }: RdbFile, offset: number, error: KvError): UsageError 
         advice: 'nothing was stored; if a server can load the file, import from its redis:// URL',
       },
     );
-  const state = message === CUT_SHORT ? 'cut short or damaged' : 'damaged';
-  return new UsageError(`${name} is ${state} at offset ${formatCount(offset)}: ${message}`, {
+  return new UsageError(`${name} is damaged at offset ${formatCount(offset)}: ${message}`, {
     advice: 'nothing was stored; copy or export the file again',
   });
 }

@@ -71,8 +71,8 @@ await test('a dry run writes nothing, and a verification lists every difference'
 
 await test('a cut or damaged file stores nothing, and fails with its offset', async (t) => {
   const cases: [input: Uint8Array, message: RegExp][] = [
-    [SAMPLE.subarray(0, 9), /cut short or damaged at offset 9: /],
-    [SAMPLE.subarray(0, -1), /cut short or damaged at offset [\d,]+: .*nothing was stored/],
+    [SAMPLE.subarray(0, 9), /damaged at offset 9: the data ends too early/],
+    [SAMPLE.subarray(0, -1), /damaged at offset [\d,]+: .*nothing was stored/],
     [fileOf('\0\x01a\x01b').with(13, 0x63), /damaged at offset 23: the checksum/],
     [fileOf('\0\x01a\x01b', '\x63'), /unknown format at offset 15: .* type 99/],
     [Buffer.concat([fileOf(), SAMPLE]), /offset 18: more data follows/],
