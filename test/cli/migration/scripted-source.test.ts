@@ -221,7 +221,8 @@ t.test('a silent source and misplaced options are refused', async (t) => {
     [['redis://source', '--no-quotes'], /--no-quotes applies to files/],
     [['redis://source', '--dry-run', '--verify'], /mutually exclusive/],
     [['redis://source', '--source-tls-key', 'k'], /--source-tls-cert and --source-tls-key/],
-    [['-', '--dry-run'], /--dry-run applies to a redis:\/\/ source/],
+    [['-', '--follow'], /--follow applies to a redis:\/\/ source/],
+    [['-', '--dry-run'], /--dry-run applies to data from Redis, but standard input is not an RDB file/],
   ];
   for (const [args, message] of rows) {
     const { exitCode, output } = await onVirtualClock(['import', ...args], {
