@@ -144,7 +144,7 @@ t.test('a restore counts a hash as expired only if all its fields are', async (t
   }));
   t.strictSame(
     await run(kv.restoreStep({ step: 'write', run: 'r', block: 0, records: packRecords(records) })),
-    { done: 3, expired: 1 },
+    { done: 3, expired: 1, present: 0 },
   );
   t.strictSame(await run(Promise.all(records.map(({ key }) => kv.hashFields(key)))), [[], ['b'], ['b']]);
 });
