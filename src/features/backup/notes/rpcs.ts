@@ -20,12 +20,12 @@ export const slotFlags = s.where(s.bytes, ({ length }) => length === SLOT_COUNT)
 /** A record or its header. It is empty if the key has none, and null if it is corrupt. */
 const record = s.nullable(s.where(s.bytes, (bytes) => bytes.length === 0 || isRecordShape(bytes)));
 
-export const BACKUP_POLL = peerRpc('BACKUP_POLL', 0xc0, {
+export const BACKUP_POLL = peerRpc('BACKUP_POLL', 0x9a, {
   request: s.map({ follower: s.string, since: s.string, epoch: senderEpoch }),
   reply: s.map({ slots: slotFlags, hasNotes: s.boolean, isFilling: s.boolean }),
 });
 
-export const BACKUP_SLOTS = peerRpc('BACKUP_SLOTS', 0xc1, {
+export const BACKUP_SLOTS = peerRpc('BACKUP_SLOTS', 0x9b, {
   request: s.map({ backup }),
   reply: s.map({
     slots: slotFlags,
@@ -35,18 +35,18 @@ export const BACKUP_SLOTS = peerRpc('BACKUP_SLOTS', 0xc1, {
   }),
 });
 
-export const BACKUP_KEYS = peerRpc('BACKUP_KEYS', 0xc2, {
+export const BACKUP_KEYS = peerRpc('BACKUP_KEYS', 0x9c, {
   request: s.map({ backup, noted: slots, whole: slots }),
   reply: s.map({ noted: s.array(key), whole: s.array(s.tuple(key, record)), unreadable: slots }),
 });
 
 /** The reply may cover only the first keys. */
-export const BACKUP_READ = peerRpc('BACKUP_READ', 0xc3, {
+export const BACKUP_READ = peerRpc('BACKUP_READ', 0x9d, {
   request: s.map({ backup, keys: s.array(key), values: s.boolean }),
   reply: s.map({ records: s.array(record), sizes: s.array(s.count) }),
 });
 
-export const BACKUP_NOTE = peerRpc('BACKUP_NOTE', 0xc4, {
+export const BACKUP_NOTE = peerRpc('BACKUP_NOTE', 0x9e, {
   request: s.map({ backup, keys: s.array(key), isLast: s.flag }),
   reply: s.empty,
 });
