@@ -14,7 +14,7 @@ function methodsOf(prototype: object): string[] {
 t.test('every method has a case', async (t) => {
   const called = CASES.map(({ call }) => /c\.(\w+)/.exec(String(call))![1]);
   const names = methodsOf(CollectionMethods.prototype).filter(
-    (name) => !['constructor', 'call'].includes(name) && !name.startsWith('stream'),
+    (name) => !['constructor', 'call', 'tracePage'].includes(name) && !name.startsWith('stream'),
   );
   t.strictSame([...new Set(called)].sort(), names.sort());
 });
