@@ -92,8 +92,3 @@ export function textOf(reply: Reply): string {
   if (!('bytes' in reply)) return reply.type;
   return Buffer.from(reply.bytes.buffer, reply.bytes.byteOffset, reply.bytes.length).toString('latin1');
 }
-
-/** The items of an array; none for any other reply. */
-export function itemsOf(reply: Reply | undefined): readonly Reply[] {
-  return reply?.type === 'array' ? reply.items : [];
-}

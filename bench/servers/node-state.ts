@@ -1,4 +1,4 @@
-/** The parts of a node's status that show repairs and moves. A missing field counts as zero or empty. */
+/** The parts of a node's status that show its health and its moves. A missing field counts as zero or empty. */
 import type { Address } from '../../src/ports/network.ts';
 import { arrayField, type Body, mapField, stringField } from '../../src/wire/body.ts';
 import { STATUS } from '../../src/wire/message-type.ts';
@@ -13,21 +13,9 @@ export interface NodeState {
   readonly state: string;
   /** Members that it believes alive, itself included. */
   readonly live: number;
-  /** Hints stored now, and hints replayed since the start. */
   readonly hints: number;
-  readonly hintsReplayed: number;
-  readonly rssBytes: number;
-  readonly diskBytes: number;
-  /** Entries in its storage engine: records, tombstones, hints and metadata. */
-  readonly entries: number;
-  /** The keys that count against its memory limit, and those that fit. */
-  readonly keys: number;
-  readonly capacityKeys: number;
-  /** Tombstones that wait for collection. */
-  readonly tombstones: number;
   /** The cluster's feature level is below the highest that this node supports. */
   readonly isUpgrading: boolean;
-  readonly antiEntropy: AntiEntropyState;
   readonly moving: MovingState;
 }
 
@@ -39,64 +27,20 @@ export interface MovingState {
   readonly bytesCopied: number;
 }
 
-export interface AntiEntropyState {
-  /** Totals of the rounds that this node has initiated since its start. */
-  readonly rounds: number;
-  readonly keysMoved: number;
-  readonly bytes: number;
-  readonly slotsDivergent: number;
-  readonly slotsUnbuilt: number;
-  readonly treeBytes: number;
-  /** Records read to build trees. */
-  readonly recordsRead: number;
-  /** In milliseconds since 1970. */
-  readonly lastRoundAt: number;
-  readonly lastPeer: string;
-  readonly lastSlotsDiffering: number;
-}
-
 export function parseState(body: Body): NodeState {
-  const hints = mapField(body, 'hints');
   const level = mapField(body, 'featureLevel');
   const members = arrayField(body, 'members') ?? [];
   return {
     state: stringField(body, 'state') ?? '',
     live: members.filter((member) => ['alive', 'self'].includes(memberState(member))).length,
-    hints: countOf(hints, 'hints'),
-    hintsReplayed: countOf(hints, 'replayed'),
-    rssBytes: countOf(mapField(body, 'memory'), 'rssBytes'),
-    diskBytes: countOf(mapField(body, 'storage'), 'diskBytes'),
-    entries: countOf(mapField(body, 'storage'), 'entries'),
-    keys: countOf(mapField(body, 'memory'), 'keys'),
-    capacityKeys: countOf(mapField(body, 'memory'), 'capacityKeys'),
-    tombstones: countOf(mapField(body, 'tombstones'), 'waiting'),
+    hints: countOf(mapField(body, 'hints'), 'hints'),
     isUpgrading: countOf(level, 'current') < countOf(level, 'supported'),
-    antiEntropy: parseAntiEntropy(mapField(body, 'antiEntropy') ?? {}),
     moving: {
       epoch: countOf(body, 'epoch'),
       isUnfinished: mapField(body, 'move') !== undefined,
       slotsCopied: countOf(mapField(body, 'copied'), 'slots'),
       bytesCopied: countOf(mapField(body, 'copied'), 'bytes'),
     },
-  };
-}
-
-function parseAntiEntropy(body: Body): AntiEntropyState {
-  const totals = mapField(body, 'totals');
-  const slots = mapField(body, 'slots');
-  const trees = mapField(body, 'trees');
-  const lastRound = mapField(body, 'lastRound');
-  return {
-    rounds: countOf(totals, 'rounds'),
-    keysMoved: countOf(totals, 'keysFetched') + countOf(totals, 'keysSent'),
-    bytes: countOf(totals, 'bytes'),
-    slotsDivergent: countOf(slots, 'divergent'),
-    slotsUnbuilt: countOf(slots, 'unbuilt'),
-    treeBytes: countOf(trees, 'bytes'),
-    recordsRead: countOf(trees, 'recordsRead'),
-    lastRoundAt: countOf(lastRound, 'at'),
-    lastPeer: (lastRound && stringField(lastRound, 'peer')) ?? '',
-    lastSlotsDiffering: countOf(lastRound, 'slotsDiffering'),
   };
 }
 

@@ -62,36 +62,18 @@ export function preciseGroupCpuUs(pids: readonly number[]): number | undefined {
   return sum;
 }
 
-/** The bytes written to files and sockets, the calls that read either, and the bytes read from and written to the disk. */
-export type IoField = 'wchar' | 'syscr' | 'read_bytes' | 'write_bytes';
+/** The bytes written to files and sockets, and those written to the disk. */
+export type IoField = 'wchar' | 'write_bytes';
 
 /** The sum of a counter of `/proc/PID/io`; undefined if the kernel does not keep it. */
-export function groupIo(pids: readonly (number | string)[], field: IoField): number | undefined {
+export function groupIo(pids: readonly number[], field: IoField): number | undefined {
   try {
     const line = new RegExp(`^${field}: (\\d+)`, 'm');
-    const countOf = (pid: number | string) =>
-      Number(line.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))![1]);
-    return pids.reduce<number>((sum, pid) => sum + countOf(pid), 0);
+    const countOf = (pid: number) => Number(line.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))![1]);
+    return pids.reduce((sum, pid) => sum + countOf(pid), 0);
   } catch {
     return undefined;
   }
-}
-
-/** @returns a function for the share of the bytes read from the disk since now that the main threads have read; undefined if there were none. */
-export function mainThreadDiskShare(pids: readonly number[]): () => number | undefined {
-  const sample = () =>
-    [
-      groupIo(
-        pids.map((pid) => `${pid}/task/${pid}`),
-        'read_bytes',
-      ) ?? 0,
-      groupIo(pids, 'read_bytes') ?? 0,
-    ] as const;
-  const [mainBefore, allBefore] = sample();
-  return () => {
-    const [main, all] = sample();
-    return all > allBefore ? (main - mainBefore) / (all - allBefore) : undefined;
-  };
 }
 
 /** 0 without scheduler statistics. The first field of `schedstat` is the time on a CPU, in nanoseconds. */

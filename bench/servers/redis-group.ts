@@ -35,7 +35,7 @@ export async function startRedis(group: ServerGroup, replicas = REPLICAS): Promi
 }
 
 /** Starts a replica, and does not wait for it. */
-export function addReplica(group: ServerGroup, primary: Address): Promise<Address> {
+function addReplica(group: ServerGroup, primary: Address): Promise<Address> {
   return addServer(group, ['--replicaof', ...primary.split(':')]);
 }
 

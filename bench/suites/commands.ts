@@ -5,64 +5,34 @@ import type { Command, CommandOutput } from '../harness/suite.ts';
 import { allSuite, headlineSuite } from './all.ts';
 import { backlogSuite } from './backlog/suite.ts';
 import { backupSuite } from './backup/suite.ts';
-import { cacheSuite } from './cache/suite.ts';
-import { collectionsSuite } from './collections/suite.ts';
 import { COMPARISONS, compare } from './compare/command.ts';
 import { failoverSuite } from './failover/suite.ts';
 import { faultsSuite } from './faults/suite.ts';
-import { fullSuite } from './full/suite.ts';
-import { healingSuite } from './healing/suite.ts';
-import { heavySuite } from './heavy/suite.ts';
 import { httpSuite } from './http.ts';
-import { largeSuite } from './large/suite.ts';
-import { newKeysSuite } from './listing/new-keys.ts';
 import { listingSuite } from './listing/suite.ts';
 import { migrationSuite } from './migration/suite.ts';
 import { movingSuite } from './moving/suite.ts';
 import { nodesSuite } from './nodes.ts';
-import { outageSuite } from './outage/suite.ts';
-import { overloadSuite } from './overload/suite.ts';
-import { burstsSuite } from './queue/bursts.ts';
 import { queueSuite } from './queue/suite.ts';
 import { regionsSuite } from './regions/suite.ts';
-import { scaleSuite } from './scale/suite.ts';
-import { slowDiskSuite } from './slow-disk/suite.ts';
-import { steadySuite } from './steady/suite.ts';
 import { measureThroughput } from './throughput/suite.ts';
-import { transactionsSuite } from './transactions/suite.ts';
 import { typesSuite } from './types/suite.ts';
 import { viewsSuite } from './views/suite.ts';
-import { watchSuite } from './watch/suite.ts';
 
 const SUITES = [
   headlineSuite,
   allSuite,
   faultsSuite,
   failoverSuite,
-  healingSuite,
   movingSuite,
-  overloadSuite,
   httpSuite,
-  scaleSuite,
-  largeSuite,
-  slowDiskSuite,
   nodesSuite,
-  transactionsSuite,
   regionsSuite,
   listingSuite,
-  newKeysSuite,
   typesSuite,
-  collectionsSuite,
   queueSuite,
-  burstsSuite,
   backlogSuite,
-  heavySuite,
-  fullSuite,
-  watchSuite,
   viewsSuite,
-  steadySuite,
-  cacheSuite,
-  outageSuite,
   migrationSuite,
   backupSuite,
 ];

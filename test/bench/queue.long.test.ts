@@ -7,7 +7,6 @@ import { Host } from '../../bench/harness/host.ts';
 import { systemShell } from '../../bench/harness/shell.ts';
 import { connectIoredis } from '../../bench/protocols/ioredis.ts';
 import { writeBacklog } from '../../bench/suites/queue/backlog.ts';
-import { measureBulk } from '../../bench/suites/queue/bulk.ts';
 import { dataOf, type JobQueue, openQueue } from '../../bench/suites/queue/client.ts';
 import { measureThroughput } from '../../bench/suites/queue/loads.ts';
 import { BOUND_MS } from '../process/program.ts';
@@ -64,8 +63,5 @@ t.test('the backlog resembles added jobs, and damaged jobs count as lost', async
     await redis.hset('bull:q:13', 'data', JSON.stringify(dataOf(99)));
     await redis.lmove('bull:q:wait', 'bull:q:active', 'LEFT', 'LEFT');
     t.equal(await queue.countMissing(jobs, jobs.length), 3, 'only the active job remains');
-
-    const doNothing = async () => async () => {};
-    await t.rejects(measureBulk(doNothing, 'r', 2, { addresses, pids: [] }, host), /jobs are missing/);
   });
 });

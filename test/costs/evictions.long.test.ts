@@ -1,9 +1,9 @@
 /** What three nodes send and log for a round of evictions, beside the sets of the same keys. */
 import t from 'tap';
-import { denseKeys } from '../../bench/suites/large/dense-keys.ts';
 import { indexedBytesOf } from '../../src/features/eviction/cache/footprints.ts';
 import { LogBatch } from '../../src/storage/log/log-batch.ts';
 import { count, keysOf } from '../simulation/scenario.ts';
+import { denseKeys } from '../support/dense-keys.ts';
 import { chooseVictims } from '../support/evictor.ts';
 import { RespClient } from '../support/resp-client.ts';
 import { costsOf, steadyCluster } from './meter.ts';

@@ -1,7 +1,7 @@
 /** A node whose store nears the 65,535 files that the log engine can have. */
 import t from 'tap';
-import { addColdFiles } from '../../bench/suites/large/cold-files.ts';
 import { Cluster } from '../support/cluster.ts';
+import { addColdFiles } from '../support/cold-files.ts';
 import { RespClient } from '../support/resp-client.ts';
 
 const FILE_BYTES = 2048;

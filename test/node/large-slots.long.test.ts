@@ -1,6 +1,5 @@
 /** Slots as full as those of a large node, on disks so slow that reading one takes longer than any timeout. */
 import t from 'tap';
-import { denseKeys } from '../../bench/suites/large/dense-keys.ts';
 import type { NodeOptions } from '../../src/node/options.ts';
 import { EntryReader } from '../../src/storage/log/entry-reader.ts';
 import { type Reply, show } from '../clients/resp-reply.ts';
@@ -8,6 +7,7 @@ import { disksOf } from '../costs/meter.ts';
 import { BackupClient } from '../support/backup-client.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { ColdCluster } from '../support/cold-cluster.ts';
+import { denseKeys } from '../support/dense-keys.ts';
 import { RespClient } from '../support/resp-client.ts';
 
 type Bulk = Reply & { bytes: Buffer };

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { addColdFiles, filesOfNode } from '../../bench/suites/large/cold-files.ts';
+import { addColdFiles, filesOfNode } from '../support/cold-files.ts';
 import { freePorts, HOST } from './ports.ts';
 import { run, startProgram, until } from './program.ts';
 

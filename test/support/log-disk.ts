@@ -3,7 +3,7 @@
  *
  * What is stored is asked of the engine that was opened last, also when its program has ended: it reads what the files hold now.
  */
-import type { StoreFiles } from '../../bench/suites/large/cold-files.ts';
+
 import { latin1 } from '../../src/base/bytes.ts';
 import { SeededRandom } from '../../src/base/seeded-random.ts';
 import type { Clock } from '../../src/ports/clock.ts';
@@ -15,6 +15,7 @@ import { FILE_HEADER_WORDS } from '../../src/storage/log/data-file.ts';
 import { LogEngine, type LogEngineOptions } from '../../src/storage/log/log-engine.ts';
 import { MARK_WORDS } from '../../src/storage/log/log-entry.ts';
 import { decodeBody } from '../../src/wire/body.ts';
+import type { StoreFiles } from './cold-files.ts';
 import { damageFile } from './file-damage.ts';
 import { loggedKeys } from './logged-keys.ts';
 import { type DiskConditions, SECTOR, storeIn, VirtualFiles } from './virtual-directory.ts';

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { splitAddress } from '../../../src/ports/network.ts';
 import { poll } from '../../harness/shell.ts';
 import { writeBacklog, writeJobs } from '../queue/backlog.ts';
-import { prepareFlow } from '../queue/bulk.ts';
 import {
   dataOf,
   JOB_NAME,
@@ -102,9 +101,15 @@ export const BULLMQ_SITUATIONS = {
     async prepare(scene) {
       const { size, address, host } = scene;
       const queue = await openQueue(scene);
-      const add = await prepareFlow(queue, size, splitAddress(address), host);
+      const { FlowProducer } = await loadBullmq();
+      const producer = new FlowProducer({ connection: splitAddress(address) });
+      // `close` would wait for a flow that may never end.
+      host.track({ stop: () => producer.disconnect() });
+      await producer.waitUntilReady();
+      const job = { name: JOB_NAME, queueName: queue.name };
+      const children = Array.from({ length: size }, (_, i) => ({ ...job, data: dataOf(i) }));
       return async () => {
-        await add();
+        await producer.add({ ...job, children });
         return async () => {
           expectCount('waiting jobs', await queue.getWaitingCount(), size);
           const [parent] = await queue.getWaitingChildren();

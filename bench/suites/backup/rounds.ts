@@ -5,8 +5,8 @@
 import { pause } from '../../../src/ports/pause.ts';
 import type { Shell } from '../../harness/shell.ts';
 import { growthPer } from '../../harness/statistics.ts';
+import type { LoadWindow } from '../../load/running-load.ts';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
-import type { LoadWindow } from '../scale/running-load.ts';
 import type { Follower } from './follower.ts';
 
 /** After kvcli has written a file, the time for the nodes to end the increment. */

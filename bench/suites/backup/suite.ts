@@ -15,13 +15,13 @@ import {
 import { defineSuite } from '../../harness/suite.ts';
 import { grouped } from '../../harness/table.ts';
 import { loadKeys } from '../../load/preload.ts';
+import { RunningLoad } from '../../load/running-load.ts';
 import { Workload } from '../../load/workload.ts';
 import { connectionSettings } from '../../protocols/connection.ts';
 import { connectIoredis } from '../../protocols/ioredis.ts';
 import { openConnections } from '../../protocols/native-connection.ts';
 import type { Cluster } from '../../servers/cluster.ts';
 import { runKvcli } from '../../servers/kvcli.ts';
-import { RunningLoad } from '../scale/running-load.ts';
 import { fillHash, writeHash } from './busy-hash.ts';
 import { Follower } from './follower.ts';
 import { type LoadRow, report, type StoreRow } from './report.ts';

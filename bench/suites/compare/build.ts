@@ -15,7 +15,7 @@ import { formatLoad, legendLines } from './report.ts';
 import { isComplete } from './result.ts';
 
 /** Fixed, because changes that each stay within the noise of the one before can add up to a large loss. */
-const RELEASE = '0.2.0';
+const RELEASE = '0.8.0';
 const PRECISION_PERCENT = 3;
 
 const OPTIONS = {

@@ -3,31 +3,20 @@ import type { Host } from '../../harness/host.ts';
 import { usageError } from '../../harness/options.ts';
 import type { Command, CommandOutput } from '../../harness/suite.ts';
 import { buildSuite } from './build.ts';
-import { coldSuite } from './cold.ts';
 import { etcdSuite } from './etcd.ts';
-import { queueComparison } from './queue.ts';
 import { redisSuite } from './redis.ts';
 import { tlsSuite } from './tls.ts';
 
 const HELP = `Usage: npm run bench -- compare etcd [options]    durable, linearizable operations, then a kill
        npm run bench -- compare redis [options]   a Redis primary with two replicas
        npm run bench -- compare build [options]   another build of Quoral
-       npm run bench -- compare cold [options]    keys beyond the record cache, on two builds
-       npm run bench -- compare queue [options]   BullMQ on two builds
        npm run bench -- compare tls [options]     this build with and without TLS
 
 Runs the same load on Quoral and on another store or build, in alternating turns.
 Each comparison has its own --help.
 To compare with a saved result instead, use: npm run bench -- --compare FILE`;
 
-export const COMPARISONS: readonly Command[] = [
-  etcdSuite,
-  redisSuite,
-  buildSuite,
-  coldSuite,
-  queueComparison,
-  tlsSuite,
-];
+export const COMPARISONS: readonly Command[] = [etcdSuite, redisSuite, buildSuite, tlsSuite];
 
 export async function compare(args: readonly string[], host: Host): Promise<CommandOutput> {
   const [name, ...options] = args;

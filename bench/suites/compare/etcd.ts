@@ -142,7 +142,7 @@ function fittingLoads(loads: readonly Load[], given: Arguments): Load[] {
 }
 
 /** Starts both stores, which fsync before they reply. */
-export async function startContestants(settings: ContestantSettings, host: Host) {
+async function startContestants(settings: ContestantSettings, host: Host) {
   const { shell } = host;
   const { dataParent, kvd } = settings;
   shell.say(`starting etcd with ${MEMBERS} members`);

@@ -6,7 +6,7 @@ import type { Load } from './result.ts';
 
 export type ComparisonSettings = Settings<{ Load: ReturnType<typeof loadOptions> }>;
 
-export const ROUNDS = integer('rounds', 5, [1, 1000], 'measured turns per load and store');
+const ROUNDS = integer('rounds', 5, [1, 1000], 'measured turns per load and store');
 export const PROTOCOL = oneOf('protocol NAME', 'native', ['native', 'redis'], 'native or redis');
 
 /** @param loads the loads that `--only` chooses from. */

@@ -44,7 +44,7 @@ export function methodLine({ rounds, durationS, keys, valueBytes }: ComparisonSe
   return `${data}; ${rounds} × ${durationS} s per load and store, alternating, after a warm-up`;
 }
 
-export function mediansLine(rival: Rival): string {
+function mediansLine(rival: Rival): string {
   return `Values are medians over the rounds. ratio, range: median and range of Quoral / ${TITLES[rival]} per round.`;
 }
 
@@ -70,7 +70,7 @@ export function formatLoad<R extends Rival>(
   ];
 }
 
-export function metricTable<R extends Rival, M extends string>(
+function metricTable<R extends Rival, M extends string>(
   title: string,
   rounds: readonly NoInfer<Pair<R, Measured<M>>>[],
   rival: R,
@@ -107,7 +107,7 @@ function warnings(title: string, turns: readonly Turn[]): string[] {
   return [...errorWarning(title, turns), ...lines.map((line) => `  ! ${title}: ${line}`)];
 }
 
-export function errorWarning(title: string, turns: readonly Pick<Turn, 'errors'>[]): string[] {
+function errorWarning(title: string, turns: readonly Pick<Turn, 'errors'>[]): string[] {
   const errors = turns.reduce((sum, turn) => sum + errorCount(turn.errors), 0);
   const codes = [...new Set(turns.flatMap((turn) => Object.keys(turn.errors)))].sort().join(', ');
   return errors === 0 ? [] : [`  ! ${title}: ${grouped(errors)} errors, not counted as operations: ${codes}`];

@@ -30,12 +30,6 @@ export interface LoadResult<R extends Rival> {
   readonly warmUp?: WarmUp | undefined;
 }
 
-/** As {@link LoadResult}, for other kinds of load and turn. */
-export interface Series<L, R extends Rival, T> {
-  readonly load: L;
-  readonly rounds: readonly Pair<R, T>[];
-}
-
 /** A turn with these metrics, which may be unknown. */
 export type Measured<M extends string> = { readonly [K in M]?: number | null };
 

@@ -38,7 +38,7 @@ export async function createKeys(
 
 async function startNodes(options: ClusterOptions, host: Host): Promise<Store> {
   const { addresses, pids } = await host.startCluster(options);
-  const kv = await openLibrary(addresses[0]!, TIMEOUT_MS, host, options.kvd);
+  const kv = await openLibrary(addresses[0]!, TIMEOUT_MS, host);
   return {
     pids,
     create: (keys) => kv.setMany(keys.map((key) => [key, VALUE] as const)),

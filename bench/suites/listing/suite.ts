@@ -4,14 +4,13 @@ import type { Clock } from '../../../src/ports/clock.ts';
 import { pause } from '../../../src/ports/pause.ts';
 import type { Host } from '../../harness/host.ts';
 import { decimal, integer, type Values } from '../../harness/options.ts';
-import { DATA, KVD, selection } from '../../harness/shared-options.ts';
+import { DATA, selection } from '../../harness/shared-options.ts';
 import { growthPer, median } from '../../harness/statistics.ts';
 import { defineSuite } from '../../harness/suite.ts';
 import { duration, grouped, shown, table } from '../../harness/table.ts';
 import { ETCD } from '../../servers/etcd-group.ts';
 import { preciseGroupCpuUs } from '../../servers/process-cpu.ts';
 import { programVersion } from '../../servers/server-process.ts';
-import { measureNewKeys } from './new-keys.ts';
 import { QUERIES, runQuery, scatteredKey } from './queries.ts';
 import { createKeys, STORES, type Store } from './stores.ts';
 
@@ -29,7 +28,6 @@ const OPTIONS = {
   },
   Servers: {
     stores: selection('LIST', 'store', Object.keys(STORES), 'run only these stores: quoral,etcd'),
-    kvd: { ...KVD, help: 'instead, compare the creation of keys with this dist/cli/kvd.js' },
     dataParent: DATA,
   },
 };
@@ -40,29 +38,22 @@ export const listingSuite = defineSuite({
   about: `
 Lists random prefixes, one request at a time, on three Quoral nodes and on three etcd members in turns.
 An error or a wrong result ends the run. Takes about seven minutes, most of them to write the keys.
-Requires etcd on the PATH, except with --only quoral or --kvd.`,
+Requires etcd on the PATH, except with --only quoral.`,
   options: OPTIONS,
 
   async run(values, host) {
-    if (values.kvd !== undefined) return { creations: await compareCreation(values, host) };
     const etcdVersion = values.stores.includes('etcd') ? programVersion(ETCD) : null;
     return { etcdVersion, listings: await compareListings(values, host) };
   },
 
-  report: ({ creations, listings }) =>
-    creations !== undefined
-      ? table(creations, [
-          ['CPU per new key', ({ kind }) => kind],
-          ['this build', ({ cpuUs }) => shown(cpuUs[0]!, duration)],
-          ['other build', ({ cpuUs }) => shown(cpuUs[1]!, duration)],
-        ])
-      : table(listings, [
-          [`Medians of ${ROUNDS} turns`, ({ title }) => title],
-          ['among', ({ keys }) => grouped(keys)],
-          ['store', ({ store }) => store],
-          ['latency', ({ latencyUs }) => shown(latencyUs, duration)],
-          ['CPU of all servers', ({ cpuUs }) => shown(cpuUs, duration)],
-        ]),
+  report: ({ listings }) =>
+    table(listings, [
+      [`Medians of ${ROUNDS} turns`, ({ title }) => title],
+      ['among', ({ keys }) => grouped(keys)],
+      ['store', ({ store }) => store],
+      ['latency', ({ latencyUs }) => shown(latencyUs, duration)],
+      ['CPU of all servers', ({ cpuUs }) => shown(cpuUs, duration)],
+    ]),
 });
 
 async function compareListings(values: Values<typeof OPTIONS>, host: Host) {
@@ -106,16 +97,6 @@ async function compareListings(values: Values<typeof OPTIONS>, host: Host) {
         });
       }
     }
-  }
-  return rows;
-}
-
-async function compareCreation({ keys, kvd, dataParent }: Values<typeof OPTIONS>, host: Host) {
-  const rows = [];
-  for (const kind of ['short', 'random']) {
-    const load = { keys, isShort: kind === 'short', dataParent };
-    const costs = await host.scoped(() => measureNewKeys([undefined, kvd], load, host));
-    rows.push({ kind, cpuUs: costs.map(({ cpuUs }) => cpuUs) });
   }
   return rows;
 }

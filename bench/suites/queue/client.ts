@@ -39,7 +39,7 @@ export function dataOf(serial: number): JobData {
   return { serial, text: TEXT };
 }
 
-export function connectionTo(sentinels: readonly Address[]): ConnectionOptions {
+function connectionTo(sentinels: readonly Address[]): ConnectionOptions {
   return { name: SERVICE_NAME, sentinels: sentinels.map(splitAddress) };
 }
 

@@ -4,9 +4,8 @@ import type { Host } from '../../harness/host.ts';
 import { decimal, toggle, type Values } from '../../harness/options.ts';
 import { DATA, KVD, selection } from '../../harness/shared-options.ts';
 import { defineSuite } from '../../harness/suite.ts';
-import { textTable } from '../../harness/table.ts';
+import { grouped, textTable } from '../../harness/table.ts';
 import { REDIS, startRedis } from '../../servers/redis-group.ts';
-import { rounded } from '../scale/figure.ts';
 import { Contender, type Servers, type Usage } from './contender.ts';
 import { type Data, isStringRow, ROWS, type Row } from './workloads.ts';
 
@@ -133,4 +132,10 @@ function tableOf(title: string, rows: readonly MeasuredRow[], field: keyof Usage
 function meanRatio(rows: readonly MeasuredRow[]): number {
   const logs = rows.flatMap(({ cells }) => cells.map(({ own, other }) => Math.log(own.cpuUs / other.cpuUs)));
   return Math.exp(logs.reduce((sum, each) => sum + each, 0) / logs.length);
+}
+
+/** Two significant digits below 100, whole numbers from there on. */
+function rounded(value: number): string {
+  if (!Number.isFinite(value)) return '?';
+  return value >= 100 ? grouped(value) : `${Number(value.toPrecision(2))}`;
 }

@@ -1,9 +1,9 @@
 /** Stores with the files of a terabyte and more, and with the file numbers of many years. The files are small, but as many. */
 import t from 'tap';
-import { addColdFiles } from '../../../bench/suites/large/cold-files.ts';
 import { DataFiles } from '../../../src/storage/log/data-file.ts';
 import { decodeManifest, encodeManifest } from '../../../src/storage/log/manifest.ts';
 import { FILES_PER_STEP } from '../../../src/storage/log/merge-policy.ts';
+import { addColdFiles } from '../../support/cold-files.ts';
 import { storeIn } from '../../support/virtual-directory.ts';
 import { VirtualStore } from './virtual-store.ts';
 

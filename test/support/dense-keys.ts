@@ -1,5 +1,5 @@
 /** Keys that fill a few slots as densely as those of a large node. xxHash64 is invertible for an input of 8 bytes. */
-import { SLOT_COUNT } from '../../../src/ring/slot.ts';
+import { SLOT_COUNT } from '../../src/ring/slot.ts';
 
 const PRIMES = [
   0x9e3779b185ebca87n,

@@ -1,11 +1,11 @@
 /** Data files that stand for cold data. Each holds one large entry outside the slots, which a node never reads, so the file can be sparse. */
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { dataName, encodeHeader, FILE_HEADER_WORDS, indexName } from '../../../src/storage/log/data-file.ts';
-import { encodeIndex } from '../../../src/storage/log/index-file.ts';
-import { KeyIndex } from '../../../src/storage/log/key-index.ts';
-import { decodeManifest, encodeManifest } from '../../../src/storage/log/manifest.ts';
-import { Operations } from '../../../src/storage/log/operations.ts';
+import { dataName, encodeHeader, FILE_HEADER_WORDS, indexName } from '../../src/storage/log/data-file.ts';
+import { encodeIndex } from '../../src/storage/log/index-file.ts';
+import { KeyIndex } from '../../src/storage/log/key-index.ts';
+import { decodeManifest, encodeManifest } from '../../src/storage/log/manifest.ts';
+import { Operations } from '../../src/storage/log/operations.ts';
 
 export const COLD_FILE_BYTES = 32 * 2 ** 20;
 /** No part of a node uses keys that begin so. */

@@ -1,10 +1,10 @@
 /** Gets and sets that run beside a measurement, counted in consecutive windows. */
-import type { Clock } from '../../../src/ports/clock.ts';
-import { LoadDriver, type Tally } from '../../load/driver.ts';
-import { LatencyHistogram } from '../../load/histogram.ts';
-import { RateSchedule } from '../../load/rate-schedule.ts';
-import type { Kind, OperationSource } from '../../load/workload.ts';
-import type { DrivenConnection } from '../../protocols/connection.ts';
+import type { Clock } from '../../src/ports/clock.ts';
+import type { DrivenConnection } from '../protocols/connection.ts';
+import { LoadDriver, type Tally } from './driver.ts';
+import { LatencyHistogram } from './histogram.ts';
+import { RateSchedule } from './rate-schedule.ts';
+import type { Kind, OperationSource } from './workload.ts';
 
 const DRAIN_MS = 10_000;
 /** The load generator's codes for a response that arrived but is not right. */
