@@ -1,11 +1,10 @@
-/**
- * Starts Redis for the comparison: a primary and two replicas on loopback. Each fsyncs its append-only file every second.
- * No configuration file is read.
- */
+/** Starts Redis for the comparison: a primary and two replicas on loopback, with append-only files. No configuration file is read. */
+
 import { openRedis } from '../../cli/redis/connection.ts';
 import { messageOf } from '../../src/base/errors.ts';
 import type { Address } from '../../src/ports/network.ts';
 import type { Shell } from '../harness/shell.ts';
+import type { Fsync } from './cluster.ts';
 import { freeAddress } from './free-ports.ts';
 import type { ServerGroup } from './server-group.ts';
 import type { Program } from './server-process.ts';
@@ -19,34 +18,37 @@ export const REDIS: Program = {
   installAdvice: 'install the package redis-server (called redis on some systems)',
 };
 
-/** Returns the primary's address once all replicas follow it. */
-export async function startRedis(group: ServerGroup, replicas = REPLICAS): Promise<Address> {
-  const primary = await addServer(group, []);
+const APPEND_FSYNC: Readonly<Record<Fsync, string>> = { always: 'always', everysec: 'everysec', never: 'no' };
+
+/**
+ * Returns the primary's address once all replicas follow it. With `always`, a server fsyncs before it sends a reply or, as a
+ * replica, an acknowledgement. So `WAIT 1` then proves two fsyncs, also on the versions that lack `WAITAOF`.
+ */
+export async function startRedis(
+  group: ServerGroup,
+  { replicas = REPLICAS, fsync = 'always' }: { replicas?: number; fsync?: Fsync } = {},
+): Promise<Address> {
+  const log = ['--save', '', '--appendonly', 'yes', '--appendfsync', APPEND_FSYNC[fsync]];
+  const primary = await addServer(group, log);
   const untilReply = (command: readonly string[], expected: string) =>
     group.untilReady(async () => {
       const reply = await replyTo(command, primary, group.shell);
       return reply === expected ? undefined : `${command.join(' ')} returned ${reply}`;
     });
   await untilReply(['PING'], 'PONG');
-  for (let i = 0; i < replicas; i++) await addReplica(group, primary);
+  for (let i = 0; i < replicas; i++) await addServer(group, [...log, '--replicaof', ...primary.split(':')]);
   // WAIT counts a replica only once it has caught up (https://redis.io/commands/wait).
   await untilReply(['WAIT', `${replicas}`, '100'], `${replicas}`);
   return primary;
-}
-
-/** Starts a replica, and does not wait for it. */
-function addReplica(group: ServerGroup, primary: Address): Promise<Address> {
-  return addServer(group, ['--replicaof', ...primary.split(':')]);
 }
 
 async function addServer(group: ServerGroup, options: readonly string[]): Promise<Address> {
   const address = await freeAddress();
   const [host, port] = address.split(':');
   const listen = ['--bind', host!, '--port', port!];
-  const log = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'everysec'];
   // By default the primary delays the first replica by 5 s, in case more replicas connect.
   const sync = ['--repl-diskless-sync-delay', '0'];
-  await group.add(address, (data) => [...listen, '--dir', data, ...log, ...sync, ...options]);
+  await group.add(address, (data) => [...listen, '--dir', data, ...sync, ...options]);
   return address;
 }
 

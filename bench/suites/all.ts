@@ -6,6 +6,7 @@ const MANY_KEYS = '--keys 3000000 --duration 1 --warmup 0.2 --max-warmup 45';
 
 export const HEADLINE_COMMANDS: Readonly<Record<string, string>> = {
   redis: `compare redis --only get,set ${MANY_KEYS}`,
+  everysec: `compare redis --only set --fsync everysec ${MANY_KEYS}`,
   etcd: `compare etcd --only get,set,txn-2 ${MANY_KEYS}`,
   queue: 'queue --backlogs 1000 --max-warmup 90',
 };

@@ -25,7 +25,7 @@ testWith(t, ['redis-server'], 'the check finds every write that the target lacks
   const host = new Host(systemShell(), RESULT.environment);
   t.teardown(() => host.interrupt());
   const client = await connectIoredis(
-    await startRedis(await host.serverGroup(REDIS, tmpdir()), 0),
+    await startRedis(await host.serverGroup(REDIS, tmpdir()), { replicas: 0 }),
     BOUND_MS,
     host,
   );

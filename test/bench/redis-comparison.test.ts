@@ -28,9 +28,10 @@ t.test('every option is parsed and has a default', async (t) => {
     maxWarmupS: 120,
     seed: 1,
     withBaseline: false,
+    fsync: 'always',
   });
   const args =
-    '--rounds 3 --keys 7 --value-size 8 --duration 0.5 --warmup 0 --seed 9 --data /there --floor --only set';
+    '--rounds 3 --keys 7 --value-size 8 --duration 0.5 --warmup 0 --seed 9 --data /there --floor --only set --fsync everysec';
   t.strictSame(parse(args), {
     withBaseline: true,
     loads: [LOADS[1], LOADS[3]],
@@ -42,6 +43,7 @@ t.test('every option is parsed and has a default', async (t) => {
     maxWarmupS: 0,
     seed: 9,
     dataParent: '/there',
+    fsync: 'everysec',
   });
 });
 

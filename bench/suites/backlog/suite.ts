@@ -106,7 +106,9 @@ Requires redis-server on the PATH, unless --nodes omits 0.`,
     'CPU: of all servers, with their cleanup. ratio: to the CPU time at a tenth of the size. RSS: the peak of any server.',
     `p99, max: the delay of another client of the same server, which sends a SET, a GET or a script every ${PROBE_INTERVAL_MS} ms.`,
     `The aims are a ratio of at most ${RATIO_AIM}, an RSS within ${MAX_MEMORY_MIB} MiB, and a p99 under ${P99_AIM_MS} ms.`,
-    ...(redisVersion === null ? [] : [`Redis: version ${redisVersion}, two replicas, no WAIT.`]),
+    ...(redisVersion === null
+      ? []
+      : [`Redis: version ${redisVersion}, two replicas, fsync always, no WAIT.`]),
     ...rows.flatMap((row) => (row.problem ? [`! ${row.name}, ${COLUMNS[2]![1](row)}: ${row.problem}`] : [])),
   ],
 });

@@ -1,6 +1,6 @@
 /** `npm run bench -- compare redis` */
 import { toggle, unsaved } from '../../harness/options.ts';
-import { DATA, maxWarmup } from '../../harness/shared-options.ts';
+import { DATA, FSYNC, maxWarmup } from '../../harness/shared-options.ts';
 import { defineSuite } from '../../harness/suite.ts';
 import { textTable } from '../../harness/table.ts';
 import { BaselineGroup } from '../../servers/baseline-group.ts';
@@ -23,6 +23,7 @@ export const redisSuite = defineSuite({
   about: `
 Runs the same load over the Redis protocol on three Quoral nodes and on a Redis primary with two
 replicas, in alternating turns. Reports throughput, latency and server CPU time per operation.
+By default, both fsync a write on two servers before they reply.
 Requires redis-server on the PATH. Both stores run on loopback with temporary data.`,
   options: {
     Load: {
@@ -31,6 +32,7 @@ Requires redis-server on the PATH. Both stores run on loopback with temporary da
     },
     Servers: {
       dataParent: DATA,
+      fsync: FSYNC,
       withBaseline: unsaved(
         toggle('floor', 'also measure a baseline: three Node processes that only relay gets'),
       ),
@@ -42,9 +44,9 @@ Requires redis-server on the PATH. Both stores run on loopback with temporary da
     const redisVersion = programVersion(REDIS);
     shell.say(`starting Redis ${redisVersion} with ${REPLICAS} replicas`);
     const group = await host.serverGroup(REDIS, settings.dataParent);
-    const redis = { addresses: [await startRedis(group)], pids: group.pids };
+    const redis = { addresses: [await startRedis(group, settings)], pids: group.pids };
     shell.say('starting 3 nodes');
-    const cluster = await host.startCluster({ ...settings, fsync: 'everysec' });
+    const cluster = await host.startCluster(settings);
     const baseline = settings.withBaseline ? host.track(new BaselineGroup()) : undefined;
     await baseline?.start(cluster.nodes.length, settings.valueBytes);
     const contestants = {
@@ -58,7 +60,7 @@ Requires redis-server on the PATH. Both stores run on loopback with temporary da
   isComplete: ({ loads }) => isComplete(loads),
 
   report: (result, settings) => [
-    `Quoral: three nodes. Redis ${result.redisVersion}: a primary with two replicas. Both fsync every second.`,
+    `Quoral: three nodes. Redis ${result.redisVersion}: a primary with two replicas. Both have fsync ${settings.fsync}.`,
     methodLine(settings),
     ...result.loads.flatMap((load) => ['', ...formatLoad(load, 'redis'), ...formatBaseline(load)]),
     ...formatScriptCost(result.loads),

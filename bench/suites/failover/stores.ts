@@ -44,7 +44,7 @@ export function storeNotes(redisVersion: string | null, downAfterMs: number): st
   if (redisVersion === null) return [quoral];
   return [
     quoral,
-    `redis: version ${redisVersion}, two replicas, no WAIT. All three sentinels survive, with`,
+    `redis: version ${redisVersion}, two replicas, fsync always, no WAIT. All three sentinels survive, with`,
     `  down-after-milliseconds ${downAfterMs} and failover-timeout ${FAILOVER_TIMEOUT_MS}.`,
   ];
 }

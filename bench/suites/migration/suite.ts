@@ -83,7 +83,10 @@ Requires redis-server on the PATH.`,
     const rows: MigrationRow[] = [];
     for (const direction of chosen === 'both' ? DIRECTIONS : [chosen]) {
       const row = await host.scoped(async () => {
-        const redis = await startRedis(await host.serverGroup(REDIS, dataParent), 0);
+        const redis = await startRedis(await host.serverGroup(REDIS, dataParent), {
+          replicas: 0,
+          fsync: 'everysec',
+        });
         // After an import, the cluster has the keys already.
         return migrate({ direction, nodes, redis, dataset, rate, followS }, rows.length === 0, host);
       });

@@ -39,8 +39,8 @@ export const typesSuite = defineSuite({
   summary: 'costs of collections and large strings',
   about: `
 Measures commands that are spread over many keys, with elements of 100 bytes and 12 commands in flight.
-Three nodes with default options take turns with Redis, which has two replicas and waits for one. Each
-figure is the total of all servers per command, with its ratio to Redis's. It takes under five minutes.`,
+Three nodes with default options take turns with Redis, which fsyncs a write on two of its three servers.
+Each figure is the total of all servers per command, with its ratio to Redis's. It takes under five minutes.`,
   options: OPTIONS,
 
   async run(values, host) {
