@@ -1,12 +1,15 @@
-/** The route lists in `cli/docs/http.md` match the route table. To update the page, copy a list from the failure output. */
+/** The route lists in the docs match the route table. To update a page, copy a list from the failure output. */
 import t from 'tap';
 import { ROUTES } from '../../../src/gateway/http/routes/all.ts';
 import { COMPATIBILITY_ROUTES } from '../../../src/gateway/http/routes/compatibility.ts';
 import { SHORT_ROUTES } from '../../../src/gateway/http/routes/short.ts';
 import { readPage } from '../../docs/pages.ts';
 
-const APPENDIX = [...SHORT_ROUTES, ...COMPATIBILITY_ROUTES];
-const LISTS = { routes: ROUTES.filter((route) => !APPENDIX.includes(route)), 'short routes': APPENDIX };
+const SHORT = [...SHORT_ROUTES, ...COMPATIBILITY_ROUTES];
+const LISTS = [
+  { name: 'routes', page: 'cli/docs/http.md', routes: ROUTES.filter((route) => !SHORT.includes(route)) },
+  { name: 'short routes', page: 'src/docs/gateways.md', routes: SHORT },
+];
 
 /** An alias shares the row of the route before it. */
 function tableOf(routes: typeof ROUTES): string {
@@ -21,9 +24,9 @@ function tableOf(routes: typeof ROUTES): string {
   return ['| Route | Parameters | Description |', '|---|---|---|', ...body].join('\n');
 }
 
-for (const [name, routes] of Object.entries(LISTS)) {
+for (const { name, page, routes } of LISTS) {
   t.test(`the page lists exactly the ${name} in the route table`, async (t) => {
     const list = new RegExp(`<!-- ${name}: [^>]*-->\n(.*?)\n<!-- end of ${name} -->`, 's');
-    t.equal(list.exec(readPage('cli/docs/http.md'))?.[1], tableOf(routes));
+    t.equal(list.exec(readPage(page))?.[1], tableOf(routes));
   });
 }
