@@ -152,6 +152,7 @@ t.test('commands that differ on purpose are never generated', async (t) => {
     ['SET', 'k', 'v', 'EX', '100'],
     ['DEBUG', 'sleep', '1e3'],
     ['bitfield', 'k', 'Overflow', 'Sat', 'SET', 'i33', '0', '-9223372036854775808'],
+    ['HELLO', '3', 'SETNAME', 'x', 'x'],
     ['DEBUG', 'SLEEP', '0x10'],
     ['DEBUG', 'SLEEP', '9223372036854775808'],
   ];
@@ -168,6 +169,7 @@ t.test('commands that differ on purpose are never generated', async (t) => {
     ['DEBUG', 'SLEEP', '0'],
     ['BITFIELD', 'k', 'OVERFLOW', 'SAT', 'SET', 'i33', '0', '-4294967297'],
     ['BITFIELD', 'k', 'SET', 'i33', '0', '-9223372036854775808'],
+    ['HELLO', '3', 'SETNAME', 'x'],
     ['DEBUG', 'SLEEP', 'abc'],
   ];
   for (const words of fine) t.notOk(isNeverSent(asSent(words).words), words.join(' '));

@@ -108,6 +108,12 @@ export const NEVER_SENT: readonly NeverSent[] = [
     matches: ([name, sub]) => name === 'client' && /^(setinfo|no-touch)$/.test(sub ?? ''),
   },
   {
+    name: 'HELLO with a name, and then more words',
+    reason:
+      'Redis 7.0 keeps the name although a later option is wrong. A node checks all options first, as Redis 7.4 does.',
+    matches: ([name, , ...words]) => name === 'hello' && words.slice(0, -2).includes('setname'),
+  },
+  {
     name: 'DEBUG SLEEP for more than a second',
     reason:
       'A node refuses to sleep for more than a minute; Redis would sleep for hours, and serve no client.',
