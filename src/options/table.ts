@@ -250,7 +250,7 @@ const TABLE = {
   /** A PEM file with the node's certificate chain. */
   tlsCert: option(FILE, {
     fallback: '',
-    help: 'certificate of this node, in PEM; enables TLS on the main port and on HTTP',
+    help: 'certificate of this node, in PEM; enables TLS on all its ports',
   }),
   /** A PEM file with the certificate's private key. */
   tlsKey: option(FILE, { fallback: '', help: 'private key of the certificate, in PEM' }),
