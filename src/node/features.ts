@@ -100,6 +100,7 @@ export function composeFeatures(
       hybridClock,
       accepted,
       promises,
+      holds,
       trees,
       pages,
       dueIndex,

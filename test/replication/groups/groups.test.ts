@@ -1,6 +1,7 @@
 /** Groups on a virtual cluster: their results, what ends a prefix, and what waits for a hold. */
 import t from 'tap';
 import { Cluster } from '../../support/cluster.ts';
+import { chooseVictims } from '../../support/evictor.ts';
 import { RespClient } from '../../support/resp-client.ts';
 import { sessionAt } from '../../support/watch-recorder.ts';
 import { leftovers, runAlone, runGroup, startAlone, startGroup } from './rig.ts';
@@ -172,4 +173,20 @@ t.test('the writes of a group have their keyspace events, in order', async (t) =
   await cluster.run(100);
   const events = client.replies.flatMap((reply) => /@0__:(\w+)\W+x/.exec(reply)?.[1] ?? []);
   t.strictSame(events, ['new', 'set', 'set', 'expire', 'del']);
+});
+
+t.test('a victim that a group overwrites does not count as evicted', async (t) => {
+  const cluster = await Cluster.formed();
+  const keys = numbered(8, (i) => `k${i}`);
+  const setAll = (value: number) => keys.map((key) => `SET ${key} ${value}`);
+  await runGroup(cluster, 'a', ...setAll(1));
+  await cluster.run(20);
+  const evictions = keys.map((key) => chooseVictims(cluster, 'b', [key]));
+  // The hold on c outlasts those on the other replicas.
+  cluster.network.setDelay('a', 'c', [50, 50]);
+  const group = startGroup(sessionAt(cluster, 'a'), setAll(2));
+  await cluster.run(60);
+  const outcomes = await cluster.until(Promise.all(evictions.map((evict) => evict())));
+  t.strictSame(new Set(outcomes.flat()), new Set(['spared']));
+  t.equal((await cluster.until(group)).length, keys.length);
 });

@@ -34,7 +34,7 @@ export const EVICT_KEYS = peerRpc('EVICT_KEYS', 0xb2, {
 
 export type EarlyExpiryParts = Pick<
   ClusterParts & ClusterPorts,
-  'clock' | 'coordinator' | 'hasher' | 'replica' | 'store' | 'votes'
+  'clock' | 'coordinator' | 'hasher' | 'holds' | 'replica' | 'store' | 'votes'
 >;
 
 export class EarlyExpiry {
@@ -79,8 +79,10 @@ export class EarlyExpiry {
 
   /** Returns a `VERDICT`. After `replaced`, `store.bytes` and `store.start` point to the key's record, which the caller uses. */
   #judge(key: KeyRef, time: number, node: number): number {
-    const { store, votes } = this.#parts;
+    const { holds, store, votes } = this.#parts;
     if (votes.onKey(key.hashHi, key.hashLo) !== 'granted') return VERDICT.refused;
+    // The tombstone would wait for the hold, and by then the group or another node may have replaced the value.
+    if (holds.delays(key, 'change')) return VERDICT.refused;
     const state = store.findVersion(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
     if (state === MISSING || state === CORRUPT) return VERDICT.refused;
     const { bytes, start } = store;

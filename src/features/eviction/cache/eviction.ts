@@ -47,6 +47,7 @@ export interface EvictorOptions
       | 'coordinator'
       | 'dueIndex'
       | 'hasher'
+      | 'holds'
       | 'log'
       | 'peers'
       | 'random'
