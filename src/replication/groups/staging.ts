@@ -76,6 +76,7 @@ export class Staging {
     if (hold === undefined) this.writer.add(this.flags, 0, 0);
     else {
       const { heldTime, heldNode } = replica.records;
+      hold.hadValue = (flags & EXISTS) !== 0;
       if ((flags & UNLOGGED) !== 0) this.readSeq = Math.max(this.readSeq, store.seq);
       this.writer.add(flags, heldTime, heldNode, this.#isWhole ? store : undefined);
     }

@@ -17,6 +17,8 @@ const REQUEST_BYTES = 512;
 export class Hold extends KeyEntry {
   groups = 0;
   isExclusive = false;
+  /** The key had an unexpired value when the hold was granted. */
+  hadValue = false;
   /** See {@link Holds.letPass}. */
   letsNextPass = false;
   /** The highest number of a group that has taken it. */
@@ -84,6 +86,12 @@ export class Holds {
 
   isExclusive(hashHi: number, hashLo: number): boolean {
     return this.#holds.get(hashHi, hashLo)?.isExclusive === true;
+  }
+
+  /** Whether a group may write the key, and found its value unexpired. No other record is stored meanwhile. */
+  hasFoundValue({ hashHi, hashLo }: KeyRef): boolean {
+    const hold = this.#holds.get(hashHi, hashLo);
+    return hold?.isExclusive === true && hold.hadValue;
   }
 
   /** Whether a request must {@link wait}. None overtakes an earlier one. */

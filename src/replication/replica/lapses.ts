@@ -25,7 +25,7 @@ export function expiredVersion({ time, node }: Version): Version {
 
 /** @param record is about to replace the one that the store has just found. */
 export function lapseBy(record: RecordRef, key: KeyRef, parts: ReplicaOptions): Lapse | undefined {
-  const { clock, promises, recentRepairs } = parts;
+  const { clock, holds, promises, recentRepairs } = parts;
   const { bytes, start } = parts.store;
   if (isTombstone(bytes, start)) return undefined;
   const held = expiredVersion(recordVersion(bytes, start));
@@ -34,6 +34,8 @@ export function lapseBy(record: RecordRef, key: KeyRef, parts: ReplicaOptions): 
   if ((next.node & EXPIRED_BIT) !== 0)
     return isSameVersion(held, next) && leftMs > EARLY_MS ? undefined : next;
   if (leftMs > 0 || next.node === FLUSH_NODE) return undefined;
+  // A group's results rest on the state that it found, so its DEL reports the value as deleted.
+  if (holds.hasFoundValue(key)) return undefined;
   // A proposer that finds the value expired first sends the expired form, so any other proposal has renewed the value in time.
   const isProposal = isInChain(next.node) || promises.isLatest(key, next.time, next.node);
   if (isProposal && !recentRepairs.wasUsedAsBase(key.hashHi, key.hashLo, held.time, held.node))

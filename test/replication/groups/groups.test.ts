@@ -1,5 +1,6 @@
 /** Groups on a virtual cluster: their results, what ends a prefix, and what waits for a hold. */
 import t from 'tap';
+import { notifyingCluster } from '../../features/notify/events/rig.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { chooseVictims } from '../../support/evictor.ts';
 import { RespClient } from '../../support/resp-client.ts';
@@ -173,6 +174,17 @@ t.test('the writes of a group have their keyspace events, in order', async (t) =
   await cluster.run(100);
   const events = client.replies.flatMap((reply) => /@0__:(\w+)\W+x/.exec(reply)?.[1] ?? []);
   t.strictSame(events, ['new', 'set', 'set', 'expire', 'del']);
+});
+
+t.test('a value whose deadline passes while a group holds it has no `expired` event', async (t) => {
+  const { cluster, eventsAfter } = await notifyingCluster('Egx');
+  const expiryMs = cluster.clock.wallMs() + 100;
+  await runGroup(cluster, 'a', `SET deleted 1 ${expiryMs}`, `SET read 1 ${expiryMs}`);
+  for (const node of ['b', 'c']) cluster.network.setDelay('a', node, [20, 20]);
+  // The replicas get STAGE before the deadline, and COMMIT after it.
+  await eventsAfter(expiryMs - 40 - cluster.clock.wallMs());
+  t.strictSame(await runGroup(cluster, 'a', 'GET read', 'DEL deleted'), ['1', '1']);
+  t.strictSame(await eventsAfter(3000), ['del deleted', 'expired read']);
 });
 
 t.test('a victim that a group overwrites does not count as evicted', async (t) => {
