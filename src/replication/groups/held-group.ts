@@ -89,12 +89,15 @@ export class HeldGroup extends ReplicaClient {
 
   /** Stores the outcome's records in one batch, so that a crash keeps all of them or none, and releases the holds. */
   commit(outcome: Uint8Array): void {
-    const { writer } = this.#parts;
+    const { writer, holds } = this.#parts;
     this.outcome = outcome;
     this.isUndecided = false;
     this.#repliesLeft = 1;
     if (this.#isConfirmed) {
-      if (outcome.length > 0) writer.together(() => this.#storeAll(outcome));
+      if (outcome.length > 0) {
+        writer.together(() => this.#storeAll(outcome));
+        holds.storedSeq = writer.newestSeq;
+      }
       if (this.#readSeq > writer.committedSeq) {
         this.#repliesLeft++;
         writer.wait(this.#readSeq, this, 0, 0);
@@ -148,9 +151,11 @@ export class HeldGroup extends ReplicaClient {
   }
 
   release(): void {
+    const { holds } = this.#parts;
     const held = this.#holds;
     this.#holds = [];
-    for (const hold of held) if (hold !== undefined) this.#parts.holds.release(hold);
+    for (const hold of held) if (hold !== undefined) holds.release(hold);
+    holds.onSettled(this);
     this.#parts.onReleased();
   }
 

@@ -216,7 +216,6 @@ export class GroupHolder {
     recycleMemory(stage.body.bytes);
     // To an inquiry, a group that has stored nothing is as good as unknown.
     if (!sender.isSelf && outcome?.length !== 0) this.#ended.add(name, status, outcome);
-    this.#options.holds.onSettled(group);
     if (commitId !== 0) sender.onCommitted(commitId, status);
   }
 

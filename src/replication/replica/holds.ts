@@ -34,10 +34,12 @@ export class Holds {
   size = 0;
   readonly #holds = new RecentKeys(() => new Hold());
   #waitingBytes = 0;
-  /** The groups that are staged, or whose records are not in the log yet. */
+  /** The groups that are staged, and neither committed nor dropped. */
   readonly #open = new Map<object, PromiseWithResolvers<void> | undefined>();
   /** While set, the replica takes no new group. */
   isPaused = false;
+  /** No committed group has a record in a later batch of the log. */
+  storedSeq = 0;
 
   /** @returns undefined if the key is not free. */
   tryTake({ hashHi, hashLo }: KeyRef, isExclusive: boolean, group: number): Hold | undefined {
@@ -132,7 +134,8 @@ export class Holds {
   }
 
   /**
-   * For a reader of many keys. Resolves when each group that is open now has been dropped, or its records are in the log.
+   * For a reader of many keys. Resolves when each group that is open now has been dropped, or its records are queued. It never waits for
+   * the disk, so a reader of the engine must then wait for {@link storedSeq}.
    * @returns undefined if there is none.
    */
   whenSettled(): Promise<unknown> | undefined {

@@ -55,12 +55,13 @@ export class ReplicaScan {
 
   /** @param placement as of the request, before the run has waited for its turn. */
   async #read(request: ScanRangeRequest, placement: Placement, deadline: Deadline): Promise<ScanRangeResult> {
-    const { coordinator, store, isSound } = this.#parts;
+    const { coordinator, committer, holds, store, isSound } = this.#parts;
     if (request.backup !== undefined) return this.#views().read(request.backup, request, deadline);
-    const settled = this.#parts.holds.whenSettled();
+    const settled = holds.whenSettled();
     if (settled !== undefined) await settled;
-    // A restore must find each write that this replica accepted before the load began, even if it is not acknowledged yet.
-    if (placement.isLoading) await this.#parts.committer.whenCommitted();
+    // A scan sees only the log. It must find the records of the groups, and for a restore each write that this replica accepted before the
+    // load began, even if they are not acknowledged yet.
+    if (placement.isLoading || holds.storedSeq > committer.committedSeq) await committer.whenCommitted();
     // Sample before reading: a slot that starts voting during the read may have been read while it was incomplete.
     const nonVoting = this.#parts.votes.nonVotingSlots();
     const result = await scanRange(store, request, isSound, deadline);

@@ -202,3 +202,33 @@ t.test('a victim that a group overwrites does not count as evicted', async (t) =
   t.strictSame(new Set(outcomes.flat()), new Set(['spared']));
   t.equal((await cluster.until(group)).length, keys.length);
 });
+
+t.test('a node whose disk hangs still counts the keys of a group', async (t) => {
+  const cluster = await Cluster.formed();
+  const client = await RespClient.connect(cluster, 'a');
+  cluster.disk('a').delayEveryWrite();
+  cluster.disk('a').writeMs = [20_000, 20_000];
+  await runGroup(cluster, 'b', 'SET x 1', 'SET y 1');
+  client.send('DBSIZE\r\n');
+  await cluster.run(50);
+  t.strictSame(client.replies, [':2']);
+});
+
+t.test('a scan and a listing wait until the records of a group are in the log', async (t) => {
+  const cluster = await Cluster.formed();
+  const clients = [await RespClient.connect(cluster, 'b'), await RespClient.connect(cluster, 'b')];
+  for (const node of cluster.names) {
+    cluster.disk(node).delayEveryWrite();
+    cluster.disk(node).writeMs = [100, 100];
+  }
+  void startGroup(sessionAt(cluster, 'a'), ['SET x 1']);
+  await cluster.run(20);
+  t.equal(cluster.gauges('b')!.heldKeys, 0);
+  clients[0]!.send('SCAN 0 COUNT 1000\r\n');
+  clients[1]!.send('KEYS *\r\n');
+  await cluster.run(1000);
+  t.strictSame(
+    clients.flatMap(({ replies }) => replies),
+    ['["0", ["x"]]', '["x"]'],
+  );
+});
