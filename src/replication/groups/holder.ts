@@ -29,6 +29,8 @@ import { WaitingGroups } from './waiting-groups.ts';
 const SWEEP_MS = 50;
 /** The most memory of staged groups. The replica abstains from further ones. */
 const STAGED_BYTES_MAX = 64 * 1024 * 1024;
+/** About the memory of a group's objects, which stay until its records are in the log. */
+const GROUP_BYTES = 2048;
 const NO_ANSWERS = new RecordRef();
 
 export interface GroupHolderOptions
@@ -84,13 +86,13 @@ export class GroupHolder {
     if (this.#open.has(name)) return;
     const isRefused = this.#isClosed || holds.isPaused || header.epoch !== placement().epoch;
     if (isRefused || this.#ended.get(name) !== undefined) return sender.onStaged(id, NO_ANSWERS);
-    if (this.#stagedBytes + body.length > STAGED_BYTES_MAX) {
+    if (this.#stagedBytes + GROUP_BYTES + body.length > STAGED_BYTES_MAX) {
       this.#staging.abstain(header);
       return sender.onStaged(id, this.#staging.writer.answers);
     }
     const group = new HeldGroup(this.#groupParts, name, sender, new StageReader(copyOf(body), header.key));
     this.#open.set(name, group);
-    this.#stagedBytes += body.length;
+    this.#stagedBytes += GROUP_BYTES + body.length;
     holds.onOpened(group);
     this.#sweepTimer ??= clock.setTimer(SWEEP_MS, this.#sweep);
     const cold = store.isCold ? this.#coldKeysOf(group) : [];
@@ -212,7 +214,7 @@ export class GroupHolder {
   #end(group: HeldGroup, status: Exclude<EndedGroup['status'], 'unknown'>): void {
     const { name, outcome, sender, stage, commitId } = group;
     this.#open.delete(name);
-    this.#stagedBytes -= stage.body.length;
+    this.#stagedBytes -= GROUP_BYTES + stage.body.length;
     recycleMemory(stage.body.bytes);
     // To an inquiry, a group that has stored nothing is as good as unknown.
     if (!sender.isSelf && outcome?.length !== 0) this.#ended.add(name, status, outcome);

@@ -111,11 +111,13 @@ t.test('groups go on while a slow disk has filled the memory for them on one rep
   const cluster = await Cluster.formed({ hasLargeFiles: true });
   cluster.disk('c').delayEveryWrite();
   cluster.disk('c').writeMs = [5000, 5000];
-  const large = 'x'.repeat(1_000_000);
+  const large = 'x'.repeat(999_000);
   let taken = 0;
   for (let i = 0; i < 70; i++) taken += (await runGroup(cluster, 'a', `SET k ${large}`)).length;
   t.equal(taken, 70);
   t.equal(cluster.gauges('c')!.heldGroups, 67, 'it has kept 64 MiB');
+  for (let i = 0; i < 30; i++) await runGroup(cluster, 'a', 'SET k small');
+  t.ok(cluster.gauges('c')!.heldGroups! < 67 + 20, 'a small group counts with its objects');
 });
 
 t.test("a replica's disk fails during the commit", async (t) => {
