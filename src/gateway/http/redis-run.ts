@@ -12,6 +12,7 @@ import { HeldBytes } from '../../wire/resp/held-bytes.ts';
 import { ReplyWriter } from '../../wire/resp/reply-writer.ts';
 import { COMMAND_BYTES } from '../redis/clients/transaction.ts';
 import { RedisSession } from '../redis/connection/session.ts';
+import { errorText } from '../redis/errors.ts';
 import type { HttpContext } from './context.ts';
 import { DB } from './parameter.ts';
 import { RedisResults } from './redis-result.ts';
@@ -27,6 +28,8 @@ const UNREAD_BYTES_MAX = 256 * 1024;
 const ARGUMENT_STEPS = 100;
 /** A proxy may time out or repeat a request unnoticed, and the popped element would be lost. */
 const NO_WAITS = 'a command cannot wait over HTTP; use its non-blocking form, a Redis client or the library';
+const CLOSED = 'ERR an earlier command closed the connection';
+const KILLED = errorText('CONNECTION_LOST', 'the node closed the connection before the reply', false);
 
 /** No command starts before all have been taken from `commands`, which may throw. */
 export async function runRedis(context: HttpContext, commands: Iterable<CommandArgs>): Promise<RedisRun> {
@@ -61,6 +64,8 @@ export class RedisRun implements Connection {
   /** The number of commands. */
   readonly count: number;
   readonly results: RedisResults;
+  /** The error of the commands that get no reply. A session that ends by itself has answered all those that it has begun. */
+  unansweredError = CLOSED;
   readonly #session: RedisSession;
   readonly #client: HttpClient;
   #isEnded = false;
@@ -149,6 +154,7 @@ export class RedisRun implements Connection {
   }
 
   destroy(): void {
+    if (!this.#isEnded) this.unansweredError = KILLED;
     this.end();
   }
 }

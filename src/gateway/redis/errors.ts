@@ -17,7 +17,7 @@ export const WRONG_TYPE = `WRONGTYPE ${WRONG_TYPE_MESSAGE}`;
 export const ABORTED =
   'ABORTED not executed, because it was pipelined behind a command whose outcome is unknown';
 export const CLOSED = 'ABORTED not executed, because the connection is closed';
-const MAY_HAVE_HAPPENED = '; it may have happened';
+export const MAY_HAVE_HAPPENED = '; it may have happened';
 /** These messages begin with their code in every protocol. */
 const CODED_ERROR = /^(NOGROUP|BUSYGROUP|INVALIDOBJ) /;
 

@@ -1,6 +1,7 @@
 /** Redis commands over HTTP, as the client libraries of Upstash send them. */
 import t from 'tap';
 import { fc } from '../../support/fast-check.ts';
+import { RespClient } from '../../support/resp-client.ts';
 import { HttpRig } from './rig.ts';
 
 t.test('commands get responses in the Upstash format', async (t) => {
@@ -190,6 +191,24 @@ t.test('_token is accepted, and appears in no response', async (t) => {
   for (const [line, body, status] of cases) {
     const answer = await rig.ask(line, { body });
     t.strictSame([answer.status, answer.text.includes('s3cret')], [status, false], line);
+  }
+  t.strictSame(rig.defects, []);
+});
+
+t.test('the commands of a session that is killed during their commit may have happened', async (t) => {
+  const rig = await HttpRig.formed({ nodes: ['a'] });
+  const { cluster } = rig;
+  const killer = await RespClient.connect(cluster, 'a');
+  cluster.disk('a').delayEveryWrite();
+  cluster.disk('a').writeMs = [100, 100];
+  for (const [path, body, errors] of [
+    ['/redis', '["SET","k","1"]', 1],
+    ['/redis/pipeline', '[["SET","k","2"],["SET","other","2"]]', 2],
+    ['/redis/multi-exec', '[["SET","k","3"]]', 1],
+  ] as const) {
+    cluster.clock.setTimer(20, () => killer.send('CLIENT KILL TYPE normal\r\n'));
+    const { text } = await rig.ask(`POST ${path}`, { body });
+    t.equal(text.match(/CONNECTION_LOST [^"]*; it may have happened"/g)?.length, errors, text);
   }
   t.strictSame(rig.defects, []);
 });

@@ -251,3 +251,16 @@ t.test('HTTP', async (t) => {
   );
   t.strictSame(http.defects, []);
 });
+
+t.test('an HTTP pipeline whose long reply breaks off does not deny its earlier writes', async (t) => {
+  const { cluster, outsider, replicas, streams } = await start({ cacheBytes: 0 });
+  const crashInStream = (): void => {
+    if (streams() === 0) cluster.clock.setTimer(1, crashInStream);
+    else for (const name of replicas) cluster.clock.setTimer(15, () => cluster.crash(name));
+  };
+  crashInStream();
+  const body = JSON.stringify([['INCR', 'n'], LRANGE]);
+  const { status, text } = await new HttpRig(cluster).askNode(outsider, 'POST /redis/pipeline', { body });
+  t.equal(status, 504);
+  t.ok(/the rest of a long reply.*it may have happened/.test(text), text.slice(0, 200));
+});

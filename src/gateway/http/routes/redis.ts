@@ -4,12 +4,13 @@
  */
 
 import { latin1 } from '../../../base/bytes.ts';
-import { definite } from '../../../base/errors.ts';
+import { definite, indefinite } from '../../../base/errors.ts';
 import { VALUE_BYTES_MAX } from '../../../base/limits.ts';
 import type { HttpResponse } from '../../../ports/http.ts';
 import { changesSubscriptions } from '../../redis/catalog/command.ts';
 import { discardedBecause, NEVER_QUEUED } from '../../redis/clients/transaction.ts';
 import { COMMANDS } from '../../redis/commands/all.ts';
+import { MAY_HAVE_HAPPENED } from '../../redis/errors.ts';
 import type { HttpContext } from '../context.ts';
 import { unescapeBytes } from '../escapes.ts';
 import { chunksOf, heldResponse, streamedResponse } from '../json-stream.ts';
@@ -36,8 +37,6 @@ const RESPONSES = { 200: '`{"result":…}`.', 400: '`{"error":"ERR …"}`.' };
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const [MULTI, EXEC] = [encoder.encode('MULTI'), encoder.encode('EXEC')] as const;
-
-const CLOSED = 'ERR an earlier command closed the connection';
 
 /** The next reply has yet to come. */
 const AWAITED = Symbol('awaited');
@@ -123,7 +122,7 @@ function runCommands(
   return withOwnErrors(async () => {
     const run = await runRedis(context, checked(await read()));
     if (isPipeline) return heldResponse(context, resultList(context, run, run.count));
-    if (!(await run.awaitReply())) return failure(CLOSED);
+    if (!(await run.awaitReply())) return failure(run.unansweredError);
     const status = run.results.nextType === '-' ? 400 : 200;
     return { ...(await streamedResponse(jsonOf(context, run, resultLine(run)))), status };
   });
@@ -149,7 +148,7 @@ function transaction(context: HttpContext): Promise<HttpResponse> {
       if (type === '-')
         return failure(i < run.count ? discardedBecause(decoder.decode(line)) : decoder.decode(line));
     }
-    return failure(CLOSED);
+    return failure(run.unansweredError);
   });
 }
 
@@ -174,14 +173,14 @@ function resultList(context: HttpContext, run: RedisRun, count: number): AsyncGe
       if (!run.hasReply) yield AWAITED;
       yield taken === 0 ? '[' : ',';
       if (run.hasReply) yield* run.results.takeResult();
-      else yield JSON.stringify({ error: CLOSED });
+      else yield JSON.stringify({ error: run.unansweredError });
     }
     yield ']\n';
   }
   return jsonOf(context, run, pieces());
 }
 
-/** Waits for the session wherever the pieces say so. @throws KvError if a streamed reply breaks off. */
+/** Waits for the session wherever the pieces say so. @throws KvError if a streamed reply breaks off. Writes may have preceded it. */
 async function* jsonOf({ work }: HttpContext, run: RedisRun, pieces: Pieces): AsyncGenerator<Uint8Array> {
   let next: ReturnType<Pieces['next']> | undefined;
   function* available(): Generator<string> {
@@ -191,7 +190,7 @@ async function* jsonOf({ work }: HttpContext, run: RedisRun, pieces: Pieces): As
     yield* chunksOf(work, available());
     if (next!.done === true) return;
     if (!(await run.awaitReply()) && next!.value === INCOMPLETE)
-      throw definite('QUORUM_UNAVAILABLE', 'the rest of a long reply could not be read; try again');
+      throw indefinite('QUORUM_UNAVAILABLE', 'the rest of a long reply could not be read');
   }
 }
 
@@ -204,8 +203,10 @@ async function withOwnErrors(run: () => Promise<HttpResponse>): Promise<HttpResp
   try {
     return await run();
   } catch (error) {
-    const { status, code, detail } = problemOf(error);
-    const { headers, body } = jsonResponse({ error: `${code} ${detail}` });
+    const { status, code, detail, definite: isDefinite } = problemOf(error);
+    const { headers, body } = jsonResponse({
+      error: `${code} ${detail}${isDefinite ? '' : MAY_HAVE_HAPPENED}`,
+    });
     return { status, headers: error instanceof HttpError ? { ...headers, ...error.headers } : headers, body };
   }
 }
