@@ -1,7 +1,7 @@
 /** Decides whether a restore may start or resume, advances the cluster's clocks, takes over the restore marker, and closes an empty cluster to clients. */
 
 import { equalBytes } from '../../src/base/bytes.ts';
-import { showStoredKey } from '../../src/base/databases.ts';
+import { isUnderPrefix, showStoredKey } from '../../src/base/databases.ts';
 import { KvError } from '../../src/base/errors.ts';
 import { LOADING_LEVEL } from '../../src/membership/config/feature-level.ts';
 import { type Marker, NO_BACKUP } from '../../src/wire/requests/backup.ts';
@@ -65,6 +65,8 @@ export async function assessRestore(sender: StepSender, plan: RestorePlan): Prom
       loads: false,
     };
   }
+  // The run that takes a load over also ends it.
+  if (marker?.load !== undefined && !coversKeys(plan, marker)) throw otherRestoreError(marker);
   const loads = canLoad && !isBeside && !(await hasKey(sender, ALL_KEYS));
   if (!loads && !plan.overwrite && plan.isMissingOnly !== true)
     for (const prefix of targetPrefixes(plan, plan.databases ?? []))
@@ -135,6 +137,11 @@ function isSameRestore(
     equalBytes(marker.into ?? ALL_KEYS, into ?? ALL_KEYS) &&
     (marker.isMissingOnly ?? false) === isMissingOnly
   );
+}
+
+/** Whether the selection includes every key that the marker's does, under the same name. */
+function coversKeys({ prefix, into }: Selection, marker: Marker): boolean {
+  return into === undefined && (prefix.length === 0 || isUnderPrefix(marker.prefix, prefix));
 }
 
 function otherRestoreError({ backup, takenAtMs, prefix, into, isMissingOnly }: Marker): UsageError {

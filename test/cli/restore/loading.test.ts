@@ -1,6 +1,8 @@
 /** During a restore into an empty cluster, other clients get LOADING. */
 import t from 'tap';
+import type { RunOptions } from '../../../cli/restore/restore-run.ts';
 import { pause } from '../../../cli/session.ts';
+import { toBytes } from '../../../src/base/bytes.ts';
 import { Backups } from '../../../src/features/backup/take/backups.ts';
 import type { Body } from '../../../src/wire/body.ts';
 import { HttpRig } from '../../gateway/http/rig.ts';
@@ -171,4 +173,22 @@ t.test('--abandon stops a restore that is still running, and opens the cluster',
     JSON.stringify(await cluster.until(client.events(addressOf('a'), {}))),
     /started a restore.*abandoned a restore/,
   );
+});
+
+t.test('--overwrite takes a load over only if it restores all keys that the load would', async (t) => {
+  const cluster = await Cluster.formed({ nodes: ['a'] });
+  const client = await clientOf(cluster);
+  const blocks = [[record('k:1', '1')], [record('k:2', '2')]];
+  const overwrite = (options: Partial<RunOptions>) =>
+    restore(cluster, client, blocks, { overwrite: true, ...options });
+  await t.rejects(
+    restore(cluster, client, interrupted(cluster, blocks.slice(0, 1)), { prefix: toBytes('k:') }),
+    /the machine died/,
+  );
+  for (const options of [{ prefix: toBytes('k:1') }, { into: toBytes('old:'), databases: [0] }]) {
+    await t.rejects(overwrite(options), /with --prefix "k:" is unfinished/);
+    t.equal((await cluster.status('a')).isLoading, true);
+  }
+  await overwrite({ prefix: toBytes('k') });
+  t.strictSame(await contentOf(cluster, client), { 'k:1': '1', 'k:2': '2' });
 });
