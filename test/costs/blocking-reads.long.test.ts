@@ -1,7 +1,9 @@
 /** While the files are cold, no request reads them on the main thread. */
 import t from 'tap';
+import { connected } from '../client/on-cluster.ts';
 import { show } from '../clients/resp-reply.ts';
 import { ColdCluster, VALUE } from '../support/cold-cluster.ts';
+import { Follower } from '../support/follower.ts';
 import { RespClient } from '../support/resp-client.ts';
 import { disksOf } from './meter.ts';
 
@@ -9,7 +11,7 @@ import { disksOf } from './meter.ts';
 const cold = await ColdCluster.start({ pageBytes: 256, redisPipeline: 'fenced' });
 const { cluster } = cold;
 const redis = await RespClient.connect(cluster, 'a');
-const KEYS = Array.from({ length: 40 }, (_, i) => `key${i}`);
+const KEYS = Array.from({ length: 44 }, (_, i) => `key${i}`);
 const FIELDS = Array.from({ length: 200 }, (_, i) => [`field${i}`, VALUE]).flat();
 
 async function run(commands: string[][]): Promise<string> {
@@ -87,4 +89,18 @@ await t.test('the sweep of a large hash', async (t) => {
     t.ok(freed().every((pages, i) => pages > before[i]!));
     t.equal(reads === 0, isCold, `${reads} blocking reads, ${isCold ? 'cold' : 'warm'}`);
   }
+});
+
+await t.test('a plain write whose record an increment must copy', async (t) => {
+  const kv = await connected(cluster);
+  const follower = new Follower(kv);
+  await cluster.until(follower.takeFull());
+  await run([['SET', 'changed', 'v']]);
+  await cluster.until(kv.beginIncrement({ follower: 'follower', since: follower.moment, isDue: true }));
+  for (const count of [1, 3])
+    for (const isCold of [false, true]) {
+      const sets = Array.from({ length: count }, () => ['SET', KEYS[next++]!, 'v']);
+      const { reads } = await costOf(sets, isCold);
+      t.equal(reads === 0, isCold, `${reads} blocking reads for ${count} keys, ${isCold ? 'cold' : 'warm'}`);
+    }
 });

@@ -57,12 +57,12 @@ export class Staging {
     while (stage.nextKey()) this.writer.add(ABSTAINS, 0, 0);
   }
 
-  /** Whether {@link answer} would read the key's record from a file. */
-  mustRead({ key, flags }: StageReader<KeyRef>): boolean {
+  /** Whether {@link answer} or the commit would read the key's record from a file. */
+  mustRead(stage: StageReader<KeyRef>): boolean {
     const { store } = this.#parts;
-    return (flags & WANTS_RECORD) === 0
-      ? !store.findLogged(key) && store.mustRead(key, true)
-      : store.mustRead(key, false);
+    const { key, flags } = stage;
+    const readsWhole = (flags & WANTS_RECORD) !== 0 || (stage.nextRecord() && store.copiesOnChange(key));
+    return readsWhole ? store.mustRead(key, false) : !store.findLogged(key) && store.mustRead(key, true);
   }
 
   /** Answers for the reader's current key. @returns the hold, if it is granted. */

@@ -148,7 +148,7 @@ export class Inbox {
   #mustReadFor(key: KeyRef, { bytes, start }: RecordBytes): boolean {
     const { store } = this.#options;
     const { records } = this.#parts;
-    if (holdsRoot(bytes, start)) return store.mustRead(key, false);
+    if (holdsRoot(bytes, start) || store.copiesOnChange(key)) return store.mustRead(key, false);
     const isOverwrite =
       records.findLogged(key) &&
       records.compareToHeld(recordTime(bytes, start), recordNode(bytes, start)) > 0;

@@ -61,6 +61,11 @@ export class KeySnapshot implements RecordObserver {
     copies.bytes += ENTRY_BYTES + id.length + (record instanceof Uint8Array ? record.length : 0);
   }
 
+  wouldCopy(key: StoredKey): boolean {
+    const copies = this.#copiesOf(key);
+    return copies !== undefined && copies.bySlot.get(slotOf(key.hashHi))?.has(latin1(key.key)) !== true;
+  }
+
   beforeNamelessRemoval(slot: Slot): void {
     this.#slotsWithLostKeys.add(slot);
   }

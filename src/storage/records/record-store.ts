@@ -81,6 +81,8 @@ export type NamelessBySlot = ReadonlyMap<Slot, readonly NamelessEntry[]>;
 export interface RecordObserver {
   /** The key changes in batch `seq`, but `find` still returns its previous record. `key` is valid only during the call. */
   beforeChange(key: StoredKey, seq: number, isRemoval: boolean): void;
+  /** Whether {@link beforeChange} would read the key's whole record. */
+  wouldCopy?(key: StoredKey): boolean;
   /** Records of the slot whose keys are unreadable are removed. */
   beforeNamelessRemoval?(slot: Slot): void;
 }
@@ -279,6 +281,13 @@ export class RecordStore {
       !this.#isRemoved(bytes, start, length) &&
       this.diskBytesOf(hashHi, bytes, start, length) > 0
     );
+  }
+
+  /** Whether the next change of the key reads its whole record, even if its version is in memory. */
+  copiesOnChange(key: KeyRef): boolean {
+    for (const observer of this.observers)
+      if (observer.wouldCopy?.({ key: key.key(), hashHi: key.hashHi, hashLo: key.hashLo })) return true;
+    return false;
   }
 
   /** The size of the key's entry on the disk; 0 if it has none. */
