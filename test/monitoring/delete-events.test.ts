@@ -39,6 +39,7 @@ function watched(nodeCount = 1) {
       elapsedMs,
     );
   return {
+    log,
     remove,
     removeEach(keys: readonly string[], host?: string) {
       for (const key of keys) remove(key, 1, host);
@@ -157,6 +158,16 @@ t.test('the parts of a loop over nine nodes add up', async (t) => {
   removeEach(keysOf('few:', 99));
   removeEach(ORDERS);
   t.strictSame(events(), [`0 ${ALL_ORDERS}`]);
+});
+
+t.test("a node's share of a burst is neither an event nor a line in the audit log", async (t) => {
+  const { log, remove, run, events } = watched(4);
+  remove('few:', 25);
+  run(10);
+  t.strictSame([events(), log.lines], [[], []]);
+  remove('shop:order:', 391);
+  run(10);
+  t.strictSame([events(), log.lines], [[`10 ${ALL_ORDERS}`], ['warn deleted many keys']]);
 });
 
 t.test('every way to delete is counted once, and only a reader of the keys sees their prefix', async (t) => {

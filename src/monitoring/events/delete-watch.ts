@@ -86,7 +86,8 @@ export class DeleteWatch {
         recorded = history.revise(recorded, event);
       },
       end() {
-        if (recorded?.burst === undefined) return;
+        // Only the report can tell whether a smaller part belongs to a burst.
+        if (recorded?.burst === undefined || recorded.burst.count < BURST_KEYS_MIN) return;
         const { user, address, count } = recorded.burst;
         log.audit('deleted many keys', {
           user,
