@@ -4,13 +4,10 @@
  *     (u8 kind · u16 key length · u32 data length · key · data) …
  */
 import { encodeU64, latin1, latin1Bytes, u64At, viewOf } from '../../src/base/bytes.ts';
+import type { ChangesPage } from '../../src/client/backup.ts';
 import { type NamedPage, PAGE_NAME_BYTES } from '../../src/collections/tree/page-source.ts';
 
-export interface TreeRoot {
-  readonly key: Uint8Array;
-  readonly expiryMs: number;
-  readonly root: Uint8Array;
-}
+export type TreeRoot = ChangesPage['trees'][number];
 
 export type Change =
   | { readonly kind: 'deleted'; readonly key: Uint8Array }
