@@ -119,7 +119,7 @@ export async function composeParts(node: NodeContext): Promise<NodeParts> {
     onStored: (key) => recovery.onStored(key),
     onExpired: (key) => hints.store.onExpired(key),
     onContention: (key) => coordinator.noteContention(key),
-    onAbandoned: (key) => coordinator.rewrite(key),
+    onAbandoned: (key) => void coordinator.rewrite(key),
   });
   const heldVersions = new HeldVersions({ committer, store, gcWatermarks, votes, holds, incomplete });
   const self = new SelfPeer(options.name, options.listen, replica, clock);

@@ -247,7 +247,7 @@ for (const next of ['a read', 'a restart', 'an operation that changes nothing'])
     const { cluster, excuse, read, reboot, start, serving, resynced } = await formed();
     const key = KEYS[0]!;
     // Background rewrites would resolve the promise within seconds, but safety must not rest on that.
-    const restore = patch(Coordinator.prototype, { rewrite() {} });
+    const restore = patch(Coordinator.prototype, { async rewrite() {} });
     t.teardown(restore);
     cluster.isolate('a');
     await cluster.until(cluster.client('a').set(key, 'write', { quorum: 1 }));

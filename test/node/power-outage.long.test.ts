@@ -78,7 +78,7 @@ for (const level of [FULL_VOTE_LEVEL - 1, FULL_VOTE_LEVEL])
   t.test(
     `it does so too if the replica restarts before it has rewritten the key, at level ${level}`,
     async (t) => {
-      const allowRewrites = patch(Coordinator.prototype, { rewrite() {} });
+      const allowRewrites = patch(Coordinator.prototype, { async rewrite() {} });
       t.teardown(allowRewrites);
       const cluster = await copiedBelowAPromise(level);
       const { hashHi, hashLo } = hashedKey(await loadKeyHasher(), Buffer.from('k'));

@@ -35,7 +35,7 @@ function rig(): Rig {
   const sources: string[] = [];
   const recovery = new CorruptRecovery(clock, log);
   const coordinator: Pick<Coordinator, 'recover' | 'rewrite'> = {
-    rewrite: (_key, above = 0) => void settled.push(above),
+    rewrite: async (_key, above = 0) => void settled.push(above),
     recover: (_key, from, _responder, token) => {
       asked.push(token);
       sources.push(from);

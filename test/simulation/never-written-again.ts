@@ -5,7 +5,7 @@ import type { Scenario } from './scenario.ts';
 export function neverWrittenAgain(run: Scenario['run']): Scenario['run'] {
   return async (world) => {
     const { rewrite: settle } = Coordinator.prototype;
-    Coordinator.prototype.rewrite = () => {};
+    Coordinator.prototype.rewrite = async () => {};
     try {
       await run(world);
     } finally {

@@ -32,7 +32,7 @@ import type { NodeParts, RunningPorts } from '../node-parts.ts';
 import type { NodeOptions } from '../options.ts';
 import { storedLoss } from '../startup/loss-marker.ts';
 import { isIndirect } from '../startup/startup-checks.ts';
-import { abandonedPromises } from './abandoned-promises.ts';
+import { AbandonedPromises } from './abandoned-promises.ts';
 import { absenceTasks } from './absence-tasks.ts';
 import { AddressUpdate } from './address-update.ts';
 import { antiEntropyOf } from './anti-entropy.ts';
@@ -57,6 +57,7 @@ export interface BackgroundTasks {
   readonly recovery: ReplicaRecovery;
   readonly rollbackDetection: RollbackDetection;
   readonly confirmation: StartConfirmation;
+  readonly abandonedPromises: AbandonedPromises;
   readonly pageTasks: PageTasks;
   readonly scrub: RecordScrub;
   readonly doubtfulSlots: DoubtfulSlots;
@@ -163,6 +164,7 @@ export function createBackgroundTasks(
     isNew,
     onConfirmed: () => recovery.onConfirmed(),
   });
+  const abandonedPromises = new AbandonedPromises(parts, clock);
   const audit = new VersionAudit({
     coordinator,
     log,
@@ -239,6 +241,7 @@ export function createBackgroundTasks(
     recovery,
     rollbackDetection,
     confirmation,
+    abandonedPromises,
     pageTasks,
     scrub,
     doubtfulSlots,
@@ -277,7 +280,7 @@ export function createBackgroundTasks(
       moving,
       levelUpgrade,
       diskWatch,
-      abandonedPromises(parts),
+      abandonedPromises,
       { onTick: () => votes.markFullVote(coordinator.placement.featureLevel) },
       sweeper,
       new MemberSearch({ clock, peers, state, links, log, address, seeds: options.join }),

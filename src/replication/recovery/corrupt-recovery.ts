@@ -113,7 +113,7 @@ export class CorruptRecovery implements Responder {
     if (!this.isDue(pending.dueMs)) {
       if (nowMs < pending.retryAtMs) return;
       pending.retryAtMs = nowMs + RETRY_MS;
-      return this.#coordinator.rewrite(found, bound);
+      return void this.#coordinator.rewrite(found, bound);
     }
     if (this.#keys.size >= KEYS_MAX) return;
     const key = new KeyRef();

@@ -422,7 +422,7 @@ export class ReplicaRecovery {
     const report = this.#slots.ownReport(slots);
     // Resolve abandoned promises now. They block the requester unless all replicas report, and one may never return.
     const { promises, coordinator } = this.#options;
-    for (const key of promises.abandonedIn(new Set(report.promising))) coordinator.rewrite(key);
+    for (const key of promises.abandonedIn(new Set(report.promising))) void coordinator.rewrite(key);
     if (request.calls !== true) return report;
     return { ...report, promises: promisesToTransfer(promises, slots) };
   }

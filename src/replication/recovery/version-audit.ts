@@ -114,7 +114,7 @@ export class VersionAudit {
       hashHi,
       hashLo,
     });
-    coordinator.rewrite(ref);
+    void coordinator.rewrite(ref);
   }
 }
 

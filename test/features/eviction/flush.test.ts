@@ -322,7 +322,7 @@ async function coordinatorOn(cluster: Cluster, name: string): Promise<Coordinato
 /** What promise resolution, corruption repair, the version audit, moves and resyncs all do. */
 async function rewriteOn(cluster: Cluster, name: string, key: string): Promise<void> {
   const before = cluster.stored(name, key)!.version;
-  (await coordinatorOn(cluster, name)).rewrite(refOf(key));
+  void (await coordinatorOn(cluster, name)).rewrite(refOf(key));
   await cluster.eventually(() => !isSameVersion(before, cluster.stored(name, key)!.version));
 }
 

@@ -189,7 +189,7 @@ export class Interleaving {
   /** Has a node rewrite a key that was read, as it does to resolve an abandoned promise. */
   rewrite(key: string): Promise<void> {
     const { coordinator, keyRef } = this.#lastReads.get(key)!;
-    coordinator.rewrite(keyRef);
+    void coordinator.rewrite(keyRef);
     return this.pass();
   }
 

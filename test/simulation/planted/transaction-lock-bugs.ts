@@ -156,7 +156,7 @@ const rewriteDropsFlag = bug(
   },
   () =>
     patch(Coordinator.prototype, {
-      rewrite(key) {
+      async rewrite(key) {
         const apply = ({ value, expiryMs }: KeyState): KeyState => ({ value, expiryMs });
         this.executeAtomic(
           key,

@@ -219,10 +219,10 @@ export class KeyPromises {
 
   /**
    * The non-voting keys in the slots that this node owns. A rewrite does not reach a previous owner, so nothing may wait for the others.
-   * They are dropped when the move ends, and a node that regains a slot catches up first.
+   * They are dropped when the move ends, and a node that regains a slot catches up first. It skips a key that votes again before its turn.
    */
-  *nonVotingKeys(): Iterable<KeyRef> {
-    for (const promise of this.#ownedNonVoting()) yield keyOf(promise);
+  *nonVotingKeys(): Generator<KeyRef> {
+    for (const promise of this.#ownedNonVoting()) if (this.#nonVoting.has(promise)) yield keyOf(promise);
   }
 
   /** The slots of {@link nonVotingKeys}. */
