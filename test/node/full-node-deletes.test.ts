@@ -1,6 +1,9 @@
 /** What deletes and hints add to nodes that are short of memory. */
 import t from 'tap';
 import type { ReportedStatus } from '../../src/base/node-status.ts';
+import { Coordinator } from '../../src/replication/coordinator.ts';
+import { FULL_VOTE_KEY } from '../../src/storage/keyspace.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
 import { Cluster } from '../support/cluster.ts';
 import { RespClient } from '../support/resp-client.ts';
 
@@ -115,4 +118,19 @@ t.test('a hint ends when its key expires, and anti-entropy removes the older val
   t.equal(await hints(), 1);
   await cluster.until(cluster.start('c'));
   await cluster.eventually(() => cluster.storedValues('brief', ['c'])[0] !== 'old');
+});
+
+t.test('full nodes that withhold an absent key after a restart vote on it again', async (t) => {
+  const { cluster, redis, fill } = await limitedCluster();
+  await fill(...cluster.names);
+  t.matchStrict(await redis.lines('INCR refused', 'DEL none'), [/^-OOM/, ':0']);
+  for (const name of cluster.names) await cluster.stop(name);
+  for (const name of cluster.names) cluster.disk(name).edit(FULL_VOTE_KEY, undefined);
+  const started = Promise.all(cluster.names.map((name) => cluster.start(name)));
+  const allowRewrites = patch(Coordinator.prototype, { async rewrite() {} });
+  await fill(...cluster.names).finally(allowRewrites);
+  await cluster.until(started);
+  await cluster.run(3000);
+  const restarted = await RespClient.connect(cluster, 'a');
+  t.strictSame(await restarted.lines('GET refused', 'GET none', 'FLUSHALL'), ['$-1', '$-1', '+OK']);
 });

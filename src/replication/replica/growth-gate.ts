@@ -39,12 +39,15 @@ export class GrowthGate {
 
   /** Call it only during a shortage. It may look the key up, so call it before the lookup that the caller relies on. */
   admits(key: KeyRef, record: RecordRef, source: RecordSource): boolean {
-    const { space, trees, hasQuorumWithRoom } = this.#parts;
+    const { space, trees, votes, hasQuorumWithRoom } = this.#parts;
     if (isSystemKey(key.bytes, key.start, key.length) || (source !== 'write' && !space.refusesCopies))
       return true;
-    // No delete depends on a replica without a vote, and tombstone GC may leave that replica out.
-    if (isTombstone(record.bytes, record.start))
-      return source !== 'write' || this.#records.canVote(key) || this.#records.find(key) !== MISSING;
+    // No delete depends on a replica without a vote on the slot, and tombstone GC may leave that replica out. But a withheld key
+    // that is absent gets its vote back only through a tombstone.
+    if (isTombstone(record.bytes, record.start)) {
+      const isVoting = votes.onSlot(slotOf(key.hashHi)) === 'granted';
+      return source !== 'write' || isVoting || this.#records.find(key) !== MISSING;
+    }
     if (this.#holds(key, record)) return true;
     // A proposal that does not grow must pass: its promise is already stored, and would stay outstanding.
     if (space.levelOf('disk') === 'exhausted' && source === 'background') return false;
