@@ -72,7 +72,7 @@ export function composeService(context: ServiceContext) {
     links: () => peers.links(),
     isStored: (key) => parts.store.readRemains(executor.keyRef(key).hashHi, key, 0, key.length) !== undefined,
   });
-  const settings = new ClusterSettings(executor, recordSync);
+  const settings = new ClusterSettings(executor, recordSync, parts.storage);
   const repairs = new Repairs(parts, background, name, clock);
   const memberLookup = new MemberLookup(parts, hasher, options.httpAddress ?? '');
   const transfers = new TransferTable(leasing);

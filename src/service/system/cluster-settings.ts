@@ -1,10 +1,15 @@
 /** The parameters that CONFIG SET stores for the whole cluster. A value is Latin-1 text, and is empty by default. */
 import { definite, type KvError } from '../../base/errors.ts';
 import { SETTINGS_KEY } from '../../base/system-keys.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { within } from '../../ports/pause.ts';
+import { SETTINGS_COPY_KEY } from '../../storage/keyspace.ts';
+import type { Storage } from '../../storage/storage.ts';
 import { decodeBody, encodeBody } from '../../wire/body.ts';
 import * as s from '../../wire/schema.ts';
 import type { Executor } from '../execution/executor.ts';
-import type { RecordSync } from './record-sync.ts';
+import { RELOAD_TIMEOUT_MS, type RecordSync } from './record-sync.ts';
+import { StoredCopy } from './stored-copy.ts';
 import { type RecordType, SystemRecord } from './system-record.ts';
 
 /** It keeps the names that only a later release knows. */
@@ -30,16 +35,20 @@ export class ClusterSettings {
   readonly #record: SystemRecord<Settings>;
   readonly #sync: RecordSync;
   readonly #listeners: (() => void)[] = [];
+  readonly #clock: Clock;
 
-  constructor(executor: Executor, sync: RecordSync) {
-    this.#record = new SystemRecord(SETTINGS, executor, () => {
+  constructor(executor: Executor, sync: RecordSync, storage: Storage) {
+    const onChange = (): void => {
       for (const listener of this.#listeners) listener();
-    });
+    };
+    const copy = new StoredCopy(SETTINGS, storage, SETTINGS_COPY_KEY);
+    this.#record = new SystemRecord(SETTINGS, executor, onChange, copy);
+    this.#clock = executor.clock;
     this.#sync = sync;
     sync.follow(this.#record);
   }
 
-  /** False from the node's start until its first read of the settings. Until then {@link get} may return a default. */
+  /** False from the node's start until its first read of the settings. Until then {@link get} may return a default, or what an earlier run saw. */
   get isLoaded(): boolean {
     return Number.isFinite(this.#record.loadedAtMs);
   }
@@ -49,9 +58,10 @@ export class ClusterSettings {
     return this.#record.value.get(name) ?? '';
   }
 
-  /** Calls `listener` with each new value of the setting. */
+  /** Calls `listener` with the setting's value unless that is empty, and then with each new one. */
   observe(name: string, listener: (value: string) => void): void {
     let value = this.get(name);
+    if (value !== '') listener(value);
     this.#listeners.push(() => {
       if (this.get(name) === value) return;
       value = this.get(name);
@@ -78,7 +88,7 @@ export class ClusterSettings {
   }
 
   /**
-   * Stores the changes atomically, and waits for the live members to apply them.
+   * Stores the changes atomically, and waits for the live members to apply them and to store their copies.
    * @param problemWith may refuse the changes, given the settings that they would replace.
    * @throws KvError, which may be indeterminate.
    */
@@ -89,7 +99,8 @@ export class ClusterSettings {
       const isSame = [...changes].every(([name, value]) => (settings.get(name) ?? '') === value);
       return isSame ? settings : new Map([...settings, ...changes]);
     });
-    await this.announce();
+    const stored = this.#record.storeCopy();
+    await Promise.all([this.announce(), stored && within(this.#clock, RELOAD_TIMEOUT_MS, stored)]);
   }
 
   /** Has the live members read the settings, unless they have this node's version. It never rejects. */

@@ -2,7 +2,7 @@
  * Keeps system records current on every node, and sends nothing for a record that has never been written.
  *
  * A node that knows of a record reads it periodically, and asks each peer to read it once per version and connection. A node learns that a
- * record exists from such a request or from its own replica, so a change spreads even if its writer dies or all nodes restart. The value
+ * record exists from such a request, its own replica or its stored copy, so a change spreads even if its writer dies or all nodes restart. The value
  * itself always comes from a majority read, by this node or by the peer that sends a copy.
  */
 import { type AnnouncedLink, Announcements } from '../../links/announcements.ts';
@@ -18,7 +18,7 @@ export const RELOAD = peerRpc('RELOAD', 0xa0, {
 });
 
 export const POLL_INTERVAL_MS = 5000;
-const RELOAD_TIMEOUT_MS = 2000;
+export const RELOAD_TIMEOUT_MS = 2000;
 
 export interface RecordSyncOptions {
   readonly links: () => Iterable<AnnouncedLink & { readonly hasFailedStorage: boolean }>;
@@ -38,6 +38,7 @@ export class RecordSync {
       const record = this.#followed.get(name)?.record;
       if (copy !== undefined) record?.onCopy({ time: copy[0], node: copy[1] }, copy[2]);
       await record?.load();
+      await record?.storeCopy();
       return {};
     }),
   ];
@@ -71,8 +72,9 @@ export class RecordSync {
     for (const followed of this.#followed.values()) {
       const { record } = followed;
       if (!record.isAvailable) continue;
-      const isKnown = record.version !== NO_VERSION;
-      if (isKnown) void this.announce(record);
+      void record.storeCopy();
+      if (record.version !== NO_VERSION) void this.announce(record);
+      const isKnown = record.version !== NO_VERSION || record.value !== record.type.initial;
       if (nowMs < followed.pollAtMs) continue;
       followed.pollAtMs = nowMs + POLL_INTERVAL_MS;
       if (!isKnown && !this.#options.isStored(record.type.key)) continue;

@@ -6,11 +6,13 @@
 import { definite } from '../../base/errors.ts';
 import { requireMembership } from '../../membership/availability.ts';
 import { majority } from '../../membership/config/cluster-config.ts';
+import { SETTINGS_COPY_LEVEL } from '../../membership/config/feature-level.ts';
 import { type Condition, pairOf } from '../../ops/keys.ts';
 import { slotOf } from '../../ring/slot.ts';
 import { NODE_TERMS } from '../../scheduling/request-terms.ts';
 import { compareVersions, NO_VERSION, type Version } from '../../version/version.ts';
 import type { Executor } from '../execution/executor.ts';
+import type { StoredCopy } from './stored-copy.ts';
 
 const ATTEMPTS_MAX = 32;
 const EXECUTION = { terms: NODE_TERMS, timeoutMs: 0 };
@@ -38,15 +40,20 @@ export class SystemRecord<T> {
   loadedAtMs = Number.NEGATIVE_INFINITY;
   readonly #executor: Executor;
   readonly #onChange: () => void;
+  readonly #copy: StoredCopy<T> | undefined;
   #loading: Promise<void> | undefined;
   #nextLoad: Promise<void> | undefined;
   /** Serializes this node's changes, so that they do not conflict with each other. */
   #changing: Promise<unknown> = Promise.resolve();
 
-  /** @param onChange called after {@link value} has changed. */
-  constructor(type: RecordType<T>, executor: Executor, onChange: () => void) {
+  /**
+   * @param onChange called after {@link value} has changed.
+   * @param copy keeps {@link value} across restarts.
+   */
+  constructor(type: RecordType<T>, executor: Executor, onChange: () => void, copy?: StoredCopy<T>) {
     this.type = type;
-    this.value = type.initial;
+    this.value = copy?.found ?? type.initial;
+    this.#copy = copy;
     this.#executor = executor;
     this.#onChange = onChange;
   }
@@ -92,6 +99,12 @@ export class SystemRecord<T> {
     this.#adopt(version, () => this.type.decode(bytes));
   }
 
+  /** Brings the stored copy up to date, if the record has one. The promise never rejects. */
+  storeCopy(): Promise<void> | undefined {
+    if (this.#executor.coordinator.placement.featureLevel < SETTINGS_COPY_LEVEL) return undefined;
+    return this.#copy?.store(this.value);
+  }
+
   async #update(change: (value: T) => T | Promise<T>): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       await this.load();
@@ -118,6 +131,11 @@ export class SystemRecord<T> {
     const { result, version } = await executor.read(key, { op: 'get' }, r, EXECUTION);
     const { entry } = result;
     if (entry !== null) this.#adopt(version, () => this.type.decode(entry.value));
+    else if (this.version === NO_VERSION && this.value !== this.type.initial) {
+      // The stored copy has outlived its record.
+      this.value = this.type.initial;
+      this.#onChange();
+    }
     this.loadedAtMs = startMs;
   }
 
