@@ -109,7 +109,7 @@ function set(context: CommandContext, args: RequestArguments): void {
   const { access } = session.store;
   const problemWith = (present: Pick<Settings, 'get'>) => accessProblem(access, present, settings);
   // This node's copy may be outdated, so the update checks again.
-  const denial = problemWith(host.service.settings);
+  const denial = host.service.settings.isLoaded ? problemWith(host.service.settings) : undefined;
   if (denial !== undefined) return context.failWith(denial);
   const fields = { parameters: changes.map(({ parameter, value }) => `${parameter.name}=${latin1(value)}`) };
   // Runs after the audit, because a change may raise the log level.

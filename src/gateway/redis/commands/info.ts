@@ -84,6 +84,11 @@ export function needsKeyCount(sections: ReadonlySet<string>): boolean {
   return sections.has(KEYSPACE);
 }
 
+/** Whether these sections show any of the cluster's settings. */
+export function needsSettings(sections: ReadonlySet<string>): boolean {
+  return sections.has('memory');
+}
+
 /** @param sections the result of {@link infoSections}. */
 export function infoText(
   asker: Pick<InfoInput, 'host' | 'database' | 'clusterAddress'>,
@@ -189,8 +194,9 @@ function memoryFields({ host, database, status }: InfoInput): Field[] {
     ['used_memory_scripts_human', humanBytes(cache.bytes)],
     ['maxmemory', host.memoryLimit()],
     ['maxmemory_human', humanBytes(host.memoryLimit())],
-    ['maxmemory_policy', MAXMEMORY_POLICY.read(host, database)],
-    ['cache_keys', CACHE_KEYS.read(host)],
+    ...(host.service.settings.isLoaded
+      ? known({ maxmemory_policy: MAXMEMORY_POLICY.read(host, database), cache_keys: CACHE_KEYS.read(host) })
+      : []),
     ...(status.eviction?.sizes ?? []).map(
       ({ pattern = '', usedBytes, limitBytes, isMeasuring }, i): Field => [
         `cache_size${i}`,

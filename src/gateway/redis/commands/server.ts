@@ -7,7 +7,7 @@ import { SYNTAX_ERROR } from '../errors.ts';
 import type { Command, CommandContext } from '../execution/command-context.ts';
 import { OK, type Reply } from '../replies.ts';
 import { containerCommand, helpCommand } from './container.ts';
-import { type InfoKeyCounts, infoSections, infoText, needsKeyCount } from './info.ts';
+import { type InfoKeyCounts, infoSections, infoText, needsKeyCount, needsSettings } from './info.ts';
 import { LATENCY_COMMANDS } from './latency.ts';
 import { MEMORY_COMMANDS } from './memory.ts';
 import { MONITOR } from './monitor.ts';
@@ -113,9 +113,13 @@ function info(context: CommandContext, args: RequestArguments): void {
     (keyCounts: InfoKeyCounts | undefined): Reply =>
     (writer) =>
       writer.verbatim(infoText({ host, database, clusterAddress }, monitor, sections, keyCounts));
-  if (!needsKeyCount(sections)) return context.reply(reply(undefined));
-  // If too few nodes respond to count the keys, still return the other sections: the operator needs them most then.
-  context.replyWith(countForInfo(context).then(reply, () => reply(undefined)));
+  const { settings } = host.service;
+  const mustLoad = needsSettings(sections) && !settings.isLoaded;
+  if (!mustLoad && !needsKeyCount(sections)) return context.reply(reply(undefined));
+  // If too few nodes respond, still return the other fields: the operator needs them most then.
+  const counts = needsKeyCount(sections) ? countForInfo(context).catch(() => undefined) : undefined;
+  const loaded = mustLoad ? settings.load().catch(() => {}) : undefined;
+  context.replyWith(Promise.all([counts, loaded]).then(([keyCounts]) => reply(keyCounts)));
 }
 
 /** Clients send INFO by themselves, so it does not use up the one refusal that tells a cluster client of a new map. */
