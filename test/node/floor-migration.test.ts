@@ -3,6 +3,7 @@
  * is a current one with older metadata. `process/full-stop-upgrade.long.test.ts` runs the real releases.
  */
 import t from 'tap';
+import { definite, KvError } from '../../src/base/errors.ts';
 import { type ClusterConfig, parseConfig } from '../../src/membership/config/cluster-config.ts';
 import { successor } from '../../src/membership/config/config-changes.ts';
 import {
@@ -92,14 +93,15 @@ function risen(cluster: Cluster, level = FEATURE_LEVEL_MAX): Promise<void> {
   );
 }
 
-/** An older release at a node's address, which gives every request this result. @returns the types of the requests. */
-async function runOlder(cluster: Cluster, name: string, result: Body): Promise<number[]> {
+/** An older release at a node's address, which gives every request this result or error. @returns the types of the requests. */
+async function runOlder(cluster: Cluster, name: string, result: Body | KvError): Promise<number[]> {
   const types: number[] = [];
   await cluster.network.host(name).listen(addressOf(name), (connection) => {
     const channel: FrameConnection = new FrameConnection(connection, new Flusher(cluster.clock), {
       onFrame({ type, id }) {
         types.push(type);
-        writeBody(channel.outbox, RESULT, id, result);
+        if (result instanceof KvError) channel.refuse(id, result);
+        else writeBody(channel.outbox, RESULT, id, result);
       },
       onClosed() {},
     });
@@ -306,6 +308,23 @@ t.test('a node does not start beside an older member, and leaves its directory t
   });
   t.strictSame(metadata(), before);
 });
+
+for (const code of ['BUSY', 'AUTH_FAILED'] as const)
+  t.test(
+    `a member that answers ${code} may be older, and stops only a node that has not migrated`,
+    async (t) => {
+      const cluster = await filled();
+      rewind(cluster, 3);
+      await start(cluster, ['b']);
+      await runOlder(cluster, 'c', definite(code, 'its reason'));
+      await t.rejects(cluster.restart('a'), {
+        code: 'JOIN_REFUSED',
+        message: /cannot tell which release runs at c:7400 \(its reason\)/,
+      });
+      t.equal(guardOf(cluster, 'a'), 3);
+      await t.resolves(cluster.restart('b'));
+    },
+  );
 
 t.test('a node that has migrated does not advise its earlier release', async (t) => {
   const cluster = await filled();

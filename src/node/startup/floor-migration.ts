@@ -5,7 +5,7 @@
  * the release that wrote the directory can neither open it again nor run beside it. Each step is idempotent, and a start that
  * crashed repeats them all.
  */
-import { definite } from '../../base/errors.ts';
+import { asKvError, definite, type ErrorCode } from '../../base/errors.ts';
 import type { OneShotPorts } from '../../links/request-once.ts';
 import { memberNamed } from '../../membership/config/cluster-config.ts';
 import {
@@ -20,9 +20,12 @@ import type { NodeParts } from '../node-parts.ts';
 import type { NodeOptions } from '../options.ts';
 import { ringAt, type StoredMembership } from './startup-checks.ts';
 
+/** These show no running member. After any other error, such as `BUSY` or a refused login, one of any release may run there. */
+const ABSENT: readonly ErrorCode[] = ['CONNECT_FAILED', 'TIMEOUT', 'NOT_A_MEMBER'];
+
 /**
  * The caller writes the guard afterwards.
- * @throws KvError `JOIN_REFUSED` if a member runs below the floor.
+ * @throws KvError `JOIN_REFUSED` if a member runs below the floor, or may do so.
  */
 export async function prepareForFloor(
   stored: StoredMembership,
@@ -39,7 +42,7 @@ export async function prepareForFloor(
     await storage.generation.putDurable(UNSYNCED_KEY, FULL_GRANT);
 }
 
-/** @throws KvError `JOIN_REFUSED` if the stored configuration is below the floor, and a member runs below it. */
+/** @throws KvError `JOIN_REFUSED` if the stored configuration is below the floor, and a member runs below it, or may do so. */
 export async function requireNoOlderMember(
   {
     options,
@@ -53,14 +56,32 @@ export async function requireNoOlderMember(
   // A silent member does not block the start. If it runs an older release after all, the handshake refuses it.
   const addresses = new Set([...config.members.map((member) => member.address), ...options.join]);
   addresses.delete(address);
-  const older = await Promise.all(
-    [...addresses].map(async (at) => {
-      const ring = await ringAt(links, { address: at, waitsForLookup: true });
-      return ring.clusterId === config.clusterId && isBelowFloor(ring) ? [at] : [];
-    }),
-  ).then((found) => found.flat());
+  const answers = await Promise.all(
+    [...addresses].map((at) =>
+      ringAt(links, { address: at, waitsForLookup: true }).then(
+        (ring) => ({
+          at,
+          isOlder: ring.clusterId === config.clusterId && isBelowFloor(ring),
+          error: undefined,
+        }),
+        (error: unknown) => ({ at, isOlder: false, error: asKvError(error) }),
+      ),
+    ),
+  );
+  const older = answers.filter(({ isOlder }) => isOlder).map(({ at }) => at);
   if (older.length > 0)
     throw definite('JOIN_REFUSED', mixedProblem(older, storedLevelOf(config), guardedLevel));
+  // Once the guard is written, a refusal no longer keeps the way back to the earlier release open.
+  if (guardedLevel >= FLOOR_LEVEL) return;
+  const refusals = answers.flatMap(({ at, error }) =>
+    error === undefined || ABSENT.includes(error.code) ? [] : `${at} (${error.message})`,
+  );
+  if (refusals.length > 0) throw definite('JOIN_REFUSED', unknownProblem(refusals, storedLevelOf(config)));
+}
+
+function unknownProblem(refusals: readonly string[], level: number): string {
+  const cause = `the cluster is at feature level ${level}, and this node cannot tell which release runs at ${refusals.join(', ')}`;
+  return `${cause}: stop any node of an older release, or correct that error, and start this node again. Its data is unchanged`;
 }
 
 function mixedProblem(addresses: readonly string[], level: number, guard: number): string {

@@ -37,7 +37,7 @@ export async function checkStoredMembership(
   const { clusterId } = config;
   // A node's own name may not resolve until it is up.
   const ask = (at: Address, expected = '') =>
-    ringAt(ports, { address: at, name: expected, waitsForLookup: at !== address });
+    ringAt(ports, { address: at, name: expected, waitsForLookup: at !== address }).catch((): Body => ({}));
   if (!reclaimIdentity) requireUnmarked(engine, clusterId, name);
   const me = memberNamed(config, name);
   const before = me?.address ?? address;
@@ -74,9 +74,9 @@ export async function checkStoredMembership(
   );
 }
 
-/** A node's reply to RING; empty if it is silent or refuses. */
+/** A node's reply to RING. @throws KvError if it is silent or refuses. */
 export function ringAt(ports: OneShotPorts, target: Omit<OneShotRequest, 'type' | 'body'>): Promise<Body> {
-  return requestOnce(ports, { ...target, type: RING, body: {} }, TIMEOUT_MS).catch(() => ({}));
+  return requestOnce(ports, { ...target, type: RING, body: {} }, TIMEOUT_MS);
 }
 
 /** @throws KvError `BAD_REQUEST` for a wildcard address, which each peer would resolve to its own machine. */
