@@ -32,6 +32,7 @@ import type { ClientConnection, ClientNode, NodeListener } from './transport/cli
 import {
   abortedError,
   closedError,
+  gaveWayError,
   lostError,
   noReceiptError,
   overtakenError,
@@ -63,9 +64,11 @@ import type { Settings } from './transport/settings.ts';
 import { SlowNode } from './transport/slow-node.ts';
 import { Timeouts } from './transport/timeouts.ts';
 import { WaitQueue } from './transport/wait-queue.ts';
+import { firstDeadlineBehind } from './transport/wave.ts';
 
 /** The most requests that wait for a transaction outside the window. A node reads up to 4096 from one connection. */
 const ASIDE_MAX = 2048;
+const GIVE_WAY_POLL_MS = 50;
 /** The errors of a set that say nothing about the sets that it was sent for. */
 const OWN_ERRORS: readonly string[] = ['BAD_REQUEST', 'TOO_LARGE', 'ABORTED', 'TIMEOUT'];
 
@@ -591,10 +594,26 @@ export class Dispatcher implements NodeListener {
       !request.isSingleAttempt &&
       request.pinned === undefined &&
       request.failures.count < this.#settings.retries;
-    if (!canFailOver && request.followUp !== 'expendable') return;
+    if (!canFailOver && request.followUp !== 'expendable') return this.#giveWay(request, connection, nowMs);
     const failoverAtMs = failoverAt(request, silentSinceMs + silenceMs + pingMs, connection.inFlight - 1);
     if (nowMs < failoverAtMs) this.#wakeAt(request, failoverAtMs, nowMs);
     else if (this.#pool.hasBetter(request, connection.node)) this.#failOver(request, connection, nowMs);
+    else this.#pool.openConnections(request, nowMs);
+  }
+
+  /**
+   * The request cannot be resent, and the later calls on its keys must not overtake it while it can still succeed. It fails once one of
+   * them has just enough time left for another node. Such a call may be made at any time, so this polls.
+   */
+  #giveWay(request: Request, from: ClientConnection, nowMs: number): void {
+    if (request.wave === undefined || request.pinned !== undefined) return;
+    const { silenceMs, pingMs } = this.timeouts;
+    // Common times let one sweep serve all requests.
+    this.#wakeAt(request, nowMs - (nowMs % GIVE_WAY_POLL_MS) + GIVE_WAY_POLL_MS, nowMs);
+    // If this process has stalled, the reply may be waiting in the socket.
+    if (from.pingAgeMs(nowMs) <= pingMs) return;
+    if (nowMs < firstDeadlineBehind(request) - silenceMs) return;
+    if (this.#pool.hasBetter(request, from.node)) this.#fail(request, gaveWayError(request));
     else this.#pool.openConnections(request, nowMs);
   }
 

@@ -1,5 +1,6 @@
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.ts';
+import type { KvClient } from '../../src/client/kv-client.ts';
 import { SILENCE_MS } from '../../src/client/transport/timeouts.ts';
 import { CHANGE, GET, SET } from '../../src/wire/message-type.ts';
 import { type Received, ScriptedCluster } from './scripted-cluster.ts';
@@ -117,19 +118,20 @@ t.test('a lost connection: reads go on elsewhere, writes in flight are indefinit
   cluster.stored.set(key, Buffer.from('v'));
   owners[0]!.script = hold;
   const [other] = await cluster.keysOf(owners[0]!, 1);
-  const read = kv.get(key);
-  const write = cluster.failure<KvError>(kv.set(other!, 'w'));
+  const inFlight = kv.get(other!);
+  const write = cluster.failure<KvError>(kv.set(key, 'w'));
+  const behindWrite = kv.get(key);
   await cluster.pass(3);
   owners[0]!.crash();
-  t.equal(await cluster.run(read), 'v');
+  t.strictSame(await cluster.run(Promise.all([inFlight, behindWrite])), [null, 'v']);
   const error = await write;
   t.matchStrict(error, { code: 'CONNECTION_LOST', definite: false });
   t.matchStrict(
     error.message,
-    /read ECONNRESET .*SET "key \d+" was in flight to n\d .*it may have taken effect: a read cannot rule that out/,
+    /read ECONNRESET .*SET "user:7" was in flight to n\d .*it may have taken effect: a read cannot rule that out/,
   );
   t.equal(cluster.received.filter(({ type }) => type === SET).length, 1, 'the write is not sent again');
-  t.strictSame(owners[1]!.keys(GET), [key]);
+  t.ok(owners[1]!.keys(GET).includes(key));
 });
 
 t.test('a write fails definitely if no connection can be opened', async (t) => {
@@ -207,6 +209,44 @@ t.test('reads leave an unresponsive node, and return once it responds', async (t
   cluster.forget();
   await cluster.run(kv.get(key));
   t.strictSame(first!.keys(GET), [key], 'it is the primary again');
+});
+
+t.test('calls behind a write to an unresponsive node succeed within their own timeouts', async (t) => {
+  type Call = (kv: KvClient, key: string) => Promise<unknown>;
+  const table: [name: string, atMs: number, call: Call, endMs: number][] = [
+    ['a get', 0, (kv, key) => kv.get(key), 1500],
+    ['a get with a short timeout', 0, (kv, key) => kv.get(key, { timeoutMs: 700 }), SILENCE_MS],
+    ['a later one', 800, (kv, key) => kv.get(key, { timeoutMs: 100 }), 800],
+    ['a get that can outwait the write', 800, (kv, key) => kv.get(key), 2000],
+    ['getMany', 0, async (kv, key) => (await kv.getMany([key]))[0], 1500],
+    [
+      'an update',
+      0,
+      (kv, key) => new Promise((resolve) => kv.update(key, (old) => void resolve(old)).catch(resolve)),
+      1500,
+    ],
+  ];
+  for (const [name, atMs, call, endMs] of table) {
+    const { cluster, kv, key, owners } = await warmed();
+    cluster.stored.set(key, Buffer.from('v'));
+    owners[0]!.isPaused = true;
+    const startMs = cluster.clock.monotonicMs();
+    const write = kv.set(key, 'w').catch((error: unknown) => error);
+    await cluster.pass(atMs);
+    t.equal(await cluster.run(call(kv, key).catch(String)), 'v', name);
+    const tookMs = cluster.clock.monotonicMs() - startMs;
+    t.ok(tookMs >= endMs && tookMs < endMs + 70, `after ${tookMs} ms`);
+    t.matchStrict(await cluster.run(write), { code: 'TIMEOUT', definite: false });
+  }
+});
+
+t.test('a read does not overtake or end a write whose node resumes in time', async (t) => {
+  const { cluster, kv, key, owners } = await warmed();
+  owners[0]!.isPaused = true;
+  const calls = Promise.all([kv.set(key, 'w'), kv.get(key)]);
+  await cluster.pass(1400);
+  owners[0]!.resume();
+  t.equal((await cluster.run(calls))[1], 'w');
 });
 
 t.test('atomic operations fail over from a silent node after a delay', async (t) => {

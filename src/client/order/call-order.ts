@@ -43,7 +43,12 @@ interface Scope {
 
 /** A call that sends its own requests, with {@link CallOrder.unordered}. */
 export interface Turn extends OrderedCall {
+  heldUntilMs: number;
   readonly onReady: () => void;
+}
+
+export function newTurn(onReady: () => void, heldUntilMs = Number.POSITIVE_INFINITY): Turn {
+  return { position: 0, wave: undefined, blockers: 0, heldUntilMs, onReady };
 }
 
 /** The callbacks, of any clients, within which the current code runs. Each storage adds to the cost of every context, so there is one. */
@@ -165,7 +170,7 @@ export class CallOrder {
 
   /** Keeps a place for the calls on `key` that `prepare` makes later. They wait for earlier calls by themselves. */
   async keepPlace<T>(key: Uint8Array, prepare: () => Promise<T>): Promise<T> {
-    const turn: Turn = { position: 0, wave: undefined, blockers: 0, onReady: () => {} };
+    const turn = newTurn(() => {});
     this.#enterKey(turn, key, 'alone');
     try {
       return await this.within(turn, prepare);

@@ -9,7 +9,7 @@ import type { Clock, Timer } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
 import type { Version } from '../../version/version.ts';
 import { inCallersContext, outsideCallers } from '../context.ts';
-import type { CallOrder, Turn } from '../order/call-order.ts';
+import { type CallOrder, newTurn, type Turn } from '../order/call-order.ts';
 import { valueBytes } from '../requests/operations.ts';
 import type { Entry } from '../requests/replies.ts';
 import { AbortWatch } from '../timing/abort-watch.ts';
@@ -53,20 +53,17 @@ export class Updates {
   run(key: Uint8Array, call: UpdateCall): Promise<Updated> {
     return new Promise((resolve, reject) => {
       const { clock, order } = this.#ports;
-      const turn: Turn = {
-        position: 0,
-        wave: undefined,
-        blockers: 0,
-        onReady: () => this.#onTurn(update, turn),
-      };
+      const deadlineMs = clock.monotonicMs() + call.timeoutMs;
+      const turn: Turn = newTurn(() => this.#onTurn(update, turn), deadlineMs);
       const change = inCallersContext((value: Uint8Array | null) =>
         order.within(turn, () => call.change(value)),
       );
       const onEnd = (ended: PendingUpdate): void => {
         this.#onEnd(ended);
+        turn.heldUntilMs = Number.POSITIVE_INFINITY;
         order.leave(turn);
       };
-      const update = new PendingUpdate({ ...call, change }, clock.monotonicMs() + call.timeoutMs, {
+      const update = new PendingUpdate({ ...call, change }, deadlineMs, {
         resolve,
         reject,
         onEnd,

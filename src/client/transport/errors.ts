@@ -104,6 +104,12 @@ export function timeoutError(request: Request, lookup?: string): KvError {
   });
 }
 
+/** Its node is silent, and a later call on its key would otherwise time out. */
+export function gaveWayError(request: Request): KvError {
+  const message = `${showRequest(request)} timed out early for a later call on its key, ${describeState(request)}`;
+  return new KvError('TIMEOUT', message, { definite: hadNoEffect(request) });
+}
+
 export function abortedError(request: Request): KvError {
   const message = `${showRequest(request)} was aborted, ${describeState(request)}`;
   return new KvError('ABORTED', message, { definite: hadNoEffect(request), cause: request.signal?.reason });

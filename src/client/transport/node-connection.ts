@@ -147,6 +147,11 @@ export class NodeConnection<Node extends ConnectionOwner = ConnectionOwner>
     });
   }
 
+  /** How long the latest ping has been unanswered. */
+  pingAgeMs(nowMs: number): number {
+    return nowMs - (this.#pingedAtMs ?? nowMs);
+  }
+
   /** Marks the connection as suspect and pings the node, which has {@link SILENCE_MS_MAX} to respond. */
   suspect(): void {
     if (this.#isSuspect || this.#state !== 'up') return;

@@ -19,7 +19,7 @@ import {
 import type { RequestId } from '../../wire/request-id.ts';
 import type { OpenRequest } from '../../wire/request-issuer.ts';
 import type { ClientConnection, ClientNode } from './client-node.ts';
-import { NEW, type RequestState } from './request-state.ts';
+import { HELD, NEW, type RequestState } from './request-state.ts';
 import type { Wave } from './wave.ts';
 
 /**
@@ -196,6 +196,10 @@ export class Request {
   /** When the request was started (monotonic). */
   get startMs(): number {
     return this.deadlineMs - this.timeoutMs;
+  }
+
+  get heldUntilMs(): number {
+    return this.state === HELD ? this.deadlineMs : Number.POSITIVE_INFINITY;
   }
 
   /** The size that counts towards `inFlightBytesMax`. */

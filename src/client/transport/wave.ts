@@ -21,6 +21,9 @@ export interface OrderedCall {
   wave: Wave | undefined;
   /** How many waves it still waits for. */
   blockers: number;
+  /** When it times out if it still waits for them (monotonic); infinite if it does not wait. */
+  readonly heldUntilMs: number;
+  readonly isRead?: boolean;
 }
 
 export class Wave {
@@ -53,4 +56,17 @@ export class Wave {
     if (this.previous !== undefined) this.previous.next = this;
     lines.set(hash, this);
   }
+}
+
+/** The first deadline of the calls that wait for a running call, on any of its keys. The sets that a set stands for share its outcome. */
+export function firstDeadlineBehind({ wave: own }: OrderedCall): number {
+  let firstMs = Number.POSITIVE_INFINITY;
+  for (let head = own; head !== undefined; head = head.sibling) {
+    for (let wave: Wave | undefined = head; wave !== undefined; wave = wave.next) {
+      const waiting = wave.waiting?.filter(({ isRead }) => isRead || wave !== head) ?? [];
+      for (const { heldUntilMs } of waiting.concat(wave.dependents ?? []))
+        firstMs = Math.min(firstMs, heldUntilMs);
+    }
+  }
+  return firstMs;
 }
