@@ -24,7 +24,7 @@ import type { Frame } from '../wire/frame.ts';
 import { BLOCK, DONE, ERROR, EVAL, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
 import type { Diagnostics } from './diagnostics/diagnostics.ts';
 import { CallOrder } from './order/call-order.ts';
-import { hideLaterSet, resultsOf } from './order/overwritten.ts';
+import { fixResult, hideLaterSet, resultsOf } from './order/overwritten.ts';
 import { enterDatabase } from './requests/database.ts';
 import { AbortWatch } from './timing/abort-watch.ts';
 import { Alarm } from './timing/alarm.ts';
@@ -650,16 +650,21 @@ export class Dispatcher implements NodeListener {
     const overwritten = this.order.takeOverwritten(request);
     if (overwritten !== undefined) {
       const results = resultsOf(overwritten, request, result as Version);
-      for (const [i, call] of overwritten.entries()) {
-        if (results[i] === undefined) this.#fail(call, timeoutError(call));
-        else this.#succeed(call, results[i]);
-      }
+      for (const [i, call] of overwritten.entries()) this.#onOverwritten(call, results[i]);
     }
     this.#release(request);
     const { receiver } = request;
     if (typeof receiver === 'function') receiver(result);
     else receiver?.onDone(request, result);
     this.#afterCompletion(request);
+  }
+
+  #onOverwritten(call: Request, result: unknown): void {
+    if (result === undefined) return this.#fail(call, timeoutError(call));
+    if (!call.isRead) return this.#succeed(call, result);
+    fixResult(call, result);
+    this.order.leave(call);
+    this.#onReady(call);
   }
 
   #fail(request: Request, error: KvError): void {

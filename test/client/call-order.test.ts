@@ -5,6 +5,7 @@ import { definite, KvError } from '../../src/base/errors.ts';
 import type { KvClient } from '../../src/client/kv-client.ts';
 import { AdmissionControl } from '../../src/replication/coordinator/admission/admission-control.ts';
 import { SET } from '../../src/wire/message-type.ts';
+import { AccessRig } from '../service/access/rig.ts';
 import { Cluster } from '../support/cluster.ts';
 import { inLong } from '../support/long.ts';
 import { connected } from './on-cluster.ts';
@@ -271,16 +272,37 @@ t.test('gets among waiting sets', async (t) => {
   };
 
   t.strictSame(await alternate('k'), ['a', 'b', 'c', 'd'], 'each finds the set before it');
-  t.equal(cluster.received.length, 3, 'the first set, its get and the last set are sent');
+  const sentSets = () => cluster.received.filter(({ type }) => type === SET).length;
+  t.equal(sentSets(), 2, 'the first set and the last are sent');
+  for (const node of cluster.nodes)
+    node.script = (request) => {
+      if (request.type !== SET) request.absent();
+      return request.type !== SET;
+    };
   const expired = [kv.set('k', '1'), kv.set('k', '2', { expiresAtMs: 1 }), kv.get('k')];
-  await cluster.run(Promise.all(expired));
-  t.equal(cluster.received.length, 6, 'a get after a set that may have expired is sent');
+  t.equal(
+    (await cluster.run(Promise.all(expired)))[2],
+    null,
+    'a node answers a get after a set that may have expired',
+  );
   failSecondSet('TOO_LARGE');
   t.strictSame(await alternate('own'), ['a', 'b', 'c', 'c'], 'the last set fails alone');
   failSecondSet('NO_SPACE');
   t.strictSame(await alternate('all'), ['a', 'a', 'a', 'a'], 'all the sets fail');
   failSecondSet('QUORUM_TIMEOUT', true);
   t.strictSame(await alternate('doubt'), ['a', 'b', 'c', 'd'], 'none finds a later set that is in doubt');
+});
+
+t.test('a get among waiting sets needs the permission to read', async (t) => {
+  const rig = await AccessRig.formed({ nodes: ['a'] });
+  await rig.setUser('writer', 'on >p +@all %W~*');
+  const kv = await connected(rig.cluster, 'app', { username: 'writer', password: 'p' });
+  const calls = [kv.set('k', '1'), kv.set('k', '2'), kv.get('k'), kv.set('k', '3')];
+  const results = await rig.cluster.until(Promise.all(calls.map(settled)));
+  t.strictSame(
+    results.map((result) => (result as KvError).code),
+    [undefined, undefined, 'PERMISSION_DENIED', undefined],
+  );
 });
 
 t.test('independent pushes to one list all succeed, in order', async (t) => {

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { copyBytes } from '../../base/bytes.ts';
 import type { Version } from '../../version/version.ts';
 import { GET } from '../../wire/message-type.ts';
-import { readBytes, readText, textOf } from '../requests/replies.ts';
+import { readBytes, readPresence, readText, textOf } from '../requests/replies.ts';
 import type { Request } from '../transport/request.ts';
 
 /** Whether a request is a get that needs nothing but the value. */
@@ -26,6 +26,12 @@ export function resultsOf(calls: readonly Request[], sent: Request, { time, node
     // Its value was never stored, so a compare-and-set with its version must fail.
     return { time: time - 1, node };
   });
+}
+
+/** Only a node can tell whether the user may read the key, so a get whose result is known is still sent. It asks for no value. */
+export function fixResult(get: Request, result: unknown): void {
+  get.noValue = true;
+  get.readReply = (frame) => (readPresence(frame) === undefined ? undefined : result);
 }
 
 /** `sent` may have taken effect, and the gets now go to a node. One that was called earlier must not return its value. */

@@ -128,7 +128,7 @@ export class Request {
   background = false;
 
   // Completion.
-  readonly readReply: ReplyReader<unknown>;
+  readReply: ReplyReader<unknown>;
   /** The function that resolves the request's promise, or its sink. */
   receiver: ((result: unknown) => void) | RequestSink | undefined = undefined;
   /** Identifies the request to its sink. */
