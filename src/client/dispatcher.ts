@@ -22,6 +22,7 @@ import type { Version } from '../version/version.ts';
 import { type Body, frameBody } from '../wire/body.ts';
 import type { Frame } from '../wire/frame.ts';
 import { BLOCK, DONE, ERROR, EVAL, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
+import { REFUSALS_MAX } from '../wire/request-issuer.ts';
 import type { Diagnostics } from './diagnostics/diagnostics.ts';
 import { CallOrder } from './order/call-order.ts';
 import { fixResult, hideLaterSet, resultsOf } from './order/overwritten.ts';
@@ -323,6 +324,7 @@ export class Dispatcher implements NodeListener {
       (wave.size > 1 || wave.kind === 'script' || wave.pipeline.isOvertaken(request))
     )
       return this.#sendInNextRound(request);
+    wave?.pipeline?.closeRound();
     this.#table.renew(request);
     connection.inFlight--;
     this.#send(request, connection, this.#clock.monotonicMs());
@@ -404,6 +406,7 @@ export class Dispatcher implements NodeListener {
 
   #dispatch(request: Request, nowMs: number): void {
     const pipeline = request.wave?.pipeline;
+    if (request.wave?.kind === 'atomic' && !this.#getsId(request)) pipeline?.closeRound();
     if (pipeline?.stalls(request, nowMs)) {
       this.#setState(request, STALLED);
       this.#wakeAt(request, request.deadlineMs, nowMs);
@@ -452,11 +455,19 @@ export class Dispatcher implements NodeListener {
   }
 
   #idFields(request: AtomicRequest, connection: ClientConnection, nowMs: number): Body | undefined {
-    const hasId = this.#settings.retries > 0 && !request.isLongWrite;
-    const id = hasId ? this.#ids.attempt(request, connection, nowMs) : undefined;
-    const fields = id && Object.assign(id, roundField(request));
-    const mayRedirect = request.atomic.requestId !== undefined && this.#pool.routesByDistance(request);
+    const { wave, atomic } = request;
+    const id = this.#getsId(request) ? this.#ids.attempt(request, connection, nowMs) : undefined;
+    if (id === undefined) this.#ids.close(request);
+    const previous = wave?.pipeline?.onAtomicSent(atomic.requestId?.sequence, wave.kind === 'increment');
+    const fields = id && Object.assign(id, roundField(request, previous));
+    const mayRedirect = atomic.requestId !== undefined && this.#pool.routesByDistance(request);
     return mayRedirect ? { ...fields, redirect: true } : fields;
+  }
+
+  /** Without retries, an id serves only to keep the operation in order with others. */
+  #getsId({ atomic, isLongWrite, wave }: Request): boolean {
+    if (isLongWrite || atomic!.refusals >= REFUSALS_MAX) return false;
+    return this.#settings.retries > 0 || (wave?.kind === 'atomic' && wave.size > 1);
   }
 
   #mayExtendDeadline({ inheritsTimeout, background }: Request): boolean {
@@ -589,16 +600,29 @@ export class Dispatcher implements NodeListener {
     }
     connection.suspect();
     this.#wakeAt(request, nowMs + silenceMs, nowMs);
-    const canFailOver =
-      request.isRepeatable &&
-      !request.isSingleAttempt &&
-      request.pinned === undefined &&
-      request.failures.count < this.#settings.retries;
-    if (!canFailOver && request.followUp !== 'expendable') return this.#giveWay(request, connection, nowMs);
+    if (!this.#canFailOver(request) && request.followUp !== 'expendable')
+      return this.#giveWay(request, connection, nowMs);
     const failoverAtMs = failoverAt(request, silentSinceMs + silenceMs + pingMs, connection.inFlight - 1);
     if (nowMs < failoverAtMs) this.#wakeAt(request, failoverAtMs, nowMs);
-    else if (this.#pool.hasBetter(request, connection.node)) this.#failOver(request, connection, nowMs);
+    else if (this.#pool.hasBetter(request, connection.node)) this.#leaveWithRound(request, connection, nowMs);
     else this.#pool.openConnections(request, nowMs);
+  }
+
+  #canFailOver({ isRepeatable, isSingleAttempt, pinned, failures }: Request): boolean {
+    return (
+      isRepeatable && !isSingleAttempt && pinned === undefined && failures.count < this.#settings.retries
+    );
+  }
+
+  /** If a later operation of its round still succeeded on that node, the request would count as overtaken, and could not be resent. */
+  #leaveWithRound(request: Request, from: ClientConnection, nowMs: number): void {
+    const { wave } = request;
+    if (wave?.kind !== 'atomic' || wave.size === 1) return this.#failOver(request, from, nowMs);
+    const leaving: Request[] = [];
+    this.#table.forEach((each) => {
+      if (each.wave === wave && each.connection === from && this.#canFailOver(each)) leaving.push(each);
+    });
+    for (const each of leaving) this.#failOver(each, from, nowMs);
   }
 
   /**
@@ -760,6 +784,6 @@ export class Dispatcher implements NodeListener {
   }
 }
 
-function roundField({ wave, position }: Request): Body | undefined {
-  return wave?.pipeline && { round: [wave.pipeline.round, position] };
+function roundField({ wave, position }: Request, previous = 0): Body | undefined {
+  return wave?.pipeline && { round: [wave.pipeline.round, position, previous] };
 }

@@ -12,6 +12,9 @@ import { UNRESERVED_BYTES_MAX } from './memory/ledger.ts';
 import type { Presence } from './presence.ts';
 import type { Payer } from './request-terms.ts';
 
+/** Not BUSY, at which a request on many keys would repeat only the step. No client sees this error. */
+export const SHORT_RESERVATION = definite('TOO_LARGE', 'the result exceeds its reservation');
+
 export interface ResultOptions {
   /** The request goes on after its client has gone. */
   readonly isWrite?: boolean;
@@ -165,8 +168,7 @@ export class ResultMemory {
     }
     // Doubling keeps the work of all failed attempts within that of the last one.
     this.#wantedBytes = Math.min(requestBytesMax, Math.max(this.#wantedBytes, total, 2 * reserved));
-    // Not BUSY, at which a request on many keys would repeat only the step. No client sees this error.
-    return definite('TOO_LARGE', 'the result exceeds its reservation');
+    return SHORT_RESERVATION;
   }
 
   /** Gives up the reservation, as a request must before any long wait. */

@@ -3,6 +3,7 @@ import t from 'tap';
 import { toBytes } from '../../src/base/bytes.ts';
 import { definite, KvError } from '../../src/base/errors.ts';
 import type { KvClient } from '../../src/client/kv-client.ts';
+import { SILENCE_MS } from '../../src/client/transport/timeouts.ts';
 import { AdmissionControl } from '../../src/replication/coordinator/admission/admission-control.ts';
 import { SET } from '../../src/wire/message-type.ts';
 import { AccessRig } from '../service/access/rig.ts';
@@ -34,6 +35,8 @@ const KINDS: Readonly<Record<string, Kind>> = {
   set: { call: (kv, key, n, o) => kv.set(key, n, o), apply: (_, n) => [n] },
   delete: { call: (kv, key, _, o) => kv.delete(key, o), apply: (state) => [null, state !== null] },
   getAndSet: { call: (kv, key, n, o) => kv.getAndSet(key, n, o), apply: (state, n) => [n, state] },
+  getAndDelete: { call: (kv, key, _, o) => kv.getAndDelete(key, o), apply: (state) => [null, state] },
+  setIfAbsent: { call: (kv, key, n, o) => kv.setIfAbsent(key, n, o), apply: (state, n) => [state ?? n] },
   increment: {
     call: (kv, key, n, o) => kv.increment(key, Number(n), o),
     apply: (state, n) => [String(Number(state) + Number(n)), Number(state) + Number(n)],
@@ -353,6 +356,71 @@ t.test('a retried increment is not overtaken by another operation, even if its e
     return writes === 1 ? definite('BUSY', 'the node is full') : problemWith.apply(this, args);
   };
   t.strictSame(await cluster.until(Promise.all([kv.increment('k'), kv.getAndSet('k', '7')])), [2, '2']);
+});
+
+t.test('a retried operation that had changed nothing does not run after a later one', async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster);
+  await cluster.until(kv.listLength('k'));
+  const node = (await cluster.until(kv.owners('k'))).owners[0]!.name;
+  const { problemWith } = AdmissionControl.prototype;
+  t.teardown(() => {
+    AdmissionControl.prototype.problemWith = problemWith;
+  });
+  let writes = 0;
+  AdmissionControl.prototype.problemWith = function (...args) {
+    if (++writes === 2) cluster.network.cut('library', node);
+    return problemWith.apply(this, args);
+  };
+  const calls = [kv.listPop('k'), kv.listPush('k', ['later']), kv.listRange('k', 0, -1)];
+  t.strictSame(await cluster.until(Promise.all(calls)), [null, 1, ['later']]);
+});
+
+t.test('the operations of a round leave a silent node together', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect({ inFlightMax: 2 });
+  await cluster.warm(kv);
+  const [paused, other] = await cluster.ownersOf('k');
+  for (const node of cluster.nodes)
+    node.script = (request) => {
+      if (request.key === 'k') request.result({ length: 1 });
+      else cluster.clock.setTimer(40, () => request.absent());
+      return true;
+    };
+  paused!.isPaused = true;
+  // It keeps the second operation out of the window for a while.
+  void kv.get((await cluster.keysOf(other!, 1))[0]!);
+  const calls = Promise.all([settled(kv.append('k', 'a')), kv.append('k', 'b')]);
+  await cluster.pass(SILENCE_MS + 20);
+  paused!.resume();
+  t.strictSame(await cluster.run(calls), [1, 1]);
+});
+
+t.test('operations without request ids keep their order beside a transaction', async (t) => {
+  const cluster = await Cluster.formed();
+  const [kv, rival] = [
+    await connected(cluster, 'library', { retries: 0 }),
+    await connected(cluster, 'rival'),
+  ];
+  rival.pinTo((await cluster.until(kv.owners('k'))).owners[1]!.name);
+  const lock = () =>
+    rival.eval("redis.call('PEXPIRE', KEYS[1], 1e7) redis.call('INCR', KEYS[2])", { keys: ['k', 'other'] });
+  const olds: Promise<string | null>[] = [];
+  for (let i = 0; i < 40; i++) olds.push(kv.getAndSet('k', `${i + 1}`));
+  await cluster.until(Promise.all([lock().then(lock).then(lock), ...olds]));
+  t.strictSame(
+    (await Promise.all(olds)).map(Number),
+    olds.map((_, i) => i),
+  );
+});
+
+t.test('a write that is too long for an atomic operation keeps its place', async (t) => {
+  const workLimits = { loopSteps: 2000, atomicSteps: 10_000 };
+  const cluster = await Cluster.formed({ nodes: ['a'], options: { workLimits } });
+  const kv = await connected(cluster);
+  for (let i = 0; i < 40; i++) await cluster.until(kv.listPush('k', Array(50).fill('x')));
+  const calls = [kv.listDelete('k', 'x'), kv.listPush('k', ['x']), kv.listRange('k', 0, -1)];
+  t.strictSame(await cluster.until(Promise.all(calls)), [2000, 1, ['x']]);
 });
 
 t.test('no operation overtakes one that waits for a transaction', async (t) => {

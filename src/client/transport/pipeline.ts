@@ -23,13 +23,15 @@ export class Pipeline {
   round = 0;
   /** The admitted requests that are not stalled. */
   active = 0;
-  /** When the wave began to run (monotonic). */
-  readonly startMs: number;
+  /** Operations other than increments can join the wave only at this time (monotonic), at which it began to run. */
+  startMs: number;
   /** When a request last succeeded (monotonic). */
   progressMs = Number.NEGATIVE_INFINITY;
   #stalled: Piped[] = [];
   #lastSucceeded = 0;
   #roundStartMs = 0;
+  /** The sequence number of the current round's latest request. */
+  #lastSequence = 0;
 
   constructor(startMs: number) {
     this.startMs = startMs;
@@ -51,6 +53,23 @@ export class Pipeline {
 
   closeRound(): void {
     this.connection = undefined;
+    this.#lastSequence = 0;
+  }
+
+  /**
+   * Call when an atomic operation is sent. The node cannot order one without an id, so that ends its round, except among increments.
+   * @returns the sequence number of the request whose receipt it needs before it writes; 0 for none.
+   */
+  onAtomicSent(sequence: number | undefined, isAmongIncrements: boolean): number {
+    const previous = this.#lastSequence;
+    this.#lastSequence = sequence ?? 0;
+    if (!isAmongIncrements) {
+      if (sequence === undefined) this.closeRound();
+      return previous;
+    }
+    // The receipt of the last increment no longer shows that all have run.
+    if (sequence === undefined || previous !== 0) this.startMs = Number.NEGATIVE_INFINITY;
+    return 0;
   }
 
   /** Removes the stalled requests if their round can begin. */

@@ -10,7 +10,7 @@ import type { Random } from '../../ports/random.ts';
 import type { Body } from '../../wire/body.ts';
 import { COMMAND, SET, TRANSACT } from '../../wire/message-type.ts';
 import { parseClock, replyTime, requestIdField } from '../../wire/request-id.ts';
-import { REFUSALS_MAX, RequestIssuer } from '../../wire/request-issuer.ts';
+import { RequestIssuer } from '../../wire/request-issuer.ts';
 import { NodeClock } from './node-clock.ts';
 import type { NodeConnection } from './node-connection.ts';
 import type { AtomicRequest, Request } from './request.ts';
@@ -43,7 +43,6 @@ export class RequestIds {
 
   #renew(request: AtomicRequest, { nodeClock }: NodeConnection, nowMs: number): void {
     this.close(request);
-    if (request.atomic.refusals >= REFUSALS_MAX) return;
     request.atomic.requestId = this.#issuer.open(request.key, nodeClock?.stamp(nowMs) ?? STAMP_WITHOUT_CLOCK);
   }
 

@@ -39,12 +39,14 @@ export function placeIn(rounds: Rounds, body: Body | undefined): PlaceInRound | 
 }
 
 export class PlaceInRound implements RoundPlace {
+  readonly previous: number;
   readonly #rounds: Rounds;
   readonly #number: number;
   readonly #position: number;
   #isSkipped = false;
 
-  constructor(rounds: Rounds, [number, position]: readonly [number, number]) {
+  constructor(rounds: Rounds, [number, position, previous]: readonly [number, number, number]) {
+    this.previous = previous;
     this.#rounds = rounds;
     this.#number = number;
     this.#position = position;
@@ -54,7 +56,7 @@ export class PlaceInRound implements RoundPlace {
   async replyAfter(outcome: Promise<Body>): Promise<Body> {
     try {
       const reply = await outcome;
-      if (reply.refused === true || reply.redirected === true) this.onFailed();
+      if (reply.refused === true || reply.redirected === true || reply.tooLong === true) this.onFailed();
       return reply;
     } catch (error) {
       this.onError(error);
@@ -70,9 +72,14 @@ export class PlaceInRound implements RoundPlace {
     if (round === undefined) return true;
     round.displaced.delete(this.#position);
     const isEarlier = (position: number) => position < this.#position;
-    this.#isSkipped = isEarlier(round.failedAt) || round.displaced.values().some(isEarlier);
-    if (this.#isSkipped) this.onFailed();
+    this.#isSkipped = false;
+    if (isEarlier(round.failedAt) || round.displaced.values().some(isEarlier)) this.onSkipped();
     return !this.#isSkipped;
+  }
+
+  onSkipped(): void {
+    this.#isSkipped = true;
+    this.onFailed();
   }
 
   onDisplaced(): void {
@@ -94,7 +101,13 @@ export class PlaceInRound implements RoundPlace {
       failedAt: Number.POSITIVE_INFINITY,
       displaced: new Set(),
     }));
-    if (rounds.size > ROUNDS_MAX) rounds.delete(rounds.keys().next().value!);
+    if (rounds.size > ROUNDS_MAX) forgetOldest(rounds);
     return round;
   }
+}
+
+/** A request that waits for a transaction runs without being sent again, so its client could not notice that it was overtaken. */
+function forgetOldest(rounds: Rounds): void {
+  const oldest = rounds.entries().find(([, { displaced }]) => displaced.size === 0);
+  if (oldest !== undefined) rounds.delete(oldest[0]);
 }

@@ -17,6 +17,7 @@ import {
   provisionalBytes,
 } from '../../ops/key-view.ts';
 import { NODE_TERMS } from '../../scheduling/request-terms.ts';
+import { SHORT_RESERVATION } from '../../scheduling/result-memory.ts';
 import { POSTPONED, type Ticket, TOO_LONG, type WorkBudget } from '../../scheduling/work-budget.ts';
 import { exceedsBound, TOO_LATE } from '../../version/time-bound.ts';
 import { isSameVersion, type Version } from '../../version/version.ts';
@@ -212,7 +213,8 @@ export class AtomicBatch implements Responder {
       if (result instanceof PagesMissing) {
         voided ??= new VoidRun(operation);
         voided.missing.push(result);
-      } else this.#record(operation, result, view, step);
+      } else if (voided !== undefined || this.#keepsOrder(operation, result, step))
+        this.#record(operation, result, view, step);
     }
     return voided ?? view.changed;
   }
@@ -238,6 +240,23 @@ export class AtomicBatch implements Responder {
     return attempt(operation, view.found, step, this.owner);
   }
 
+  /**
+   * An earlier operation of the round that has no receipt would run again if its reply were lost, so nothing may be written behind it.
+   * @returns false if the operation is skipped.
+   */
+  #keepsOrder(operation: AtomicOperation, result: KeyState | KvError | undefined, step: Step): boolean {
+    const { place, request } = operation;
+    if (place === undefined) return true;
+    const isFailure = result instanceof KvError;
+    // Its client may send it again as a transaction.
+    if (isFailure && result.code === 'TOO_LARGE' && result !== SHORT_RESERVATION) place.onFailed();
+    const writes = this.needsReceipt(request!, !isFailure && result !== undefined);
+    if (!writes || followsReceipt(operation, step)) return true;
+    place.onSkipped();
+    this.#replyOtherwise(operation, skip);
+    return false;
+  }
+
   #record(
     operation: AtomicOperation,
     result: KeyState | KvError | undefined,
@@ -249,13 +268,17 @@ export class AtomicBatch implements Responder {
     if (isFailure)
       this.#replyOtherwise(operation, () => operation.onError(result.code, result.message, true));
     else view.write(result);
-    if (request === undefined || !this.needsReceipt(request, !isFailure && result !== undefined)) return;
+    if (request === undefined) return;
+    const isNeeded = this.needsReceipt(request, !isFailure && result !== undefined);
+    // If the batch writes anyway, a receipt for an operation that changes nothing lets the next one of its round write.
+    const mayBeWritten = view.changed !== undefined || operation !== this.#waiting.at(-1)!.operation;
+    if (!isNeeded && (isFailure || !mayBeWritten || !followsReceipt(operation, step))) return;
     step.receipts.add(
       request,
       receiptOf(operation, isFailure ? result : undefined, view.found.keptVersion ?? step.next),
       step.nowMs,
     );
-    view.changed ??= view.found;
+    if (isNeeded) view.changed ??= view.found;
   }
 
   /** A retry leaves a receipt even if it changes nothing: its first attempt may still arrive, and must not run then. */
@@ -334,6 +357,13 @@ export class AtomicBatch implements Responder {
     for (const { operation } of waiting) reply(operation);
     this.owner.onEnd(hasSucceeded);
   }
+}
+
+/** False for an operation outside any round. */
+function followsReceipt({ place, request }: AtomicOperation, { receipts }: Step): boolean {
+  return (
+    place !== undefined && (place.previous === 0 || receipts.hasResultOf(request!.client, place.previous))
+  );
 }
 
 /** An intent holds only a root, so it must not replace a tree whose pages are yet to be sent. */

@@ -4,8 +4,8 @@ import { requestIdSchema } from '../request-id.ts';
 import * as s from '../schema.ts';
 import { budget, version } from './fields.ts';
 
-/** The number of a round, and the request's position in it. */
-export const ROUND = s.optional(s.tuple(s.count, s.count));
+/** The number of a round, the request's position in it, and the sequence number of the request before it or 0. */
+export const ROUND = s.optional(s.tuple(s.count, s.count, s.count));
 
 /**
  * The request is what surrounds the operation, whose own fields `ops/table.ts` reads. `../request-id.ts` reads the fields that

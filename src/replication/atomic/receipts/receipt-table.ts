@@ -15,6 +15,7 @@ import {
   decodeReceipts,
   encodeReceipts,
   entryBytes,
+  FAILED,
   RECEIPTS_BYTES_MAX,
   type Receipt,
   type Receipts,
@@ -52,6 +53,12 @@ export class ReceiptTable {
 
   find({ client, sequence }: RequestId): Receipt | undefined {
     return this.#entryOf(client)?.receipts.find((receipt) => receipt.sequence === sequence);
+  }
+
+  /** Whether a retry of the request would get its result, or be refused. After an error, its client may start over. */
+  hasResultOf(client: number, sequence: number): boolean {
+    const receipt = this.#entryOf(client)?.receipts.findLast((each) => each.sequence === sequence);
+    return receipt !== undefined && receipt.outcome !== FAILED;
   }
 
   /** Whether the client has finished with this request. The attempt is a delayed one, and nothing waits for its reply. */
