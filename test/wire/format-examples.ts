@@ -80,6 +80,7 @@ import { CHANGES } from '../../src/service/execution/forwarded-batch.ts';
 import { SCAN_HANDLE } from '../../src/service/execution/scan-handles.ts';
 import { PAGES_PREFETCH } from '../../src/service/reads/prefetch.ts';
 import { SENTINEL_STATE } from '../../src/service/routing/common-master.ts';
+import { MAP_READER } from '../../src/service/routing/map-readers.ts';
 import { SCRIPTS } from '../../src/service/scripts/shared-scripts.ts';
 import { RELOAD } from '../../src/service/system/record-sync.ts';
 import { SlotTrees } from '../../src/storage/trees/slot-trees.ts';
@@ -343,6 +344,7 @@ export const EXAMPLES: Readonly<Record<string, (outbox: Outbox) => void>> = {
   SERVE_WAITERS: map(SERVE_WAITERS.type, { tags: [5] }),
   SCRIPTS: map(SCRIPTS.type, { step: 'flush' }),
   SENTINEL_STATE: map(SENTINEL_STATE.type, { rank: 5 }),
+  MAP_READER: map(MAP_READER.type, { reader: 'h', mapId: 5 }),
   CLIENT_LIST: map(CLIENT_LIST.type, { after: 0 }),
   CLIENT_END: map(CLIENT_END.type, { step: 'kill', id: 9 }),
   CLIENT_KILL: map(CLIENT_KILL.type, { user: 'app' }),

@@ -128,6 +128,7 @@ const GIVEN_OUT: Readonly<Record<string, number>> = {
   CONFIRM_LAPSES: 0xa6,
   SCRIPTS: 0x76,
   SENTINEL_STATE: 0xa8,
+  MAP_READER: 0xaf,
   CLIENT_LIST: 0xa9,
   CLIENT_END: 0xaa,
   CLIENT_KILL: 0xae,

@@ -4,6 +4,7 @@ import type { MultiKeyMode, PipelineMode } from '../../options/redis-modes.ts';
 import type { Random } from '../../ports/random.ts';
 import type { ClusterMap } from '../../service/routing/cluster-map.ts';
 import type { CommonMaster } from '../../service/routing/common-master.ts';
+import type { MapReaders } from '../../service/routing/map-readers.ts';
 import type { GatewayHost } from '../host.ts';
 import type { Clients } from './clients/clients.ts';
 import type { ClusterClients } from './clients/cluster-clients.ts';
@@ -23,6 +24,7 @@ export interface RedisHost extends GatewayHost {
   readonly sentinelName: string;
   readonly commonMaster: CommonMaster;
   readonly clusterMap: ClusterMap;
+  readonly mapReaders: MapReaders;
   readonly random: Random;
   readonly scripts: Scripts;
   readonly prefixScans: PrefixScans;

@@ -19,6 +19,7 @@ import { pause } from '../../ports/pause.ts';
 import { randomId } from '../../ports/random-id.ts';
 import { ClusterMap } from '../../service/routing/cluster-map.ts';
 import { CommonMaster } from '../../service/routing/common-master.ts';
+import { MapReaders } from '../../service/routing/map-readers.ts';
 import type { Service } from '../../service/service.ts';
 import type { Flusher } from '../../wire/outbox.ts';
 import type { RunningPorts } from '../node-parts.ts';
@@ -161,6 +162,12 @@ export class Inbound {
     const { routing } = service;
     const commonMaster = new CommonMaster({ clock, routing, peer: (peer) => parts.peers.get(peer) });
     const clusterMap = new ClusterMap(routing, commonMaster);
+    const mapReaders = new MapReaders({
+      clock,
+      cluster: clusterMap,
+      peers: () =>
+        [...parts.peers.links()].filter(({ name, isLive }) => isLive && commonMaster.clusterStateOf(name)),
+    });
     commonMaster.onClusterState = () => clusterMap.refresh();
     return {
       ...features,
@@ -186,6 +193,7 @@ export class Inbound {
       sentinelName: options.sentinelName,
       commonMaster,
       clusterMap,
+      mapReaders,
       pipelineMode: () => {
         if (options.redisPipeline !== 'auto') return options.redisPipeline;
         return parts.coordinator.placement.featureLevel >= STRICT_PIPELINES_LEVEL ? 'strict' : 'fenced';

@@ -16,8 +16,6 @@ export class ClusterMap {
   #map = new SlotMap([]);
   #own: Shard | undefined;
   #isAgreed = false;
-  #isReadHere = false;
-  #isReadOnPeer = false;
 
   constructor(routing: ClientRouting, states: Pick<CommonMaster, 'announceCluster' | 'clusterStateOf'>) {
     this.#routing = routing;
@@ -39,22 +37,9 @@ export class ClusterMap {
     return this.#isAgreed;
   }
 
-  /** Whether any node has given this map to a client. If none has, every client's map is outdated. */
-  get isRead(): boolean {
-    return this.#isReadHere || this.#isReadOnPeer;
-  }
-
   /** @param address the advertised address of this node's cluster port. */
   onClusterPort(address: string): void {
     this.#address = address;
-  }
-
-  /** The current map, for a client. */
-  read(): SlotMap {
-    this.refresh();
-    this.#isReadHere = true;
-    this.update();
-    return this.#map;
   }
 
   /** Takes in the changes since the last tick. */
@@ -77,11 +62,9 @@ export class ClusterMap {
     if (map.id !== this.#map.id) {
       this.#map = map;
       this.#own = map.shardNamed(self);
-      this.#isReadHere = false;
     }
     const peers = serving.flatMap(({ name }) => this.#states.clusterStateOf(name) ?? []);
     this.#isAgreed = serving.length > 0 && peers.every(({ mapId }) => mapId === map.id);
-    this.#isReadOnPeer = peers.some(({ mapId, isRead }) => isRead && mapId === map.id);
-    this.#states.announceCluster({ address, mapId: map.id, isRead: this.isRead });
+    this.#states.announceCluster({ address, mapId: map.id });
   }
 }

@@ -21,7 +21,7 @@ export const SENTINEL_STATE = peerRpc('SENTINEL_STATE', 0xa8, {
   request: s.map({
     rank: s.optional(s.count),
     address: s.lenient(ADDRESS),
-    cluster: s.lenient(s.map({ address: ADDRESS, mapId: s.count, isRead: s.boolean })),
+    cluster: s.lenient(s.map({ address: ADDRESS, mapId: s.count })),
   }),
   reply: s.empty,
 });
@@ -57,7 +57,7 @@ export class CommonMaster {
   readonly #announcements = new Announcements({
     rpc: SENTINEL_STATE,
     timeoutMs: TIMEOUT_MS,
-    version: () => `${this.#rank} ${this.#cluster?.mapId} ${this.#cluster?.isRead}`,
+    version: () => `${this.#rank} ${this.#cluster?.mapId}`,
     whole: () => [{ rank: this.#rank, address: this.#address, cluster: this.#cluster }],
   });
   #isUsed = false;

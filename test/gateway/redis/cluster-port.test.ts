@@ -175,7 +175,11 @@ t.test('a changed map fails a scan and a count, until the client has read it', a
   for (const line of ['DBSIZE', 'KEYS *', 'SCAN 0'])
     t.matchStrict((await first.lines(line))[0], /^-CLUSTERDOWN/);
   await checkMap('ab');
-  t.matchStrict(await second.run('DBSIZE'), /^-CLUSTERDOWN/, 'another client may have read the map');
+  t.matchStrict(
+    await second.run('DBSIZE'),
+    /^-CLUSTERDOWN/,
+    'it may have asked another master before the change',
+  );
   await first.run('CLUSTER', 'SLOTS');
   t.matchStrict(await first.run('SCAN', cursor), /changed during this scan/);
   t.equal(await sum([first, second], 'DBSIZE'), KEYS.length);
@@ -197,6 +201,30 @@ t.test('a changed map fails a scan and a count, until the client has read it', a
   await checkMap('abc');
 });
 
+t.test('a client with an outdated map gets no share, however often it asks or connects', async (t) => {
+  const open = async (name: string, host: string, library: string) => {
+    const client = await RespClient.connect(cluster, `${name}:9400`, host);
+    await client.run('CLIENT', 'SETINFO', 'lib-name', library);
+    return client;
+  };
+  const listings = async (client: RespClient) =>
+    (await client.lines('DBSIZE', 'DBSIZE', 'KEYS k:1', 'SCAN 0')).map((reply) => /^-\w+|$/.exec(reply)![0]);
+  cluster.crash('c');
+  await cluster.run(1500);
+  const old = await open('a', 'app', 'Lettuce');
+  await old.run('CLUSTER', 'NODES');
+  await cluster.until(cluster.start('c'));
+  await cluster.run(2000);
+  await (await open('a', 'other', 'Lettuce')).run('CLUSTER', 'NODES');
+  await (await open('a', 'app', 'ioredis')).run('CLUSTER', 'SLOTS');
+  for (const client of [old, await open('a', 'app', 'Lettuce'), await open('b', 'app', 'Lettuce')])
+    t.strictSame(await listings(client), Array(4).fill('-CLUSTERDOWN'));
+
+  await (await open('c', 'app', 'Lettuce(spring)')).run('CLUSTER', 'NODES');
+  for (const client of [old, await open('b', 'app', 'Lettuce')])
+    t.strictSame(await listings(client), Array(4).fill(''), 'until it reads the map from any node');
+});
+
 t.test('a flush with an outdated map leaves no share, and spares later writes', async (t) => {
   const outdated = await masters('ab');
   for (const client of outdated) sendAll(client, ['FLUSHALL']);
@@ -213,8 +241,10 @@ t.test('nodes whose maps differ serve every key, but no share', async (t) => {
   const client = await connect('b');
   t.matchStrict(await client.run('DBSIZE'), /^-TRYAGAIN/);
   t.equal(await client.run('EXISTS', 'foo'), ':0');
+  t.strictSame(nodesIn(await (await connect('a')).run('CLUSTER', 'SLOTS')), ['a', 'b']);
   cluster.heal();
   await cluster.run(5000);
+  t.matchStrict(await (await connect('a')).run('DBSIZE'), /^-CLUSTERDOWN/, 'although b kept its map');
   await checkMap('abc');
 });
 

@@ -198,6 +198,7 @@ export class Rig {
       clusterClients: {} as never,
       commonMaster: {} as never,
       clusterMap: {} as never,
+      mapReaders: {} as never,
       pipelineMode: () => 'strict',
       multiKeyMode: 'independent',
       clock: this.clock,

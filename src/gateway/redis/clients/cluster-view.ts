@@ -10,6 +10,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import { splitAddress } from '../../../ports/network.ts';
 import { SLOT_COUNT } from '../../../ring/slot.ts';
 import type { ClusterMap } from '../../../service/routing/cluster-map.ts';
+import type { MapReaders } from '../../../service/routing/map-readers.ts';
 import {
   hashTagOf,
   isInRange,
@@ -22,7 +23,8 @@ import { ReplyError } from '../errors.ts';
 export const NOT_SERVING =
   'CLUSTERDOWN this node is starting, leaving or cut off from its cluster; ask another node';
 const DISAGREEMENT = 'TRYAGAIN the nodes do not agree on the slot map yet';
-const OUTDATED = 'CLUSTERDOWN the slot map has changed; refresh it, and repeat the command on every master';
+const OUTDATED =
+  "CLUSTERDOWN this client's slot map may be outdated; refresh it, and repeat the command on every master";
 /** Lettuce limits the rate of its refreshes, so it may ignore a redirection. */
 const SELF_REDIRECTION_MS = 5000;
 
@@ -37,6 +39,16 @@ export interface RoutedRequest {
   /** No other request of the connection is in flight, or has arrived behind it. */
   readonly isLone: boolean;
   readonly isRead: boolean;
+}
+
+interface ClusterHost {
+  readonly clusterMap: ClusterMap;
+  readonly mapReaders: MapReaders;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+}
+
+interface ClusterClient {
+  readonly connection: { readonly remote: string };
   /** As given to CLIENT SETINFO. */
   readonly libraryName: string;
 }
@@ -45,30 +57,49 @@ export class ClusterView {
   /** The address at which the client reaches this node's cluster port. */
   readonly address: string;
   readonly #cluster: ClusterMap;
+  readonly #readers: MapReaders;
+  readonly #client: ClusterClient;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** This node's Redis slots when the client connected. */
   readonly #firstSlots: SlotRange | undefined;
-  /** The map that the client is taken to have. */
-  #known: SlotMap;
+  /** The map when the connection opened, read the map, or last asked for a share. */
+  #lastSeen: SlotMap;
+  /** The last map that the client is known to have read, on any connection. */
+  #confirmed: SlotMap | undefined;
   /** The slots that have been redirected under one map. */
   #moved: { readonly map: SlotMap; readonly slots: Set<number> } | undefined;
   /** The last state in which {@link hasLostChannel} looked at the channels. */
   #checked: { readonly map: SlotMap; readonly channels: number } | undefined;
   #selfRedirectedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(address: string, cluster: ClusterMap, clock: Pick<Clock, 'monotonicMs'>) {
+  constructor(
+    address: string,
+    { clusterMap: cluster, mapReaders, clock }: ClusterHost,
+    client: ClusterClient,
+  ) {
     this.address = address;
     this.#cluster = cluster;
+    this.#readers = mapReaders;
+    this.#client = client;
     this.#clock = clock;
     cluster.refresh();
-    this.#known = cluster.map;
+    this.#lastSeen = cluster.map;
     this.#firstSlots = cluster.own?.redisSlots;
   }
 
   /** The map, for a reply to the client. It is empty if this node knows no serving node. */
   read(): SlotMap {
-    this.#known = this.#cluster.read();
-    return this.#known;
+    this.#cluster.refresh();
+    this.#lastSeen = this.#cluster.map;
+    this.#readers.onRead(this.#reader(), this.#lastSeen);
+    return this.#lastSeen;
+  }
+
+  /** The client's host and library. A framework may add to the library's name on some connections only. */
+  #reader(): string {
+    const { connection, libraryName } = this.#client;
+    const host = splitAddress(connection.remote).host.replace(/^::ffff:/, '');
+    return `${host} ${/^[a-z]{0,32}/i.exec(libraryName)![0]}`;
   }
 
   /** Whether the map gives this key or channel to this node. */
@@ -105,12 +136,12 @@ export class ClusterView {
    * A MOVED error for a key of another node, which makes the client refresh its map. Only a lone request starts a redirection, because
    * several clients fail or repeat a pipeline that is redirected in part. Later requests for its slot follow, so that none overtakes it.
    */
-  redirectionOf({ key, isLone, isRead, libraryName }: RoutedRequest): string | undefined {
+  redirectionOf({ key, isLone, isRead }: RoutedRequest): string | undefined {
     const { map, own } = this.#cluster;
     const slot = redisSlotOf(key);
     if (own !== undefined && isInRange(own.redisSlots, slot)) return undefined;
     // Lettuce fails a command that is redirected to a node that it does not know. A redirection to this node makes it refresh too.
-    if (libraryName.startsWith('Lettuce'))
+    if (this.#client.libraryName.startsWith('Lettuce'))
       return isRead && this.#takeSelfRedirection() ? moved(slot, this.address) : undefined;
     if (this.#moved?.map !== map) this.#moved = { map, slots: new Set() };
     if (isLone) this.#moved.slots.add(slot);
@@ -125,21 +156,22 @@ export class ClusterView {
   }
 
   /**
-   * The shares of all masters cover each key once only if all use the client's map. After a change, a connection is therefore refused
-   * once, and for as long as no client has read the new map.
+   * The shares of all masters cover each key once only if all use the client's map. A client is therefore refused until it has
+   * read the current one. After a change, each connection is also refused once, because its client may have asked other masters before.
    * @param pattern one with a hash tag belongs whole to the tag's node, because some clients send it only there.
    * @throws ReplyError
    */
-  share(pattern?: Uint8Array): Share {
+  async share(pattern?: Uint8Array): Promise<Share> {
     const cluster = this.#cluster;
     cluster.refresh();
     const { map, own } = cluster;
     if (own === undefined) throw new ReplyError(NOT_SERVING);
     if (!cluster.isAgreed) throw new ReplyError(DISAGREEMENT);
-    if (this.#known !== map) {
-      if (cluster.isRead) this.#known = map;
-      throw new ReplyError(OUTDATED);
-    }
+    const hasChanged = this.#lastSeen !== map;
+    this.#lastSeen = map;
+    if (hasChanged) throw new ReplyError(OUTDATED);
+    if (this.#confirmed !== map && (await this.#readers.hasRead(this.#reader(), map))) this.#confirmed = map;
+    if (this.#confirmed !== map || cluster.map !== map) throw new ReplyError(OUTDATED);
     if (pattern === undefined || hashTagOf(pattern) === undefined) return { ...own.share, map };
     return { first: 0, end: this.owns(pattern) ? SLOT_COUNT : 0, map };
   }

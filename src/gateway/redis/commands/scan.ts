@@ -177,7 +177,8 @@ function parseScan(args: RequestArguments): ScanRequest | string {
 }
 
 async function scan(context: CommandContext, request: ScanRequest): Promise<Reply> {
-  const share = context.session.clusterView?.share(request.pattern);
+  const { clusterView } = context.session;
+  const share = clusterView && (await clusterView.share(request.pattern));
   const { keys, next } = await (share ? scanShare(context, request, share) : scanPart(context, request));
   return replyPage(next, replyKeys(keys));
 }
@@ -357,9 +358,9 @@ function truncatePart(found: Found[], from: number, next: number, count: number)
 
 /** A transaction that only lists, so that it shows no other transaction in part. That takes majorities, so any other R gets a scan. */
 async function keys(context: CommandContext, pattern: Uint8Array): Promise<Reply> {
-  const { store } = context.session;
+  const { store, clusterView } = context.session;
   const call = context.callContext();
-  const share = context.session.clusterView?.share(pattern);
+  const share = clusterView && (await clusterView.share(pattern));
   if (share !== undefined && share.first === share.end) return replyKeys([]);
   if (!store.readsMajority)
     return new ResultMemory(call.terms).run((memory) => collectKeys(context, pattern, share, memory));

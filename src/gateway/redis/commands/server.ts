@@ -140,7 +140,8 @@ function time(context: CommandContext): void {
 }
 
 async function databaseSize(context: CommandContext): Promise<Reply> {
-  const share = context.session.clusterView?.share();
+  const { clusterView } = context.session;
+  const share = clusterView && (await clusterView.share());
   const count = await context.session.store.countKeys(context.callContext());
   const { keys } = share === undefined ? count : count.within(share);
   return (reply) => reply.integer(keys);

@@ -119,7 +119,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
   /** Call it before the first request. @param address the advertised one of the cluster port. */
   enterClusterMode(address: string): void {
     const reached = withReachedHost(address, this.connection.local);
-    this.clusterView = new ClusterView(reached, this.host.clusterMap, this.host.clock);
+    this.clusterView = new ClusterView(reached, this.host, this);
     this.commands = CLUSTER_PORT_COMMANDS;
   }
 
@@ -316,7 +316,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
 
   /** A transaction belongs to the node of its first key, whatever slots follow. */
   #redirectionOf(command: RunnableCommand, args: RequestArguments): string | undefined {
-    const { clusterView: view, transaction, libraryName } = this;
+    const { clusterView: view, transaction } = this;
     if (view === undefined || !isOnKeys(command)) return undefined;
     const isLast = this.#input.parser.endOffset === this.#input.receivedOffset;
     const isLone =
@@ -325,7 +325,7 @@ export class RedisSession extends Client implements PipelineSession, ConnectionH
       return undefined;
     const [at] = keyIndexes(command, args);
     if (at === undefined) return undefined;
-    return view.redirectionOf({ key: args.view(at), isLone, isRead: command.kind === 'get', libraryName });
+    return view.redirectionOf({ key: args.view(at), isLone, isRead: command.kind === 'get' });
   }
 
   /** @returns false after joining the line for admission. */
