@@ -8,6 +8,7 @@ import { Cluster, type ClusterOptions } from '../../support/cluster.ts';
 import { longTest } from '../../support/long-test.ts';
 import { RespClient } from '../../support/resp-client.ts';
 import { VirtualWorker } from '../../support/virtual-worker.ts';
+import { pipeline } from './pubsub-rig.ts';
 import { SecuredRig } from './secured-rig.ts';
 
 async function start(options: ClusterOptions = { nodes: ['a'] }) {
@@ -110,6 +111,22 @@ longTest('paged values pass through the worker', async (t) => {
     t.ok(payload.equals(await dump('copy')));
     runs();
   }
+});
+
+t.test('pipelined DUMPs share round trips, and write nothing', async (t) => {
+  const { cluster, client } = await start({ nodes: ['a', 'b', 'c'] });
+  const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
+  await client.run('MSET', ...keys.slice(1).flatMap((key) => [key, key]));
+  await client.lines('DEL k7 k8', 'HSET k7 f v', 'SETRANGE k8 300000 x');
+  const lines = keys.flatMap((key) => [`DUMP ${key}`, `PTTL ${key}`]);
+  const watcher = await RespClient.connect(cluster, 'b');
+  await watcher.lines('WATCH k1 k0', 'MULTI');
+  const startMs = cluster.clock.monotonicMs();
+  const replies = await pipeline(cluster, client, lines);
+  const tookMs = cluster.clock.monotonicMs() - startMs;
+  t.ok(tookMs < lines.length, `they took ${tookMs} ms`);
+  t.strictSame(replies.slice(0, 20), await client.lines(...lines.slice(0, 20)));
+  t.equal(await watcher.run('EXEC'), '[]');
 });
 
 longTest('a value beyond a limit is refused, and the key stays', async (t) => {

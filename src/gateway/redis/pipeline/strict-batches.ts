@@ -4,6 +4,7 @@
  * - Commands on the same key are a sequence (`key-batches.ts`), which costs what one atomic operation does.
  * - Commands on one key each are a group (`group-batches.ts`), which costs little more than running them in parallel.
  * - Others share a transaction (`transaction-batches.ts`), if they would wait for more fsyncs otherwise.
+ * - Reads that begin with one such as DUMP share a read-only transaction.
  * - Otherwise the first runs alone.
  */
 import type { Session } from '../execution/command-context.ts';
@@ -37,6 +38,10 @@ export class StrictBatches {
   select(held: readonly BatchMember[]): Batch {
     const sharing = this.#sharing(held);
     const run = upToLastWrite(sharing);
+    if (run.length === 1 && isViewRead(run[0]!.entry)) {
+      const reads = this.#small(leading(sharing, (entry) => entry.role === 'read' || isViewRead(entry)));
+      if (reads.length > 1) return this.#transactions.select(reads);
+    }
     const isLong = ({ length }: readonly BatchMember[]) => length >= Math.min(run.length, LONG_RUN_MIN);
     const sequence = sequenceIn(sharing);
     const onFirstKey = {
@@ -48,12 +53,16 @@ export class StrictBatches {
     const group = hasGroups ? leading(run, mayGroup) : [];
     const fsyncsMax = TRANSACTION_FSYNCS + (hasGroups ? run.length / COMMANDS_PER_FSYNC : 0);
     if (!isLong(group) && fsyncsOf(run, hasGroups) > fsyncsMax) {
-      // A transaction writes each value several times, which for a large one costs more than its own fsyncs.
-      const small = leading(run, ({ hasKey, key }) => !hasKey || !this.#session.store.hasLargeRecord(key));
+      const small = this.#small(run);
       return small.length > 1 ? this.#transactions.select(small) : onFirstKey;
     }
     if (group.length <= onFirstKey.members.length) return onFirstKey;
     return { members: upToLastWrite(group.slice(0, this.#groups.window)), committer: this.#groups };
+  }
+
+  /** A transaction copies or writes each value several times, which for a large one costs more than running alone. */
+  #small(run: readonly BatchMember[]): readonly BatchMember[] {
+    return leading(run, ({ hasKey, key }) => !hasKey || !this.#session.store.hasLargeRecord(key));
   }
 
   /** The leading commands whose quorums a batch satisfies. It always uses a majority, which a plain write with a small W must not need. */
@@ -77,6 +86,11 @@ function sequenceIn(run: readonly BatchMember[]): readonly BatchMember[] {
 /** Whether a command on one key is an atomic operation when it runs alone. */
 function isAtomic(entry: PipelineEntry): boolean {
   return entry.command!.kind !== 'get' && !isPlainWrite(entry);
+}
+
+/** A read of one key that is a transaction when it runs alone, such as DUMP. */
+function isViewRead({ command }: PipelineEntry): boolean {
+  return command!.needsView && command!.kind === 'get' && command!.keys?.last === 1;
 }
 
 function isPlainWrite({ command, role }: PipelineEntry): boolean {

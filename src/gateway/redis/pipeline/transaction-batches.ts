@@ -160,6 +160,7 @@ export class TransactionBatches implements Committer {
         watched: queued?.watched as ReadonlyMap<string, Watch> | undefined,
         timeoutMs: REQUEST_TIMEOUT_MS_MAX,
         script: commands.map(({ command }) => (command.begin as Prepared).script).find(Boolean),
+        isReadOnly: batch.every(({ entry }) => entry.queued === undefined && entry.command!.kind === 'get'),
         staysSmall: true,
         publishes: commands.some(({ command }) => command.order === 'publish'),
         program: listProgram(session, list, database),
