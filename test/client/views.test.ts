@@ -209,6 +209,16 @@ t.test('listings, transactions and plain calls follow a write whose async schema
   t.strictSame(await see(Promise.all(calls).then((results) => results.slice(1))), [1, 80, '80']);
 });
 
+t.test('a listing in a transaction sees a write whose async schema runs', async (t) => {
+  const view = kv.view('slow.own', { value: Slow });
+  const seen = kv.transaction(async (tx) => {
+    const own = view.in(tx);
+    const [, count, entries] = await Promise.all([own.set(['k'], 80), own.count(), own.list().toArray()]);
+    return [count, entries.length];
+  });
+  t.strictSame(await see(seen), [1, 1]);
+});
+
 t.test('a transaction never commits without one of its writes', async (t) => {
   const [orders, slow] = [kv.view('whole', { value: Order }), kv.view('whole.slow', { value: Slow })];
   const cases: [Parameters<typeof kv.transaction>[0], RegExp][] = [

@@ -163,6 +163,8 @@ class BoundView {
 
   async count(options: ViewRange = {}): Promise<number> {
     checkNames(options, 'count');
+    const delayed = this.#order.beforeListing();
+    if (delayed !== undefined) await delayed;
     return this.#target.count({ ...options, ...this.#rangeOf(options) });
   }
 
@@ -200,6 +202,8 @@ class BoundView {
   async *#entries(options: ViewListOptions): AsyncGenerator<Entry> {
     checkNames(options, 'list');
     const [range, after] = [this.#rangeOf(options), this.#boundOf(options.after)];
+    const delayed = this.#order.beforeListing();
+    if (delayed !== undefined) await delayed;
     for await (const entry of this.#target.list({ ...options, ...range, after, values: true, anyType: true }))
       yield this.#entryOf(entry);
   }

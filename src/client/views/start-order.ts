@@ -13,6 +13,8 @@ export interface StartOrder {
     argument: MaybePromise<A>,
     start: (argument: A) => MaybePromise<T>,
   ): MaybePromise<Started<T>>;
+  /** Resolves when a listing may start; undefined if it may at once. */
+  beforeListing(): Promise<unknown> | undefined;
 }
 
 /** A delayed write, which has one key, keeps its place among all calls of the client. */
@@ -23,6 +25,7 @@ export function clientOrder(order: CallOrder): StartOrder {
         ? order.keepPlace(toBytes(keys[0]!), async () => start(await argument))
         : start(argument),
     ],
+    beforeListing: () => undefined,
   };
 }
 
@@ -55,5 +58,9 @@ export class StepOrder implements StartOrder {
     const last = started.then(forget, forget);
     for (const key of keys) this.#last.set(key, last);
     return started;
+  }
+
+  beforeListing(): Promise<unknown> | undefined {
+    return this.#last.size === 0 ? undefined : Promise.all(this.#last.values());
   }
 }
