@@ -22,13 +22,17 @@ export interface LongRead {
   readonly restarts: number;
 }
 
-/** @throws KvError */
+/** A command whose reply breaks off runs again, unless it would then see a later write of its own client. @throws KvError */
 export async function completeReply(first: FirstPiece, read: LongRead): Promise<Reply> {
   const { dispatcher, command, timeoutMs, restarts } = read;
+  const writes = dispatcher.order.watchWrites(command.keys[0]!);
   try {
     return await readPieces(first, read);
   } catch (error) {
-    if (restarts === 0 || !(error instanceof KvError && mayStartOver(error))) throw error;
+    const isOvertaken = first.wasFollowed || writes.hasWrite;
+    if (restarts === 0 || isOvertaken || !(error instanceof KvError && mayStartOver(error))) throw error;
+  } finally {
+    writes.end();
   }
   const request = commandRequest(command, timeoutMs);
   request.followUp = 'needed';

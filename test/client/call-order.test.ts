@@ -5,7 +5,7 @@ import { definite, KvError } from '../../src/base/errors.ts';
 import type { KvClient } from '../../src/client/kv-client.ts';
 import { SILENCE_MS } from '../../src/client/transport/timeouts.ts';
 import { AdmissionControl } from '../../src/replication/coordinator/admission/admission-control.ts';
-import { SET } from '../../src/wire/message-type.ts';
+import { COMMAND, PARTS, SET } from '../../src/wire/message-type.ts';
 import { AccessRig } from '../service/access/rig.ts';
 import { Cluster } from '../support/cluster.ts';
 import { inLong } from '../support/long.ts';
@@ -253,6 +253,47 @@ t.test('calls behind a slow callback', async (t) => {
     'extend does not wait for a script that names the lock',
   );
   t.strictSame(await all(lock.release(), lock.extend()), [true, false], 'it still follows a release');
+});
+
+t.test('a call that outlasts its callback is not overtaken', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect();
+  await cluster.warm(kv);
+  for (const node of cluster.nodes)
+    node.script = (request) => {
+      const isFirstSet = request === cluster.received.find(({ type }) => type === SET);
+      if (isFirstSet) request.error('BUSY', true);
+      return isFirstSet;
+    };
+  let inner: Promise<unknown> | undefined;
+  const update = kv.update('a', () => {
+    inner = kv.set('b', 'inner');
+    return undefined;
+  });
+  await cluster.run(update.then(() => Promise.all([inner, kv.set('b', 'later')])));
+  t.equal(await cluster.run(kv.get('b')), 'later');
+});
+
+t.test('a long read does not start over after a later write', async (t) => {
+  const cluster = new ScriptedCluster();
+  const kv = await cluster.connect();
+  await cluster.warm(kv);
+  const read = async (later: () => Promise<unknown>) => {
+    let runs = 0;
+    for (const node of cluster.nodes)
+      node.script = (request) => {
+        if (request.type === PARTS) cluster.clock.setTimer(20, () => request.error('CONFLICT', true));
+        else if (request.type !== COMMAND) return false;
+        else if (++runs === 1) request.result({ reply: toBytes('*2\r\n'), transfer: '1' });
+        else request.result({ reply: toBytes('*0\r\n') });
+        return true;
+      };
+    return (await cluster.run(Promise.all([settled(kv.listRange('k', 0, -1)), later()])))[0];
+  };
+  const soon = () => new Promise<void>((resolve) => cluster.clock.setTimer(10, resolve));
+  t.strictSame(await read(() => Promise.all([kv.exists('k'), kv.delete('other')])), []);
+  t.matchStrict(await read(() => kv.delete('k')), { code: 'CONFLICT', definite: true });
+  t.matchStrict(await read(() => soon().then(() => kv.delete('k'))), { code: 'CONFLICT' });
 });
 
 t.test('gets among waiting sets', async (t) => {

@@ -51,6 +51,11 @@ export function newTurn(onReady: () => void, heldUntilMs = Number.POSITIVE_INFIN
   return { position: 0, wave: undefined, blockers: 0, heldUntilMs, onReady };
 }
 
+export interface WriteWatch {
+  readonly hasWrite: boolean;
+  end(): void;
+}
+
 /** The callbacks, of any clients, within which the current code runs. Each storage adds to the cost of every context, so there is one. */
 const callbacks = new AsyncLocalStorage<ReadonlyMap<CallOrder, Scope>>();
 
@@ -61,6 +66,7 @@ export class CallOrder {
   readonly #root: Scope = { lines: new Map(), parent: undefined, position: 0, isOpen: true };
   readonly #renewals: Scope = { ...this.#root, lines: new Map() };
   readonly #ready: OrderedCall[] = [];
+  readonly #watches = new Set<{ readonly hash: number; hasWrite: boolean }>();
   #position = 0;
   #openScopes = 0;
   #lastScopeEndMs = Number.NEGATIVE_INFINITY;
@@ -189,7 +195,33 @@ export class CallOrder {
       scope.isOpen = false;
       this.#openScopes--;
       this.#lastScopeEndMs = this.#clock.monotonicMs();
+      for (const last of scope.lines.values()) this.#keepPlaceFor(last);
     }
+  }
+
+  /** Notices the calls that may write `key`, from those that are pending until the watch ends. */
+  watchWrites(key: Uint8Array): WriteWatch {
+    const hash = this.#hash(key);
+    const last = this.#scope().lines.get(hash);
+    const watch = {
+      hash,
+      hasWrite: last !== undefined && (last.kind !== 'read' || last.previous !== undefined),
+      end: () => void this.#watches.delete(watch),
+    };
+    this.#watches.add(watch);
+    return watch;
+  }
+
+  #onWrite(key: Uint8Array): void {
+    const hash = this.#hash(key);
+    for (const watch of this.#watches) watch.hasWrite ||= watch.hash === hash;
+  }
+
+  /** A callback has ended before its calls on a key, so later calls on that key must wait for them. */
+  #keepPlaceFor(last: Wave): void {
+    const turn: Turn = newTurn(() => this.leave(turn));
+    followLine(turn, last, Number.POSITIVE_INFINITY, false);
+    this.#enterKey(turn, copyBytes(last.key), 'alone');
   }
 
   #scope(): Scope {
@@ -220,6 +252,7 @@ export class CallOrder {
   }
 
   #join(call: OrderedCall, key: Uint8Array, kind: WaveKind): void {
+    if (this.#watches.size > 0 && kind !== 'read') this.#onWrite(key);
     const scope = this.#scope();
     const hash = this.#hash(key);
     let wave = scope.lines.get(hash);
@@ -256,6 +289,7 @@ export class CallOrder {
   #follow(request: Request): void {
     request.position ||= this.nextPosition();
     const { type, isRead } = request;
+    if (this.#watches.size > 0 && !isRead) for (const key of keysOf(request)) this.#onWrite(key);
     let before = request.position;
     let hashes: number[] | undefined;
     for (let scope: Scope | undefined = this.#scope(); scope !== undefined; scope = scope.parent) {

@@ -59,6 +59,8 @@ export interface FirstPiece {
   readonly reply: Uint8Array;
   readonly transfer: string;
   readonly node: ClientNode;
+  /** A later call has waited for the command, and may write its key. */
+  readonly wasFollowed: boolean;
 }
 
 type CommandResult = Infer<typeof COMMAND_RESULT>;
@@ -114,6 +116,10 @@ export function onlyKeyOf({ name, keys }: Command): Uint8Array | undefined {
   return SEVERAL_KEYS.has(name) || OTHER_COMMANDS.has(name) ? undefined : keys[0];
 }
 
+function isFollowed({ wave }: Request): boolean {
+  return wave?.next !== undefined || wave?.dependents?.some(({ isRead }) => isRead !== true) === true;
+}
+
 /** Resolves with a {@link Reply}, or for a read of one key possibly a {@link FirstPiece}. @throws KvError `BAD_REQUEST` or `TOO_LARGE`. */
 export function commandRequest(checked: Command, timeoutMs: number): Request {
   const { name: command, args, keys, isRead, redisOrder, options, expiry } = checked;
@@ -130,7 +136,13 @@ export function commandRequest(checked: Command, timeoutMs: number): Request {
     const result = ({ reply, transfer }: ReplyOf<typeof COMMAND_RPC>): Reply | FirstPiece | undefined =>
       transfer === undefined
         ? decodeReply(reply, command)
-        : { type: 'piece', reply, transfer, node: request.connection!.node };
+        : {
+            type: 'piece',
+            reply,
+            transfer,
+            node: request.connection!.node,
+            wasFollowed: isFollowed(request),
+          };
     request = bodyRequest({ rpc: COMMAND_RPC, key, body, result }, options, timeoutMs);
     request.isReadOnly = isRead;
   } else {
