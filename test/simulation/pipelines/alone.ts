@@ -1,7 +1,8 @@
 /**
- * The pipelines without the other clients, the audit and the other checkers, on three or five equal nodes. That costs a fraction of a
+ * The pipelines without the other clients and checkers, on three or five equal nodes. That costs a fraction of a
  * full run, so it tries more faults in the same time.
  */
+import { Audit } from '../../support/audit/audit.ts';
 import { addressOf } from '../../support/cluster.ts';
 import { randomStream } from '../../support/random-stream.ts';
 import { Admin } from '../admin.ts';
@@ -31,6 +32,7 @@ export async function simulatePipelines(
   const failures: string[] = [];
   const configs = new ConfigWatch();
   const cluster = clusterOf(options, {
+    audit: new Audit({ isDurable: false, onProblem: (problem) => failures.push(`audit: ${problem}`) }),
     onLog: (node, level, message, fields) => {
       const line = `${message} ${JSON.stringify(fields)}`;
       transcript.tell(node, `${level}: ${line}`);

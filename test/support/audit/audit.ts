@@ -11,7 +11,9 @@ import type { Version } from '../../../src/version/version.ts';
 import { AuditedKeys } from './audited-keys.ts';
 import { AuditedNode, type Blame } from './audited-node.ts';
 import { DurabilityChecks } from './durability-checks.ts';
+import { GroupChecks } from './group-checks.ts';
 import { checkMemory } from './memory-checks.ts';
+import { watchRpcs } from './rpc-checks.ts';
 
 export interface AuditOptions {
   /** Whether the run stays within the tolerated faults. Otherwise committed writes may be lost, and only each node's memory is checked. */
@@ -36,6 +38,8 @@ export class Audit {
   readonly #keys = new AuditedKeys();
   readonly #processes = new Map<string, Process>();
   readonly #brokenRules = new Set<string>();
+  readonly #committedGroups = new Set<string>();
+  readonly #resumedCuts = new Set<string>();
   readonly #blame: Blame;
   readonly #durability: DurabilityChecks | undefined;
 
@@ -51,6 +55,12 @@ export class Audit {
   attach(name: string, parts: NodeParts, engine: StorageEngine, isRunning: () => boolean): void {
     const node = new AuditedNode(name, parts, engine, this.#keys, this.#blame);
     node.onRemove = (key) => this.#durability?.onRemove(key, node);
+    watchRpcs(
+      node,
+      new GroupChecks(node, this.#committedGroups, this.#blame),
+      this.#resumedCuts,
+      this.#blame,
+    );
     if (isRunning())
       this.#processes.set(name, { node, isRunning, checkedSeq: -1, checkedGeneration: undefined });
   }
