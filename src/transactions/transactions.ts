@@ -76,6 +76,8 @@ const OVERDUE = 'the transaction timed out, and had no effect';
 export class Transactions {
   readonly counters = newCounters(TRANSACTION_COUNTERS);
   readonly claims: Claims;
+  /** The simulator delays them. */
+  readonly steps: Steps;
   readonly waitGraph: WaitGraph;
   readonly longQueue: LongQueue;
   readonly deleteReleases: DeleteReleases;
@@ -122,6 +124,7 @@ export class Transactions {
       steps,
       roundTrips,
     });
+    this.steps = steps;
     this.claims = contention.claims;
     this.waitGraph = contention.waits.graph;
     const local = new LocalStates(options.records, registers, remembered);

@@ -97,7 +97,7 @@ function aimAtWrites({ stage, strike }: AimOptions, isChosen: IsChosen): () => v
   });
 }
 
-function nodeWith({ cluster }: Stage, matches: (parts: NodeParts) => boolean): string | undefined {
+export function nodeWith({ cluster }: Stage, matches: (parts: NodeParts) => boolean): string | undefined {
   return cluster.names.find((name) => {
     const { parts } = cluster.machine(name);
     return parts !== undefined && matches(parts);

@@ -2,6 +2,7 @@
 import { equalBytes } from '../../src/base/bytes.ts';
 import { type Collection, encodeValue } from '../../src/collections/collection.ts';
 import { collectionToJson } from '../../src/collections/json.ts';
+import { isFollowed } from '../../src/features/backup/notes/followers.ts';
 import type { BackupRecord } from '../../src/wire/backup-records.ts';
 import { valueText } from '../support/watch-recorder.ts';
 import { cellsIn } from './fields/cells.ts';
@@ -42,6 +43,8 @@ export class BackupState {
   differingKeys(other: BackupState): string[] {
     return [...new Set([...this.#records.keys(), ...other.#records.keys()])].filter((name) => {
       const [a, b] = [this.#records.get(name), other.#records.get(name)];
+      // A full backup also lists the marker of a restore.
+      if (!isFollowed((a ?? b)!.key)) return false;
       if (a === undefined || b === undefined || a.expiryMs !== b.expiryMs) return true;
       return (a.part ?? b.part) === undefined && !equalBytes(encodeValue(a.value), encodeValue(b.value));
     });

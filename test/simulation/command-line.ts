@@ -11,7 +11,7 @@ export const USAGE = `npm run sim -- [options]
   --seed 42               one run (the default: seed 1)
   --seeds 1..200          many
   --minutes 10            fresh seeds for so long
-  --mix dense             the seed draws the workloads, limits and a few kinds of fault: dense or broad; other options override it
+  --mix dense             the seed draws the workloads, limits and a few kinds of fault: dense, broad or features; other options override it
   --nodes 5               machines, 3 to 7
   --clients 8             clients
   --faults crash,cut      only these; 'none' or 'all'; known: ${FAULT_NAMES.join(', ')}

@@ -4,6 +4,7 @@
  */
 import type { SeededRandom } from '../../src/base/seeded-random.ts';
 import { pause, within } from '../../src/ports/pause.ts';
+import { markOf } from '../support/appends.ts';
 import { findViolation, type Operation } from '../support/linearizability.ts';
 import { randomStream } from '../support/random-stream.ts';
 import { RespClient } from '../support/resp-client.ts';
@@ -16,6 +17,7 @@ export const FLUSHED_KEYS = ['flushed0', 'flushed1', 'flushed2', 'flushed3'];
 const DATABASE = '1';
 const THINK_MS = 300;
 const FLUSH_EVERY_MS = 5000;
+const FLUSHES_MIN = 4;
 const TIMEOUT_MS = 8000;
 /** A command that failed, or got no reply, may still take effect. */
 const UNKNOWN = Symbol('unknown');
@@ -36,7 +38,10 @@ export class Flushes {
     const users = Array.from({ length: FLUSH_CLIENTS - 1 }, () => this.#repeat(THINK_MS, () => this.#use()));
     await Promise.all([
       ...users,
-      this.#repeat(FLUSH_EVERY_MS, () => this.#write(FLUSHED_KEYS, '', 'FLUSHDB')),
+      this.#repeat(
+        Math.min(FLUSH_EVERY_MS, (this.#context.options.virtualSeconds * 1000) / FLUSHES_MIN),
+        () => this.#write(FLUSHED_KEYS, '', 'FLUSHDB'),
+      ),
     ]);
   }
 
@@ -65,6 +70,8 @@ export class Flushes {
     const choice = this.#random.below(4);
     if (choice < 2) return this.#read(key);
     const value = this.#values.next();
+    // Only an operation that builds on the old value can carry it past the fence.
+    if (this.#random.below(2) === 0) return this.#write([key], markOf(value), 'APPEND', key, markOf(value));
     return this.#write([key], value, choice === 2 ? 'SET' : 'GETSET', key, value);
   }
 
@@ -80,7 +87,8 @@ export class Flushes {
     const reply = await this.#ask(...words);
     if (reply === undefined) return;
     const returnedAt = reply === UNKNOWN ? Infinity : this.#now;
-    for (const key of keys) this.#histories.get(key)!.push({ kind: 'write', value, calledAt, returnedAt });
+    const kind = words[0] === 'APPEND' ? 'append' : 'write';
+    for (const key of keys) this.#histories.get(key)!.push({ kind, value, calledAt, returnedAt });
   }
 
   /** @returns the reply, which is empty for nil; undefined if the command was not sent. */

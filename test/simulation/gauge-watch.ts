@@ -15,6 +15,7 @@ import { PIPELINE_CLIENTS } from './pipelines/workload.ts';
 import { PUBSUB_CLIENTS } from './publishers.ts';
 import { QUEUE_CLIENTS } from './queues/workload.ts';
 import { RETIRING_CLIENTS } from './retirements.ts';
+import { SHORT_WORKLOADS } from './short-workloads.ts';
 import { GROUPS } from './transactions/groups.ts';
 import { TRANSACTION_CLIENTS } from './transactions/workload.ts';
 import { WATCHERS } from './watches.ts';
@@ -100,6 +101,7 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
   const { nodes } = options;
   const clients =
     options.clients +
+    (options.shortWorkloads ?? []).reduce((sum, name) => sum + SHORT_WORKLOADS[name].CLIENTS, 0) +
     (options.outages ? 1 : 0) +
     (options.evictions ? 1 : 0) +
     (options.retiredKeys ? RETIRING_CLIENTS : 0) +
@@ -148,6 +150,8 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
       nodes +
       clients +
       blocked +
+      // Each step that a mishap delays has a timer.
+      (options.mishaps ? asked : 0) +
       (options.changeEveryMs > 0 || options.outages ? TIMERS_OF_CHANGE_MAX : 0),
     slotsWithoutVote: SLOT_COUNT,
     clientsWaiting: ROUNDS_MAX * (nodes + clients),

@@ -12,8 +12,11 @@ import { FAULT_NAMES } from './faults.ts';
 import type { GivenOptions } from './options.ts';
 import { PLAIN_STRING_BYTES_MAX } from './pages/page-watch.ts';
 
-/** `dense`: a small cluster with many short faults. `broad`: any cluster, with long faults and more workloads. */
-export const MIXES = ['dense', 'broad'] as const;
+/**
+ * `dense`: a small cluster with many short faults. `broad`: any cluster, with long faults and more workloads. `features`: a few
+ * seconds of many workloads, with mishaps.
+ */
+export const MIXES = ['dense', 'broad', 'features'] as const;
 export type Mix = (typeof MIXES)[number];
 
 export type Limits = Pick<
@@ -47,6 +50,22 @@ export const WORKLOADS = [
   'pipelines',
 ] as const;
 
+/** The share of the runs of `features` that have each. */
+const FEATURE_SHARES = {
+  transactions: 0.6,
+  watch: 0.4,
+  pipelines: 0.2,
+  flushes: 0.4,
+  ordered: 0.2,
+  queues: 0.15,
+  pubsub: 0.15,
+  evictions: 0.15,
+  fields: 0.1,
+  large: 0.1,
+  pages: 0.05,
+};
+const SHORT_WORKLOAD_SHARES = { calls: 0.4, ranges: 0.5, loads: 0.3, caches: 0.4, crowds: 0.6 };
+
 const MIB = 1024 * 1024;
 const LOSSES = [
   'power',
@@ -73,6 +92,7 @@ export const SMALL_BACKLOG = { bytes: 4096, waitMs: 200 };
 export function drawMix(seed: number, mix: Mix): GivenOptions {
   const random = randomStream(seed, 'mix');
   const chance = (share: number): boolean => random.next() < share;
+  if (mix === 'features') return drawFeatures(random);
   const share = mix === 'dense' ? 0.04 : 0.25;
   const workloads = WORKLOADS.filter((name) =>
     name === 'pipelines' ? randomStream(seed, 'mixed pipelines').next() < share : chance(share),
@@ -137,6 +157,32 @@ function drawDense(random: SeededRandom, isBusy: boolean): GivenOptions {
     cacheBytes: pick([320, 320, 4096, MIB, MIB], random),
     faultEveryMs: pick([200, 400, 800], random),
     faultForMs: pick([100, 400, 1500], random),
+  };
+}
+
+/** Most rules of the features break within seconds, once a step is late or lost. So these runs are short, and have few real faults. */
+function drawFeatures(random: SeededRandom): GivenOptions {
+  const drawn = <T extends string>(shares: Record<T, number>): T[] =>
+    (Object.keys(shares) as T[]).filter((name) => random.next() < shares[name]);
+  const nodes = pick([3, 4, 4, 5], random);
+  return {
+    ...drawDense(random, true),
+    ...Object.fromEntries(drawn(FEATURE_SHARES).map((name) => [name, true])),
+    shortWorkloads: drawn(SHORT_WORKLOAD_SHARES),
+    nodes,
+    changeEveryMs: nodes > 3 && random.below(5) === 0 ? 3000 : 0,
+    virtualSeconds: 10,
+    clients: 2,
+    redisClients: 1,
+    largeKeys: 0,
+    retiredKeys: 24,
+    requestsMax: 100_000,
+    repairEveryMs: 0,
+    backupEveryMs: pick([0, 250, 250], random),
+    upgrade: false,
+    faults: [pick(ABSENCES, random), pick(['reset', 'crash', 'power', 'skew'], random)],
+    faultEveryMs: 2500,
+    mishaps: true,
   };
 }
 

@@ -6,6 +6,7 @@ import { SeededRandom } from '../../src/base/seeded-random.ts';
 import type { FsyncPolicy } from '../../src/storage/commit/group-committer.ts';
 import { BASIC_FAULT_NAMES } from './faults.ts';
 import { drawMix, type Limits, type Mix } from './mix.ts';
+import type { ShortWorkloadName } from './short-workloads.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -110,6 +111,10 @@ export interface SimulationOptions {
   readonly flushes?: boolean;
   /** Adds the evictions of `evictions.ts`. */
   readonly evictions?: boolean;
+  /** Adds the small failures of `mishaps.ts`. */
+  readonly mishaps?: boolean;
+  /** Adds these of `short-workloads.ts`. */
+  readonly shortWorkloads?: readonly ShortWorkloadName[];
 }
 
 export type GivenOptions = Partial<Omit<SimulationOptions, 'seed'>>;

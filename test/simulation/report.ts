@@ -97,7 +97,7 @@ export function line(result: SimulationResult): string {
   const mixed =
     mix === undefined
       ? ''
-      : `; ${[...WORKLOADS, ...EXTRAS].filter((name) => options[name]).join(', ') || 'plain'}`;
+      : `; ${[...[...WORKLOADS, ...EXTRAS].filter((name) => options[name]), ...(options.shortWorkloads ?? [])].join(', ') || 'plain'}`;
   const ran = `${operations} operations in ${(virtualMs / 1000).toFixed(0)} virtual s`;
   return `${ok ? 'ok  ' : 'FAIL'} seed ${seed}: ${shape}${mixed}; ${[...result.faults.values()].reduce((sum, count) => sum + count, 0)} faults; ${ran}; ${transcriptHash.slice(0, 16)}`;
 }

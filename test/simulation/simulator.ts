@@ -33,6 +33,7 @@ import { LIST_CLIENTS, LIST_KEY, ListClient } from './list-client.ts';
 import { flipIndexBits, upgradeNodes } from './listings/index-faults.ts';
 import { IndexWatch } from './listings/index-watch.ts';
 import { FINAL_QUERIES, ListingWorkload } from './listings/workload.ts';
+import { Mishaps } from './mishaps.ts';
 import { Operator } from './operator.ts';
 import {
   drawOptions,
@@ -49,6 +50,7 @@ import { Publishers } from './publishers.ts';
 import { QueueWorkload } from './queues/workload.ts';
 import type { SimulationResult } from './result.ts';
 import { Retirements } from './retirements.ts';
+import { SHORT_WORKLOADS } from './short-workloads.ts';
 import { watchSlots } from './slot-watch.ts';
 import { drawSlowCase, findWaits } from './slow/waits.ts';
 import { findProvisional, provisionalKeys } from './transactions/at-rest.ts';
@@ -139,6 +141,7 @@ class Simulation {
   #outages: OutageWorkload | undefined;
   #backups: BackupTaker | undefined;
   #stopAiming = (): void => {};
+  #stopMishaps = (): void => {};
   #loggedBug: string | undefined;
   #healedAt = 0;
   /** It grows by the time that the final transactions take, up to their allowance. */
@@ -190,6 +193,7 @@ class Simulation {
     } catch (error) {
       failures = [`the run broke off: ${error instanceof Error ? error.stack : String(error)}`];
     }
+    this.#stopMishaps();
     this.#stopAiming();
     for (const name of this.#cluster.losses.unexplained)
       this.#onWrongState(`recovery: the engine of ${name} reports a loss, but its disk has lost nothing`);
@@ -254,6 +258,7 @@ class Simulation {
     const pipelines = this.#options.pipelines && new PipelineWorkload(context, () => this.#nemesis!);
     const evictions = this.#options.evictions ? new Evictions(context) : undefined;
     const retirements = this.#keys.retired.length > 0 ? new Retirements(context, this.#values) : undefined;
+    const short = (this.#options.shortWorkloads ?? []).map((name) => new SHORT_WORKLOADS[name](context));
     await this.#trouble(
       context,
       [
@@ -269,8 +274,10 @@ class Simulation {
         evictions,
         retirements,
         ...lists,
+        ...short,
       ].filter((each) => each !== undefined),
     );
+    this.#wrongStates.push(...short.flatMap(({ problems }) => problems));
     await watches?.awaitLatest('after the faults', this.#healedAt + RECOVERY_MS);
     const all = this.#keys.all;
     const read = all.filter((_, i) => i % 3 === 0);
@@ -450,7 +457,9 @@ class Simulation {
         strike: (aim, fault) => nemesis.strikeAt(aim, fault),
         changeCluster: (name) => admin.changeNow(name),
       });
+    if (options.mishaps) this.#stopMishaps = new Mishaps(apart(stage, 'mishaps')).start();
     cluster.clock.setTimer(Math.max(0, context.endMs - this.#now), () => {
+      this.#stopMishaps();
       this.#stopAiming();
       nemesis.finish();
       this.#healedAt = cluster.clock.monotonicMs();

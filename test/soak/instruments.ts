@@ -106,12 +106,13 @@ export const TORTURE_TOOLS: Instrument = {
   }),
 };
 
-/** The dense mix has the most weight, because it finds the bugs of `simulation/planted/state-bugs.ts` soonest. */
+/** Two mixes have the most weight, because they find the bugs of `simulation/planted/state-bugs.ts` and `feature-bugs.ts` soonest. */
 export const INSTRUMENTS: readonly Instrument[] = [
   simulator('simulator-dense', 30, 20, '--mix', 'dense'),
+  simulator('simulator-features', 28, 16, '--mix', 'features'),
   simulator('simulator-aimed', 6, 20, '--aimed'),
-  simulator('simulator-broad', 12, 8, '--mix', 'broad'),
-  simulator('simulator-pipelines', 6, 30, '--pipelines', '--alone'),
+  simulator('simulator-broad', 4, 8, '--mix', 'broad'),
+  simulator('simulator-pipelines', 4, 30, '--pipelines', '--alone'),
   simulator('explorer', 3, 60, '--explore'),
   simulator('simulator-beyond', 4, 20, '--beyond'),
   simulator('explorer-transactions', 2, 40, '--explore', '--transactions'),

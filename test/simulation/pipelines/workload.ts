@@ -69,7 +69,10 @@ export class PipelineWorkload {
     for (const round of this.#rounds) {
       if (!(await this.#readAll(round, FINAL_READS_MAX, options.replicas)))
         return [`the keys of ${round.name} cannot be read after the faults`];
-      const failures = options.outages ? 'several' : this.#failures.during(round.startMs, round.settledMs);
+      const failures =
+        options.outages || options.mishaps
+          ? 'several'
+          : this.#failures.during(round.startMs, round.settledMs);
       history.count(`round with failures: ${failures},`, { kind: 'absent' }, cluster.clock.monotonicMs());
       const problem = round.check(failures);
       if (problem !== undefined)

@@ -73,7 +73,7 @@ function lastVoteMs({ kind, syncsAlways = false, slowMs = SLOW_MS }: SlowCase): 
 /** The case that ends a run; undefined for a dense run, if its links are slow anyway, or if its keys cannot spare a replica. */
 export function drawSlowCase(options: SimulationOptions, names: readonly string[]): SlowCase | undefined {
   const { seed, replicas, latencyMs, delayMs, mix } = options;
-  if (mix === 'dense') return undefined;
+  if (mix === 'dense' || mix === 'features') return undefined;
   if (latencyMs !== undefined || delayMs[1] > DELAY_MS_MAX) return undefined;
   if (replicas < 3) return undefined;
   const random = randomStream(seed, 'slow replica');

@@ -1,0 +1,110 @@
+/** One bug for each check that the mix `features` adds, and for the audit's rules on groups and cuts. */
+import { Pipeline } from '../../../src/client/transport/pipeline.ts';
+import { Broadcasts } from '../../../src/features/notify/tracking/broadcasts.ts';
+import { AdmissionControl } from '../../../src/replication/coordinator/admission/admission-control.ts';
+import { GroupHolder } from '../../../src/replication/groups/holder.ts';
+import { Staging } from '../../../src/replication/groups/staging.ts';
+import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.ts';
+import { Holds } from '../../../src/replication/replica/holds.ts';
+import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
+import { RangePasses } from '../../../src/transactions/listings/range-passes.ts';
+import type { GivenOptions } from '../options.ts';
+import { type Finder, simulated } from './finders.ts';
+import { type PlantedBug, patch, withPatch } from './planted-bug.ts';
+
+/** A run like those of the mix, with only the workload that the bug needs. */
+function brief(given: GivenOptions): Finder {
+  return simulated({
+    nodes: 3,
+    replicas: 3,
+    weights: [1, 1, 1],
+    clients: 1,
+    thinkMs: 100,
+    delayMs: [0.1, 3],
+    largeKeys: 0,
+    changeEveryMs: 0,
+    repairEveryMs: 0,
+    requestsMax: 100_000,
+    virtualSeconds: 5,
+    faults: [],
+    mishaps: true,
+    ...given,
+  });
+}
+
+const CROWDS = brief({ shortWorkloads: ['crowds'], backupEveryMs: 250 });
+
+export const FEATURE_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'features: a group may write a key with an outstanding promise',
+    run: CROWDS,
+    violation: /^audit: grant/,
+    plant: () =>
+      withPatch(Staging.prototype, 'answer', () =>
+        patch(KeyPromises.prototype, { isOutstanding: () => false }),
+      ),
+  },
+  {
+    name: 'features: a batched read ignores a hold',
+    run: CROWDS,
+    violation: /^audit: hold: . answers a batched read/,
+    plant: () => patch(Holds.prototype, { isExclusive: () => false }),
+  },
+  {
+    name: 'features: the readers of many keys do not wait for groups',
+    run: CROWDS,
+    violation: /^audit: hold: . answers [A-Z_]+ before/,
+    plant: () => patch(Holds.prototype, { whenSettled: () => undefined }),
+  },
+  {
+    name: 'features: a replica answers an inquiry without fencing the group',
+    run: brief({ shortWorkloads: ['crowds'], virtualSeconds: 12 }),
+    violation: /^audit: inquiry/,
+    plant: () => patch(GroupHolder.prototype, { onInquire: () => ({ fenced: true }) }),
+  },
+  {
+    name: 'features: a replica goes on committing during a cut',
+    run: CROWDS,
+    violation: /^audit: cut/,
+    plant: () => patch(GroupCommitter.prototype, { hold: GroupCommitter.prototype.whenCommitted }),
+  },
+  {
+    name: 'features: the library repeats its calls in the reverse order',
+    run: brief({ shortWorkloads: ['calls'] }),
+    violation: /^calls/,
+    plant() {
+      const { nextRound } = Pipeline.prototype;
+      return patch(Pipeline.prototype, {
+        nextRound() {
+          return nextRound.call(this).toReversed();
+        },
+      });
+    },
+  },
+  {
+    name: 'features: a transaction does not list its ranges again',
+    run: brief({ shortWorkloads: ['ranges'] }),
+    violation: /^ranges/,
+    plant: () => patch(RangePasses.prototype, { second: async () => true }),
+  },
+  {
+    name: 'features: a gap does not reset the caches of a prefix',
+    run: brief({ shortWorkloads: ['caches'], nodes: 5, weights: [1, 1, 1, 1, 1] }),
+    violation: /^caches/,
+    plant: () => patch(Broadcasts.prototype, { onGap() {} }),
+  },
+  {
+    name: 'features: a node admits requests during a load',
+    run: brief({ shortWorkloads: ['loads'] }),
+    violation: /^loads/,
+    plant() {
+      const { problemWith } = AdmissionControl.prototype;
+      return patch(AdmissionControl.prototype, {
+        problemWith(...args) {
+          const problem = problemWith.apply(this, args);
+          return problem?.code === 'LOADING' ? undefined : problem;
+        },
+      });
+    },
+  },
+];
