@@ -13,11 +13,14 @@ import { AuditedNode, type Blame } from './audited-node.ts';
 import { DurabilityChecks } from './durability-checks.ts';
 import { GroupChecks } from './group-checks.ts';
 import { checkMemory } from './memory-checks.ts';
+import { ProtocolAudit } from './protocol/protocol-audit.ts';
 import { watchRpcs } from './rpc-checks.ts';
 
 export interface AuditOptions {
   /** Whether the run stays within the tolerated faults. Otherwise committed writes may be lost, and only each node's memory is checked. */
   readonly isDurable: boolean;
+  /** Also checks each step of the protocols. The run must stay within the tolerated faults. */
+  readonly checksSteps?: boolean;
   /** Receives the first violation of each rule. */
   readonly onProblem: (problem: string) => void;
 }
@@ -42,27 +45,33 @@ export class Audit {
   readonly #resumedCuts = new Set<string>();
   readonly #blame: Blame;
   readonly #durability: DurabilityChecks | undefined;
+  readonly #protocol: ProtocolAudit | undefined;
 
-  constructor({ isDurable, onProblem }: AuditOptions) {
+  constructor({ isDurable, checksSteps, onProblem }: AuditOptions) {
     this.#blame = (rule, text) => {
       if (!this.#brokenRules.has(rule)) onProblem(`${rule}: ${text}`);
       this.#brokenRules.add(rule);
     };
     this.#durability = isDurable ? new DurabilityChecks(this.#blame) : undefined;
+    this.#protocol = checksSteps ? new ProtocolAudit(this.#keys, this.#blame) : undefined;
   }
 
   /** Call it before the node serves. The audit must know every node that has ever stored a record. */
   attach(name: string, parts: NodeParts, engine: StorageEngine, isRunning: () => boolean): void {
     const node = new AuditedNode(name, parts, engine, this.#keys, this.#blame);
-    node.onRemove = (key) => this.#durability?.onRemove(key, node);
     watchRpcs(
       node,
       new GroupChecks(node, this.#committedGroups, this.#blame),
       this.#resumedCuts,
       this.#blame,
     );
-    if (isRunning())
-      this.#processes.set(name, { node, isRunning, checkedSeq: -1, checkedGeneration: undefined });
+    node.onRemove = (key) => {
+      this.#durability?.onRemove(key, node);
+      this.#protocol?.onRemove(key, node);
+    };
+    if (!isRunning()) return;
+    this.#processes.set(name, { node, isRunning, checkedSeq: -1, checkedGeneration: undefined });
+    this.#protocol?.attach(node);
   }
 
   /** Checks from now on, as the clock advances. */
@@ -86,6 +95,7 @@ export class Audit {
     });
     const nodes = this.#readable().map(({ node }) => node);
     if (this.#durability !== undefined) for (const key of this.#keys) this.#durability.check(key, nodes);
+    for (const node of nodes) this.#protocol?.check(node);
   }
 
   /** A client has got this version of a key from a majority of its replicas. */
@@ -95,6 +105,17 @@ export class Audit {
     this.#durability?.onAcknowledged(
       key,
       version,
+      this.#readable().map(({ node }) => node),
+    );
+  }
+
+  /** A majority read that began at this time has found a key absent. */
+  onAbsent(name: string, calledAtMs: number): void {
+    const key = this.#keys.find(Buffer.from(name));
+    if (key === undefined) return;
+    this.#durability?.onAbsent(
+      key,
+      calledAtMs,
       this.#readable().map(({ node }) => node),
     );
   }

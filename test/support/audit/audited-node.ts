@@ -8,7 +8,7 @@ import type { StorageEngine } from '../../../src/ports/storage-engine.ts';
 import { hasSelf, keepsSlot } from '../../../src/replication/peer.ts';
 import type { Generation } from '../../../src/storage/generation.ts';
 import { checkRecord, isTombstone, recordVersion } from '../../../src/version/record.ts';
-import { isAbove, type Version } from '../../../src/version/version.ts';
+import { isAbove } from '../../../src/version/version.ts';
 import {
   type AuditedKey,
   type AuditedKeys,
@@ -30,11 +30,11 @@ export class AuditedNode {
   readonly removed = new Set<AuditedKey>();
   /** Called before the node queues the removal of a key's record. */
   onRemove: (key: AuditedKey) => void = () => {};
+  /** Called before the node queues a record, whose bytes are valid only during the call. */
+  onPut: ((key: AuditedKey, bytes: Uint8Array) => void) | undefined;
   /** The last batch that has changed each key, until it has committed. */
   readonly #queued = new Map<AuditedKey, number>();
   readonly #stored = new Map<AuditedKey, Stored>();
-  /** The keys whose records were copied below an outstanding promise, with its ballot. */
-  readonly #undercut = new Map<AuditedKey, Version>();
   #generation: Generation | undefined;
 
   constructor(name: string, parts: NodeParts, engine: StorageEngine, keys: AuditedKeys, blame: Blame) {
@@ -81,7 +81,6 @@ export class AuditedNode {
     this.#generation = this.parts.storage.generation;
     this.#stored.clear();
     this.#queued.clear();
-    this.#undercut.clear();
   }
 
   #onQueued(key: AuditedKey, seq: number): number {
@@ -97,7 +96,7 @@ export class AuditedNode {
       const key = this.keys.enter(hashHi, hashLo, bytes, start, length);
       if (isTombstone(record.bytes, record.start))
         key.deletedUpTo = higher(key.deletedUpTo, recordVersion(record.bytes, record.start));
-      this.#noteUndercut(key, recordVersion(record.bytes, record.start));
+      this.onPut?.(key, record.bytes.subarray(record.start, record.start + record.length));
       return this.#onQueued(key, put(hashHi, hashLo, bytes, start, length, record));
     };
     store.remove = (...args) => {
@@ -111,28 +110,18 @@ export class AuditedNode {
     };
   }
 
-  #noteUndercut(key: AuditedKey, { time, node }: Version): void {
-    const { votes, promises } = this.parts;
-    this.#forgetIfFailed();
-    const promise =
-      votes.onSlot(key.slot) === 'granted' ? undefined : promises.blockerOf(key.ref, time, node);
-    if (promise?.hasEnded === false) this.#undercut.set(key, { time: promise.time, node: promise.node });
-  }
-
+  /** A slot that was withheld may have been copied. */
   #watchGrants(blame: Blame): void {
     const { votes, promises } = this.parts;
     const grant = votes.grant.bind(votes);
     votes.grant = (reason, slots) => {
+      const isPromised = ({ slot, ref }: AuditedKey) =>
+        votes.onSlot(slot) === reason && promises.isOutstanding(ref);
+      const promised = slots.length === 0 ? [] : [...this.keys].filter(isPromised);
       grant(reason, slots);
-      for (const [key, { time, node }] of this.#undercut) {
-        const promise = promises.blockerOf(key.ref, 0, 0);
-        if (promise?.hasEnded !== false || !promise.hasBallot(time, node)) this.#undercut.delete(key);
-        else if (votes.onKey(key.ref.hashHi, key.ref.hashLo) === 'granted' && this.#owns(key))
-          blame(
-            'copy',
-            `${this.name} votes on ${keyText(key)} with a record that it has copied below its promise`,
-          );
-      }
+      for (const key of promised)
+        if (votes.onKey(key.ref.hashHi, key.ref.hashLo) === 'granted' && this.#owns(key))
+          blame('copy', `${this.name} begins to vote on ${keyText(key)} although its promise is outstanding`);
     };
   }
 

@@ -23,6 +23,8 @@ interface Commitment {
   committed: Version;
   /** What was committed at the end of the last check. */
   settled: Version;
+  /** When a check first found that version committed. */
+  settledAtMs: number;
   /** The latest epoch in which the key's slot got other owners, and what was committed before it. */
   since: number;
   beforeMove: Version;
@@ -52,6 +54,22 @@ export class DurabilityChecks {
     for (const voters of votersOf(key, nodes)) this.#checkMajority(key, version, voters);
   }
 
+  /** A read reports a delete or an expiry only once a majority has it. */
+  onAbsent(key: AuditedKey, calledAtMs: number, nodes: readonly AuditedNode[]): void {
+    const { settled, settledAtMs } = this.#commitmentOf(key);
+    if (calledAtMs <= settledAtMs) return;
+    const holdsValue = (node: AuditedNode): boolean => {
+      const stored = node.stored(key);
+      return stored.kind === 'value' && isSameVersion(stored.version, settled);
+    };
+    for (const { majority, nodes: voters } of votersOf(key, nodes))
+      if (voters.filter(holdsValue).length >= majority)
+        this.#blame(
+          'absence',
+          `a read finds ${keyText(key)} absent, but a voting majority holds its value ${formatVersion(settled)}`,
+        );
+  }
+
   /** An owner gives up a committed value only for a later version. */
   onRemove(key: AuditedKey, node: AuditedNode): void {
     const stored = node.stored(key);
@@ -77,6 +95,8 @@ export class DurabilityChecks {
       this.#checkMajority(key, commitment.committed, voters);
       for (const node of voters.nodes) this.#checkDeletion(key, node);
     }
+    if (isAbove(commitment.committed, commitment.settled))
+      commitment.settledAtMs = nodes[0]?.parts.clock.monotonicMs() ?? Infinity;
     commitment.settled = commitment.committed;
   }
 
@@ -86,6 +106,7 @@ export class DurabilityChecks {
       commitment = {
         committed: NO_VERSION,
         settled: NO_VERSION,
+        settledAtMs: 0,
         since: 0,
         beforeMove: NO_VERSION,
         owed: new Map(),

@@ -1,6 +1,7 @@
 /** Checks what a replica promises by its reply to a peer RPC: that it has waited for its groups, or has held its commits for a backup's cut. */
 import type { AuditedNode, Blame } from './audited-node.ts';
 import type { GroupChecks } from './group-checks.ts';
+import { tapRpcs } from './rpc-tap.ts';
 
 /** The readers of many keys. A scan of a backup's view is none. */
 const AWAITS_GROUPS = ['REPLICA_SCAN', 'REPLICA_LIST', 'COUNT_KEYS', 'BARRIER', 'BACKUP_HOLD', 'BACKUP_POLL'];
@@ -11,7 +12,7 @@ interface Request {
 
 /** @param resumed the cuts whose BACKUP_RESUME has reached any node. All nodes share it. */
 export function watchRpcs(node: AuditedNode, groups: GroupChecks, resumed: Set<string>, blame: Blame): void {
-  const { links, committer } = node.parts;
+  const { committer } = node.parts;
   const progress = () => `${committer.committedSeq} batches and ${groups.opened} groups`;
   let held: { readonly backup: string; readonly progress: string; readonly isLate: boolean } | undefined;
 
@@ -39,20 +40,5 @@ export function watchRpcs(node: AuditedNode, groups: GroupChecks, resumed: Set<s
     };
   }
 
-  const handlerOf = links.handlerOf.bind(links);
-  links.handlerOf = (type) => {
-    const handler = handlerOf(type);
-    if (handler === undefined) return undefined;
-    return {
-      rpc: handler.rpc,
-      run(request, sender) {
-        const onReply = onRequest(handler.rpc.name, request as Request);
-        const reply = handler.run(request, sender);
-        // The caller gets the handler's own promise, so the order of events stays.
-        if (reply instanceof Promise) reply.then(onReply, () => {});
-        else onReply?.();
-        return reply;
-      },
-    };
-  };
+  tapRpcs(node, ({ rpc, request }) => onRequest(rpc.name, request as Request));
 }
