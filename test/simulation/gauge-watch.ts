@@ -14,6 +14,7 @@ import type { SimulationOptions } from './options.ts';
 import { PIPELINE_CLIENTS } from './pipelines/workload.ts';
 import { PUBSUB_CLIENTS } from './publishers.ts';
 import { QUEUE_CLIENTS } from './queues/workload.ts';
+import { RENEWING_CLIENTS } from './renewals.ts';
 import { RETIRING_CLIENTS } from './retirements.ts';
 import { SHORT_WORKLOADS } from './short-workloads.ts';
 import { GROUPS } from './transactions/groups.ts';
@@ -105,6 +106,8 @@ export function limitsOf(options: SimulationOptions, keys: Keys, history: Histor
     (options.outages ? 1 : 0) +
     (options.evictions ? 1 : 0) +
     (options.retiredKeys ? RETIRING_CLIENTS : 0) +
+    (options.renewals ? RENEWING_CLIENTS : 0) +
+    (options.pagedStrings ? 1 : 0) +
     (options.flushes ? FLUSH_CLIENTS : 0) +
     (options.transactions ? TRANSACTION_CLIENTS : 0) +
     (options.queues ? QUEUE_CLIENTS : 0) +

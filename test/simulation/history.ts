@@ -37,6 +37,8 @@ export class History {
   operations = 0;
   /** A majority has acknowledged or returned this version. */
   onCommitted: (key: string, version: Version) => void = () => {};
+  /** A majority read that began at this time has found no value. */
+  onAbsent: (key: string, calledAt: number) => void = () => {};
 
   /** @param replicas of each key, at most. */
   constructor(replicas: number) {
@@ -53,6 +55,8 @@ export class History {
     if (version.time !== 0 && returnedAt !== Infinity && (kind === 'read' || kind === 'write'))
       addTo(this.sightings, key, { kind, version, value, calledAt, returnedAt, by, quorum });
     if (quorum >= this.#majority && returnedAt !== Infinity) this.onCommitted(key, version);
+    if (quorum >= this.#majority && (kind === 'read' || kind === 'exists') && value === '')
+      this.onAbsent(key, calledAt);
     if (quorum >= this.#majority) addTo(this.byKey, key, { ...operation, quorum });
     else if (kind === 'write') addTo(this.byKey, key, { ...operation, returnedAt: Infinity, quorum });
     else addTo(this.weakReads, key, { ...operation, quorum });

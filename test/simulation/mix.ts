@@ -66,6 +66,9 @@ const FEATURE_SHARES = {
 };
 const SHORT_WORKLOAD_SHARES = { calls: 0.4, ranges: 0.5, loads: 0.3, caches: 0.4, crowds: 0.6 };
 
+/** Many safety rules apply only beside these workloads. */
+const SHARES_MIN: Partial<Record<(typeof WORKLOADS)[number], number>> = { transactions: 0.15, outages: 0.2 };
+
 const MIB = 1024 * 1024;
 const LOSSES = [
   'power',
@@ -94,9 +97,10 @@ export function drawMix(seed: number, mix: Mix): GivenOptions {
   const chance = (share: number): boolean => random.next() < share;
   if (mix === 'features') return drawFeatures(random);
   const share = mix === 'dense' ? 0.04 : 0.25;
-  const workloads = WORKLOADS.filter((name) =>
-    name === 'pipelines' ? randomStream(seed, 'mixed pipelines').next() < share : chance(share),
-  );
+  const workloads = WORKLOADS.filter((name) => {
+    const drawn = (name === 'pipelines' ? randomStream(seed, 'mixed pipelines') : random).next();
+    return drawn < Math.max(share, SHARES_MIN[name] ?? 0);
+  });
   const isBusy = workloads.some((name) => name !== 'colliding');
   const shape = mix === 'dense' ? drawDense(random, isBusy) : drawBroad(random);
   const given: GivenOptions = {
@@ -112,16 +116,21 @@ export function drawMix(seed: number, mix: Mix): GivenOptions {
     aims: chance(0.8),
     flushes: chance(share * 2),
     evictions: chance(share * 2),
+    renewals: randomStream(seed, 'mixed renewals').next() < 0.6,
+    abandonsPromises: randomStream(seed, 'mixed promises').next() < 0.6,
+    auditsSteps: true,
     ...(chance(0.5) && { groupEntriesMax: pick([0, 2], random) }),
   };
   // Without `--pages`, the transaction clients use strings too.
-  if (chance(0.7)) return given;
+  if (chance(0.5)) return given;
+  const hasOnlyStrings = workloads.every((name) => name === 'colliding' || name === 'outages');
   return {
     ...given,
+    pagedStrings: hasOnlyStrings,
     limits: {
       ...given.limits,
       plainStringBytesMax: PLAIN_STRING_BYTES_MAX,
-      ...(!isBusy && { pageBytes: 16 }),
+      ...(hasOnlyStrings && { pageBytes: 16 }),
     },
   };
 }
@@ -183,6 +192,7 @@ function drawFeatures(random: SeededRandom): GivenOptions {
     faults: [pick(ABSENCES, random), pick(['reset', 'crash', 'power', 'skew'], random)],
     faultEveryMs: 2500,
     mishaps: true,
+    auditsSteps: true,
   };
 }
 

@@ -115,6 +115,14 @@ export interface SimulationOptions {
   readonly mishaps?: boolean;
   /** Adds these of `short-workloads.ts`. */
   readonly shortWorkloads?: readonly ShortWorkloadName[];
+  /** Adds the clients of `renewals.ts`, if some keys get expiries only. */
+  readonly renewals?: boolean;
+  /** Adds a client that only appends to one key and reads it, if there are such keys, and audits the pages of that string. */
+  readonly pagedStrings?: boolean;
+  /** Adds the proposers of `abandoned-promises.ts`. */
+  readonly abandonsPromises?: boolean;
+  /** The audit also checks each step of the protocols, and what each disk would hold after a crash. */
+  readonly auditsSteps?: boolean;
 }
 
 export type GivenOptions = Partial<Omit<SimulationOptions, 'seed'>>;

@@ -8,10 +8,12 @@ import { slotOfEngineKey } from '../../src/storage/keyspace.ts';
 import { NO_VERSION } from '../../src/version/version.ts';
 import { OWNERS } from '../../src/wire/message-type.ts';
 import { Audit } from '../support/audit/audit.ts';
+import { CrashImages } from '../support/audit/crash-images.ts';
 import type { Cluster } from '../support/cluster.ts';
 import type { DecodedRecord } from '../support/decoded-record.ts';
 import type { FrameClient } from '../support/frame-client.ts';
 import { randomStream } from '../support/random-stream.ts';
+import { abandonPromises } from './abandoned-promises.ts';
 import { Admin } from './admin.ts';
 import { aimAtSteps } from './aim.ts';
 import { BackupTaker } from './backup-taker.ts';
@@ -48,6 +50,7 @@ import { simulatePipelines } from './pipelines/alone.ts';
 import { PipelineWorkload } from './pipelines/workload.ts';
 import { Publishers } from './publishers.ts';
 import { QueueWorkload } from './queues/workload.ts';
+import { renewKeys } from './renewals.ts';
 import type { SimulationResult } from './result.ts';
 import { Retirements } from './retirements.ts';
 import { SHORT_WORKLOADS } from './short-workloads.ts';
@@ -89,6 +92,7 @@ const RETRY_MS = 200;
 /** Most requests may have less time than they need. */
 const PREPARING_TRIES_MAX = 100;
 const CLIENT_TIMEOUT_MS = 120_000;
+const APPENDER = 830;
 const CORRUPTING_FAULTS = [
   'bit-flip',
   'damaged-log',
@@ -133,6 +137,9 @@ class Simulation {
   readonly #configs = new ConfigWatch();
   readonly #indexes: IndexWatch;
   readonly #pages: PageWatch | undefined;
+  /** In a run whose only trees are paged strings. It only audits them. */
+  readonly #pagedStrings: PageWatch | undefined;
+  readonly #images: readonly CrashImages[];
   /** The nodes in whose ordered index a bit was flipped. */
   readonly #flipped = new Set<string>();
   readonly #endMs: number;
@@ -152,8 +159,13 @@ class Simulation {
     this.#options = options;
     this.#keys = keysOf(options);
     this.#history = new History(replicasMax(options));
-    const audit = new Audit({ isDurable: true, onProblem: (problem) => this.#onWrongState(problem) });
+    const audit = new Audit({
+      isDurable: true,
+      checksSteps: options.auditsSteps === true,
+      onProblem: (problem) => this.#onWrongState(problem),
+    });
     this.#history.onCommitted = (key, version) => audit.onAcknowledged(key, version);
+    if (options.auditsSteps) this.#history.onAbsent = (key, calledAt) => audit.onAbsent(key, calledAt);
     this.#cluster = clusterOf(options, {
       ...(hooks.skipsAudit !== true && { audit }),
       onLog: (node, level, message, fields) => {
@@ -178,6 +190,10 @@ class Simulation {
     );
     this.#pages =
       options.pages && new PageWatch(this.#cluster, [...this.#keys.lockable, ...this.#keys.growing]);
+    this.#pagedStrings = options.pagedStrings ? new PageWatch(this.#cluster, []) : undefined;
+    this.#images = (options.auditsSteps && hooks.skipsAudit !== true ? this.#cluster.names : []).map(
+      (name) => new CrashImages(name, this.#cluster.disk(name), options.fsync === 'always'),
+    );
     this.#endMs = options.virtualSeconds * 1000;
   }
 
@@ -197,6 +213,10 @@ class Simulation {
     this.#stopAiming();
     for (const name of this.#cluster.losses.unexplained)
       this.#onWrongState(`recovery: the engine of ${name} reports a loss, but its disk has lost nothing`);
+    for (const images of this.#images) {
+      const problem = await images.verify();
+      if (problem !== undefined) this.#onWrongState(problem);
+    }
     failures.unshift(...this.#wrongStates);
     if (this.#loggedBug !== undefined) failures.push(this.#loggedBug);
     const history = this.#history;
@@ -318,7 +338,7 @@ class Simulation {
     await cluster.run(QUIET_MS);
     settled.push(await this.#settle('in the end'));
     await cluster.run(CALM_MS);
-    const wrongTrees = (await this.#pages?.finish(backups.taken)) ?? [];
+    const wrongTrees = (await this.#pages?.finish(backups.taken)) ?? this.#pagedStrings?.problems ?? [];
     const wrongIndexes = await this.#indexes.finish();
     await this.#awaitEqual([...(lists.length > 0 ? [LIST_KEY] : []), ...this.#keys.lockable]);
     const growth = await watch.finish(limitsOf(this.#options, this.#keys, this.#history));
@@ -440,6 +460,7 @@ class Simulation {
       (_, i) => new Client(i + 1, context, this.#values),
     );
     for (const [i, client] of clients.entries()) await cluster.until(client.open(this.#protocolOf(i)));
+    const appender = new Client(APPENDER, context, this.#values);
     const operator = new Operator(context);
     const admin = new Admin(context, stage);
     const nemesis = new Nemesis(stage, options.faults, options.faultEveryMs, options.faultForMs);
@@ -469,6 +490,11 @@ class Simulation {
       Promise.all([
         ...[...clients, operator, admin, ...others].map((each) => each.run()),
         outages?.run(),
+        options.renewals && this.#keys.brief.length > 0 && renewKeys(context, this.#values),
+        options.pagedStrings &&
+          growing.length > 0 &&
+          appender.open('frames').then(() => appender.runAppends()),
+        options.abandonsPromises && abandonPromises(context),
         ...(options.ordered ? this.#stressIndexes(stage, context.endMs) : []),
         ...(this.#pages && options.faults.includes('bit-flip')
           ? [this.#pages.harmUntil(apart(stage, 'pages'), context.endMs)]

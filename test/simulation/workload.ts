@@ -54,6 +54,7 @@ const TRIES_MAX = 5;
 /** How long an append is retried. */
 const CALL_MS_MAX = 4500;
 const TTL_MS_MAX = 4000;
+const APPEND_EVERY_MS_MAX = 400;
 
 type Effect = Pick<Operation, 'kind' | 'value' | 'before' | 'length'>;
 
@@ -95,6 +96,16 @@ export class Client {
     while (this.#now < this.#context.endMs) {
       await this.#step();
       await this.#pause(this.#random.next() * this.#context.options.thinkMs);
+    }
+    await this.close();
+  }
+
+  /** Grows one key faster than the other clients reset it, so that it is a paged string most of the time. Needs the native protocol. */
+  async runAppends(): Promise<void> {
+    const key = this.#context.keys.growing[0]!;
+    while (this.#now < this.#context.endMs) {
+      await (this.#random.below(3) === 0 ? this.get(key) : this.#append(key));
+      await this.#pause(this.#random.next() * APPEND_EVERY_MS_MAX);
     }
     await this.close();
   }

@@ -65,6 +65,11 @@ export class PageWatch {
     };
   }
 
+  /** Those that the commits and openings have shown so far. */
+  get problems(): readonly string[] {
+    return this.#problems;
+  }
+
   lacksPages(name: string, key: string): boolean {
     return !this.#audits.get(name)!.isComplete(key);
   }

@@ -19,7 +19,7 @@ import { type Finder, finder, simulated } from './finders.ts';
 import { type PlantedBug, patch, undoAll } from './planted-bug.ts';
 
 /** A short run like those of the dense mix, with the faults and limits that the bug needs. */
-function dense(given: GivenOptions): Finder {
+export function dense(given: GivenOptions): Finder {
   return simulated({
     nodes: 3,
     replicas: 3,
