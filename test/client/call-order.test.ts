@@ -5,6 +5,7 @@ import { definite, KvError } from '../../src/base/errors.ts';
 import type { KvClient } from '../../src/client/kv-client.ts';
 import { SILENCE_MS } from '../../src/client/transport/timeouts.ts';
 import { AdmissionControl } from '../../src/replication/coordinator/admission/admission-control.ts';
+import { isAbove } from '../../src/version/version.ts';
 import { COMMAND, PARTS, SET } from '../../src/wire/message-type.ts';
 import { AccessRig } from '../service/access/rig.ts';
 import { Cluster } from '../support/cluster.ts';
@@ -201,7 +202,9 @@ t.test('a burst of sets on one key sends the first and the last', async (t) => {
   );
   t.equal(cluster.received.filter(({ type }) => type === SET).length, 2);
   t.equal(await cluster.run(kv.get('k')), '4999');
-  t.ok(versions.at(-2)!.time < versions.at(-1)!.time, 'an overwritten set does not get the current version');
+  const [overwritten, last] = [versions.at(-2)!, versions.at(-1)!];
+  t.ok(isAbove(last, overwritten), 'an overwritten set does not get the current version');
+  t.ok(isAbove(overwritten, { ...last, time: last.time - 1 }), 'nor that of the write before');
 });
 
 t.test('the default timeout does not end a long line that moves', async (t) => {

@@ -9,6 +9,7 @@ import { type KvClient, openClient } from '../../src/client/kv-client.ts';
 import type { ConnectOptions } from '../../src/client/options/options.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 import { loadKeyHasher } from '../../src/ring/hash.ts';
+import { EXPIRED_BIT } from '../../src/version/version.ts';
 import type { Body } from '../../src/wire/body.ts';
 import { SCAN } from '../../src/wire/message-type.ts';
 import { addressOf, type Cluster } from '../support/cluster.ts';
@@ -214,7 +215,9 @@ export class LibraryPort implements Port {
         timeoutMs: budgetMs,
         ttlMs,
       });
-      return { kind: 'done', version, existed: false };
+      // The sets that the library has overwritten without sending them share a version that no value has.
+      const isStored = (version.node & EXPIRED_BIT) === 0;
+      return { kind: 'done', version: isStored ? version : NONE, existed: false };
     });
   }
 

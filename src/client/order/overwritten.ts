@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { copyBytes } from '../../base/bytes.ts';
-import type { Version } from '../../version/version.ts';
+import { EXPIRED_BIT, type Version } from '../../version/version.ts';
 import { GET } from '../../wire/message-type.ts';
 import { readBytes, readPresence, readText, textOf } from '../requests/replies.ts';
 import type { Request } from '../transport/request.ts';
@@ -23,8 +23,8 @@ export function resultsOf(calls: readonly Request[], sent: Request, { time, node
     if (call.position > sent.position) last = sent;
     if (call.type === GET) return last && valueFor(call, last);
     last = call;
-    // Its value was never stored, so a compare-and-set with its version must fail.
-    return { time: time - 1, node };
+    // Its value was never stored, so its version must be that of no value. This expired form sorts directly before the stored set.
+    return { time, node: node - EXPIRED_BIT };
   });
 }
 
