@@ -26,7 +26,9 @@ export async function abandonPromises(context: WorkloadContext): Promise<void> {
   const random = randomStream(options.seed, 'abandoned promises');
   const serving = (name: string): NodeParts[] => {
     const { node, parts, clock } = cluster.machine(name);
-    return !clock.isPaused && node?.status().state === 'serving' ? [parts!] : [];
+    // A stopping node closes its links before its storage.
+    const isReachable = !clock.isPaused && parts?.committer.isClosing === false;
+    return isReachable && node?.status().state === 'serving' ? [parts] : [];
   };
   for (; cluster.clock.monotonicMs() < endMs; await pause(cluster.clock, random.next() * EVERY_MS_MAX)) {
     const name = pick(cluster.names, random);
