@@ -46,6 +46,10 @@ export const REASONS = {
     text: () => 'the record stored on this replica fails its checksum',
     pattern: /the record stored on this replica fails its checksum$/,
   },
+  pagesGone: {
+    code: 'QUORUM_UNAVAILABLE',
+    text: () => 'no reachable replica has all pages of the collection; try again',
+  },
 
   // Clients decide on these. The library puts the request after the text.
   invalidCursor: { code: 'BAD_REQUEST', text: () => 'invalid cursor', pattern: /^invalid cursor/ },

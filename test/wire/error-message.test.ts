@@ -80,6 +80,7 @@ t.test('an error with a reason keeps its pinned code and text', async (t) => {
     errorFor('stepLimit', 10, false),
     errorFor('scriptKilled'),
     errorFor('corruptRecord'),
+    errorFor('pagesGone'),
     errorFor('invalidCursor'),
     errorFor('groupExists'),
     errorFor('unknownOperation', 'x'),

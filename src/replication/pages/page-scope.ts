@@ -1,4 +1,5 @@
 /** The pages of one request. It keeps them whatever the cache evicts, so each repetition of a void run gets further. */
+import { REASONS } from '../../base/error-reasons.ts';
 import { assert, KvError } from '../../base/errors.ts';
 import {
   type PageName,
@@ -18,9 +19,7 @@ const UNCHECKED_BYTES_MAX = 64 * 1024;
 /** No reachable node has a page, usually because its root was replaced long ago. Read the record again, and start over. */
 export class PagesGone extends KvError {
   constructor() {
-    super('QUORUM_UNAVAILABLE', 'no reachable replica has all pages of the collection; try again', {
-      definite: true,
-    });
+    super('QUORUM_UNAVAILABLE', REASONS.pagesGone.text(), { definite: true });
   }
 }
 

@@ -1,5 +1,5 @@
 /** A delete that runs as an atomic operation, so that exactly one of several concurrent ones finds the key. */
-import { KvError } from '../../base/errors.ts';
+import { hasReason, KvError } from '../../base/errors.ts';
 import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
 import type { Placement } from '../../replication/peer.ts';
 
@@ -15,13 +15,10 @@ export function mayDeleteExactly(w: number, placement: Placement): boolean {
 }
 
 /**
- * Whether the key may be unreadable: it is corrupt on most replicas, or they have no room for its write-back. A plain write
- * can still delete it.
+ * Whether only a plain write can delete the key: it is corrupt on most replicas, its pages are lost, or the replicas have no room for
+ * its write-back. A plain write cannot tell whether the key existed, so a missing quorum is no reason for one.
  */
 export function isUnreadable(error: unknown): boolean {
-  return (
-    error instanceof KvError &&
-    error.definite &&
-    (error.code === 'STORAGE_FAILED' || error.code === 'QUORUM_UNAVAILABLE' || error.code === 'NO_SPACE')
-  );
+  if (!(error instanceof KvError && error.definite)) return false;
+  return error.code === 'NO_SPACE' || hasReason(error, 'corruptRecord') || hasReason(error, 'pagesGone');
 }

@@ -175,6 +175,27 @@ longTest('a large DEL does not wait for a missing quorum, and deletes the other 
   t.matchStrict(reply, /^-QUORUM_UNAVAILABLE .*\([12]\d of 30 keys done\); it may have happened$/);
 });
 
+longTest('a DEL does not count an absent key whose transaction it cannot resolve', async (t) => {
+  const keys = keysOf(8);
+  const replies: string[] = [];
+  // The transaction's record has three replicas, so one of these losses leaves it without a quorum.
+  for (const down of ['ab', 'ac', 'ad', 'ae', 'bc', 'de']) {
+    const cluster = await Cluster.formed({ nodes: ['a', 'b', 'c', 'd', 'e'] });
+    await leavePending(cluster, Object.fromEntries(keys.map((key) => [key, 'v'])));
+    for (const name of down) cluster.crash(name);
+    const survivor = cluster.names.find((name) => !down.includes(name))!;
+    const clients = [];
+    for (const key of keys) {
+      clients.push(await RespClient.connect(cluster, survivor));
+      clients.at(-1)!.send(encodeCommand(['DEL', key]));
+    }
+    await cluster.run(12_000);
+    replies.splice(0, keys.length, ...clients.map((client) => client.replies[0]!));
+    if (!replies.includes(':0')) break;
+  }
+  for (const reply of replies) t.matchStrict(reply, /^-QUORUM_/);
+});
+
 longTest('a DEL whose commit is in doubt is not repeated', async (t) => {
   const { cluster, fill, remove } = await start({ delayMs: [1, 1] });
   const inDoubt: string[] = [];
