@@ -1,4 +1,4 @@
-/** One bug for each check that the mix `features` adds, and for the audit's rules on groups and cuts. */
+/** One bug for each check that the mix `features` adds, and for the audit's rules on groups, cuts and transactions. */
 import { Pipeline } from '../../../src/client/transport/pipeline.ts';
 import { Broadcasts } from '../../../src/features/notify/tracking/broadcasts.ts';
 import { AdmissionControl } from '../../../src/replication/coordinator/admission/admission-control.ts';
@@ -8,6 +8,7 @@ import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promi
 import { Holds } from '../../../src/replication/replica/holds.ts';
 import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
 import { RangePasses } from '../../../src/transactions/listings/range-passes.ts';
+import { Locks } from '../../../src/transactions/sharing/locks.ts';
 import type { GivenOptions } from '../options.ts';
 import { type Finder, simulated } from './finders.ts';
 import { type PlantedBug, patch, withPatch } from './planted-bug.ts';
@@ -67,6 +68,20 @@ export const FEATURE_BUGS: readonly PlantedBug[] = [
     run: CROWDS,
     violation: /^audit: cut/,
     plant: () => patch(GroupCommitter.prototype, { hold: GroupCommitter.prototype.whenCommitted }),
+  },
+  {
+    name: 'features: a lane is reused although a release has failed',
+    run: brief({ transactions: true }),
+    violation: /^audit: transaction: . gives up a committed record/,
+    plant() {
+      const { release } = Locks.prototype;
+      return patch(Locks.prototype, {
+        async release(writes) {
+          await release.call(this, writes);
+          return true;
+        },
+      });
+    },
   },
   {
     name: 'features: the library repeats its calls in the reverse order',
