@@ -1,4 +1,5 @@
 /** The log that is made before it is needed. What a crash makes of it at any point is in `crashes.test.ts`. */
+
 import { cpSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -8,8 +9,10 @@ import { SystemClock } from '../../../src/os/system-clock.ts';
 import { systemRandom } from '../../../src/os/system-random.ts';
 import type { Directory } from '../../../src/ports/directory.ts';
 import type { DataFile } from '../../../src/storage/log/data-file.ts';
+import { FILE_HEADER_WORDS } from '../../../src/storage/log/data-file.ts';
 import { KeyHash } from '../../../src/storage/log/key-hash.ts';
 import { LogEngine } from '../../../src/storage/log/log-engine.ts';
+import { HEADER_WORDS } from '../../../src/storage/log/log-entry.ts';
 import { LogState } from '../../../src/storage/log/log-state.ts';
 import { ManifestFiles } from '../../../src/storage/log/manifest.ts';
 import { NextLog } from '../../../src/storage/log/next-log.ts';
@@ -91,6 +94,25 @@ t.test('a loss of power costs a tail of the last log, and nothing of those befor
   }
   t.strictSame(lost, []);
 });
+
+t.test(
+  'a power loss does not turn an unnoticed flipped bit in a closed log into a loss of all slots',
+  async (t) => {
+    const clock = new SystemClock();
+    const disk = new VirtualFiles(new SeededRandom(1));
+    const engine = engineIn(disk.directory(clock));
+    await engine.open();
+    for (let i = 0; i < 2 * FULL; i++) await put(engine, i);
+    const [name] = disk.files.keys().filter((each) => each.endsWith('.index'));
+    const log = disk.files.get(name!.replace('.index', '.data'))!;
+    for (const bytes of [log.bytes, log.synced!]) bytes[4 * (FILE_HEADER_WORDS + HEADER_WORDS)]! ^= 1;
+    disk.losePower(true);
+    const again = engineIn(disk.directory(clock));
+    await again.open();
+    t.equal(again.hasDroppedWrites, false);
+    await again.close();
+  },
+);
 
 t.test('a prepared empty log never appears to be finished', async (t) => {
   const directory = new VirtualFiles(new SeededRandom(1)).directory(new SystemClock());
