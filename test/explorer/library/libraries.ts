@@ -13,6 +13,8 @@ const TIMEOUT_MS_MIN = 2000;
 /** Rounds of delivering everything, after which every operation has returned. */
 const DRAIN_ROUNDS_MAX = 1000;
 const DRAIN_ROUND_MS = 20;
+/** The fields of a reply which say that its attempt did not run. */
+const NOT_RUN = ['refused', 'redirected', 'skipped'];
 
 export class Libraries {
   readonly byName = new Map<string, ExploredLibrary>();
@@ -104,7 +106,7 @@ export class Libraries {
   /** An append always changes its key, so every attempt that succeeds must report the same execution, with the same version. */
   #checkResult({ attempt: { appended }, answer }: Reply): void {
     if (appended === undefined || answer.kind !== 'result') return;
-    if (answer.body.refused === true || answer.body.redirected === true) return;
+    if (NOT_RUN.some((flag) => answer.body[flag] === true)) return;
     const result = `after ${foundBy(answer) || 'nothing'} at version ${answer.body.version}`;
     const first = this.#appendResults.get(appended) ?? result;
     this.#appendResults.set(appended, first);
@@ -149,6 +151,5 @@ function foundBy(answer: Answer): string {
 
 function outcomeText(answer: Answer): string {
   if (answer.kind !== 'result') return answerText(answer);
-  if (answer.body.redirected === true) return 'redirected';
-  return answer.body.refused === true ? 'refused' : `found ${foundBy(answer) || 'nothing'}`;
+  return NOT_RUN.find((flag) => answer.body[flag] === true) ?? `found ${foundBy(answer) || 'nothing'}`;
 }
