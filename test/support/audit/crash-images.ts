@@ -4,7 +4,7 @@
  * then, no earlier than the last that had to survive.
  */
 import { crc32 } from 'node:zlib';
-import { equalBytes, latin1, latin1Bytes } from '../../../src/base/bytes.ts';
+import { latin1, latin1Bytes } from '../../../src/base/bytes.ts';
 import { SeededRandom } from '../../../src/base/seeded-random.ts';
 import type { EngineBatch, StorageEngine } from '../../../src/ports/storage-engine.ts';
 import {
@@ -57,6 +57,7 @@ export class CrashImages {
   #expected: Expected | undefined;
   /** The first key that was committed without the fsync that it needs. */
   #unsynced: string | undefined;
+  #unsyncedBounds = 0;
   #batches = 0;
   #dataFiles = 0;
 
@@ -85,6 +86,7 @@ export class CrashImages {
     engine.batch = () => this.#observeBatch(batch());
     engine.open = () => {
       this.#expected = undefined;
+      this.#unsyncedBounds = 0;
       const opening = open();
       // The node awaits the original, so that its start takes no further turn.
       opening.then(
@@ -109,7 +111,7 @@ export class CrashImages {
     return {
       put: (key, value) => {
         changes.set(latin1(key), crc32(value));
-        if (this.#isReliedOn(key, value)) reliedOn = latin1(key);
+        if (FSYNCED_KEYS.has(latin1(key))) reliedOn = latin1(key);
         batch.put(key, value);
       },
       putWithin: (key, value) => {
@@ -125,6 +127,7 @@ export class CrashImages {
       write: (sync, done) => {
         const [id] = this.#fsyncsAll ? changes.keys() : [reliedOn];
         if (!sync && id !== undefined) this.#unsynced ??= id;
+        if (!sync && changes.has(latin1(CLOCK_KEY))) this.#onUnsyncedBound();
         batch.write(sync, (error) => {
           if (error === undefined) this.#onCommitted(changes, sync);
           else this.#expected = undefined;
@@ -134,11 +137,9 @@ export class CrashImages {
     };
   }
 
-  /** A stop lowers the clock bound, which needs no fsync. */
-  #isReliedOn(key: Uint8Array, value: Uint8Array): boolean {
-    if (!equalBytes(key, CLOCK_KEY)) return FSYNCED_KEYS.has(latin1(key));
-    const stored = this.#disk.get(key);
-    return stored?.length === value.length && Buffer.compare(value, stored) > 0;
+  /** A stop stores the exact time in place of the clock bound, which needs no fsync. So one such write may end each run. */
+  #onUnsyncedBound(): void {
+    if (++this.#unsyncedBounds > 1) this.#unsynced ??= latin1(CLOCK_KEY);
   }
 
   #onCommitted(changes: Changes, isSynced: boolean): void {
