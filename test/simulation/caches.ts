@@ -1,14 +1,17 @@
 /**
  * Clients that cache keys with CLIENT TRACKING (`src/docs/notify.md`). Each key is incremented twice while they read it, and never again, so
  * no later invalidation hides a lost one. A cache must be current after SYNC, and soon after the last write.
+ * At the end, reads race with the only writes of fresh keys. By then no mishap causes a gap, whose check would hide a lost invalidation too.
  */
 import { requireKvError } from '../../src/base/errors.ts';
 import type { SeededRandom } from '../../src/base/seeded-random.ts';
+import type { KvClient } from '../../src/client/kv-client.ts';
 import { pause, within } from '../../src/ports/pause.ts';
 import type { Reply } from '../clients/resp-reply.ts';
 import { randomStream } from '../support/random-stream.ts';
 import { encodeCommand, RespClient } from '../support/resp-client.ts';
 import { pick } from './fault.ts';
+import { roundTripMs } from './options.ts';
 import { openLibrary } from './port.ts';
 import { itemsOf, textOf } from './redis-port.ts';
 import type { WorkloadContext } from './workload.ts';
@@ -17,6 +20,7 @@ const DATABASE = 7;
 const PREFIX = 'cached';
 const MODES = [[], ['BCAST', 'PREFIX', PREFIX]];
 const THINK_MS = 120;
+const RACES = 30;
 const TIMEOUT_MS = 10_000;
 /** An invalidation takes at most 8 s. */
 const INVALIDATION_MS = 9000;
@@ -36,14 +40,15 @@ export class Caches {
   }
 
   async run(): Promise<void> {
-    const writing = this.#write();
-    await Promise.all([writing, ...MODES.map((mode) => this.#track(mode, writing))]);
-  }
-
-  async #write(): Promise<void> {
     const { cluster } = this.#context;
     const client = await openLibrary(cluster, this.#random, 'cached', { db: DATABASE }).catch(requireKvError);
     if (client instanceof Error) return;
+    const writing = this.#write(client);
+    await Promise.all([writing, ...MODES.map((mode) => this.#track(mode, client, writing))]);
+    await client.close();
+  }
+
+  async #write(client: KvClient): Promise<void> {
     for (let writes = 0; this.#isUnderLoad; writes++) {
       const key = `${PREFIX}${writes >> 1}`;
       this.#key = key;
@@ -51,10 +56,23 @@ export class Caches {
       const value = await client.increment(key).catch(requireKvError);
       if (typeof value === 'number') this.#written.set(key, value);
     }
-    await client.close();
   }
 
-  async #track(mode: readonly string[], writing: Promise<void>): Promise<void> {
+  /** Each write is meant to arrive after the read, and before the subscription. */
+  async #race(cache: Cache, client: KvClient, prefix: string): Promise<void> {
+    const { cluster, options } = this.#context;
+    for (let i = 0; i < RACES && cache.isOpen; i++) {
+      const reading = cache.ask(['GET', prefix + i]);
+      await pause(cluster.clock, this.#random.next() * roundTripMs(options));
+      const result = await client.set(prefix + i, '1').catch(requireKvError);
+      const reply = await reading;
+      if (result instanceof Error) return;
+      this.#written.set(prefix + i, 1);
+      if (reply?.kind === 'error') return;
+    }
+  }
+
+  async #track(mode: readonly string[], client: KvClient, writing: Promise<void>): Promise<void> {
     const { cluster, history } = this.#context;
     while (this.#isUnderLoad) {
       await this.#think();
@@ -71,6 +89,7 @@ export class Caches {
         await this.#think();
       }
       if (cache.isOpen) await writing;
+      await this.#race(cache, client, `${PREFIX}-raced${mode.length}:`);
       for (let ms = 0; ms < INVALIDATION_MS && cache.staleKeys(this.#written).length > 0; ms += THINK_MS)
         await pause(cluster.clock, THINK_MS);
       this.#report(cache.staleKeys(this.#written), `${INVALIDATION_MS} ms after the last write`);

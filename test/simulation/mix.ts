@@ -119,6 +119,7 @@ export function drawMix(seed: number, mix: Mix): GivenOptions {
     renewals: randomStream(seed, 'mixed renewals').next() < 0.6,
     abandonsPromises: randomStream(seed, 'mixed promises').next() < 0.6,
     auditsSteps: true,
+    ...(mix === 'dense' && { crossesCutovers: true }),
     ...(chance(0.5) && { groupEntriesMax: pick([0, 2], random) }),
   };
   // Without `--pages`, the transaction clients use strings too.

@@ -121,6 +121,8 @@ export interface SimulationOptions {
   readonly pagedStrings?: boolean;
   /** Adds the proposers of `abandoned-promises.ts`. */
   readonly abandonsPromises?: boolean;
+  /** Adds the writes of `crossing-writes.ts`. */
+  readonly crossesCutovers?: boolean;
   /** The audit also checks each step of the protocols, and what each disk would hold after a crash. */
   readonly auditsSteps?: boolean;
 }

@@ -22,6 +22,7 @@ import { findReplicaDifferences } from './checkers/replicas.ts';
 import { ALL_CHECKERS } from './checkers.ts';
 import { clusterOf } from './cluster-of.ts';
 import { ConfigWatch } from './config-watch.ts';
+import { writeAcrossCutover } from './crossing-writes.ts';
 import { Evictions } from './evictions.ts';
 import type { Stage } from './fault.ts';
 import { CLOCK_FAULTS, Nemesis } from './faults.ts';
@@ -147,6 +148,7 @@ class Simulation {
   #queues: QueueWorkload | undefined;
   #outages: OutageWorkload | undefined;
   #backups: BackupTaker | undefined;
+  readonly #audit: Audit | undefined;
   #stopAiming = (): void => {};
   #stopMishaps = (): void => {};
   #loggedBug: string | undefined;
@@ -166,13 +168,14 @@ class Simulation {
     });
     this.#history.onCommitted = (key, version) => audit.onAcknowledged(key, version);
     if (options.auditsSteps) this.#history.onAbsent = (key, calledAt) => audit.onAbsent(key, calledAt);
+    this.#audit = hooks.skipsAudit === true ? undefined : audit;
     this.#cluster = clusterOf(options, {
       ...(hooks.skipsAudit !== true && { audit }),
       onLog: (node, level, message, fields) => {
         const line = `${message} ${JSON.stringify(fields)}`;
         this.#transcript.tell(node, `${level}: ${line}`);
         if (reportsBug(fields)) this.#loggedBug ??= `caught bug: ${node} logs ${line}`;
-        if (message === 'cluster configuration') this.#configs.onAdopted(this.#cluster, node);
+        if (message === 'cluster configuration') this.#onAdopted(node);
       },
     });
     this.#transcript = new Transcript(this.#cluster.clock, hooks.onLine);
@@ -197,6 +200,14 @@ class Simulation {
     this.#endMs = options.virtualSeconds * 1000;
   }
 
+  #onAdopted(node: string): void {
+    const cluster = this.#cluster;
+    this.#configs.onAdopted(cluster, node);
+    const isUnderLoad = this.#nemesis !== undefined && this.#healedAt === 0;
+    if (this.#options.crossesCutovers && isUnderLoad)
+      cluster.clock.defer(() => writeAcrossCutover(cluster, node));
+  }
+
   #onWrongState(problem: string): void {
     this.#transcript.tell('audit', problem);
     this.#wrongStates.push(`audit: ${problem} (at ${(this.#now / 1000).toFixed(3)} s)`);
@@ -204,6 +215,7 @@ class Simulation {
 
   async run(): Promise<SimulationResult> {
     let failures: string[];
+    const stopWatching = this.#audit?.watchRequests();
     try {
       failures = await this.#play();
     } catch (error) {
@@ -211,6 +223,7 @@ class Simulation {
     }
     this.#stopMishaps();
     this.#stopAiming();
+    stopWatching?.();
     for (const name of this.#cluster.losses.unexplained)
       this.#onWrongState(`recovery: the engine of ${name} reports a loss, but its disk has lost nothing`);
     for (const images of this.#images) {

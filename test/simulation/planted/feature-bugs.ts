@@ -1,12 +1,15 @@
 /** One bug for each check that the mix `features` adds, and for the audit's rules on groups, cuts and transactions. */
 import { Pipeline } from '../../../src/client/transport/pipeline.ts';
+import { Subscriptions } from '../../../src/features/notify/changes/subscriptions.ts';
 import { Broadcasts } from '../../../src/features/notify/tracking/broadcasts.ts';
 import { AdmissionControl } from '../../../src/replication/coordinator/admission/admission-control.ts';
+import { HeldGroup } from '../../../src/replication/groups/held-group.ts';
 import { GroupHolder } from '../../../src/replication/groups/holder.ts';
 import { Staging } from '../../../src/replication/groups/staging.ts';
 import { KeyPromises } from '../../../src/replication/replica/acceptor/key-promises.ts';
 import { Holds } from '../../../src/replication/replica/holds.ts';
 import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
+import { ListedRange } from '../../../src/transactions/listings/listed-range.ts';
 import { RangePasses } from '../../../src/transactions/listings/range-passes.ts';
 import { Locks } from '../../../src/transactions/sharing/locks.ts';
 import type { GivenOptions } from '../options.ts';
@@ -64,6 +67,21 @@ export const FEATURE_BUGS: readonly PlantedBug[] = [
     plant: () => patch(GroupHolder.prototype, { onInquire: () => ({ fenced: true }) }),
   },
   {
+    name: 'features: a replica confirms a group before its records are in the log',
+    run: brief({ shortWorkloads: ['crowds'], auditsSteps: true, virtualSeconds: 2 }),
+    violation: /^audit: logged: .* GROUP_COMMIT/,
+    plant() {
+      const { commit } = HeldGroup.prototype;
+      return patch(HeldGroup.prototype, {
+        commit(outcome) {
+          commit.call(this, outcome);
+          this.onCommit(0, 0, true);
+          this.onCommit(0, 0, true);
+        },
+      });
+    },
+  },
+  {
     name: 'features: a replica goes on committing during a cut',
     run: CROWDS,
     violation: /^audit: cut/,
@@ -101,6 +119,45 @@ export const FEATURE_BUGS: readonly PlantedBug[] = [
     run: brief({ shortWorkloads: ['ranges'] }),
     violation: /^ranges/,
     plant: () => patch(RangePasses.prototype, { second: async () => true }),
+  },
+  {
+    name: 'features: a second pass ignores tombstones',
+    run: brief({ shortWorkloads: ['ranges'], auditsSteps: true, mishaps: false, virtualSeconds: 3 }),
+    violation: /^audit: range/,
+    plant() {
+      const { compare } = ListedRange.prototype;
+      return patch(ListedRange.prototype, {
+        compare(own) {
+          const { accepts, isComplete } = compare.call(this, own);
+          return {
+            accepts: (name, record) =>
+              accepts(name, record) || (record !== 'unreadable' && record.type === undefined),
+            isComplete,
+          };
+        },
+      });
+    },
+  },
+  {
+    name: 'features: a key is not checked when its tracking begins',
+    run: brief({
+      shortWorkloads: ['caches'],
+      nodes: 5,
+      weights: [1, 1, 1, 1, 1],
+      mishaps: false,
+      virtualSeconds: 1,
+    }),
+    violation: /^caches: .*raced/,
+    plant() {
+      const { add } = Subscriptions.prototype;
+      return patch(Subscriptions.prototype, {
+        add(target, listener) {
+          if (target.isPrefix) return add.call(this, target, listener);
+          let gaps = 0;
+          add.call(this, target, { ...listener, onGap: () => gaps++ > 0 && listener.onGap() });
+        },
+      });
+    },
   },
   {
     name: 'features: a gap does not reset the caches of a prefix',

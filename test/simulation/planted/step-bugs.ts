@@ -3,9 +3,11 @@
  * exposes them to a client. The audit finds them in a short random run.
  */
 import { PeerLink } from '../../../src/links/peer-link.ts';
+import { ReceiptTable } from '../../../src/replication/atomic/receipts/receipt-table.ts';
 import { LocalRecords } from '../../../src/replication/replica/local-records.ts';
 import { COLLECT_PROMISE } from '../../../src/replication/tombstones/rpcs.ts';
 import { GroupCommitter } from '../../../src/storage/commit/group-committer.ts';
+import { receiptsStart } from '../../../src/version/record.ts';
 import type { PeerRpc } from '../../../src/wire/peer-rpc.ts';
 import type { GivenOptions } from '../options.ts';
 import { PLAIN_STRING_BYTES_MAX } from '../pages/page-watch.ts';
@@ -52,6 +54,7 @@ const CRASHES = audited({
 });
 const LOST_DISKS = audited({ faults: ['lost-disk'] });
 const MOVES = audited({ faults: ['slow-link'], nodes: 4, changeEveryMs: 1000 });
+const CROSSINGS = audited({ faults: [], nodes: 4, changeEveryMs: 1000, crossesCutovers: true });
 const BUSY_MOVES = audited({
   faults: ['slow-link', 'one-way'],
   nodes: 4,
@@ -88,6 +91,21 @@ export const STEP_BUGS: readonly PlantedBug[] = [
   again('expiry is judged by the clock of each reader', /^audit: absence/, CRASHES),
   again('the log engine acknowledges what is not on the disk yet', /^audit: crash image/, CRASHES),
   again('pages: a lagging replica stores a root before its pages', /^pages/, CRASHES),
+  again('a write that crosses a cutover gets a new version', /^audit: resend/, CROSSINGS),
+  {
+    name: 'steps: a record without receipts has no horizons',
+    run: CRASHES,
+    violation: /^audit: retry/,
+    plant() {
+      const { of } = ReceiptTable;
+      return patch(ReceiptTable, {
+        of: (record, version, watermark) =>
+          version.time > 0 && receiptsStart(record.bytes, record.start) < 0
+            ? new ReceiptTable({ retryHorizon: 0, firstHorizon: 0, entries: [] })
+            : of(record, version, watermark),
+      });
+    },
+  },
   {
     name: 'steps: a non-voting replica acknowledges a write',
     run: LOST_DISKS,

@@ -78,6 +78,14 @@ export class Audit {
     this.#protocol?.attach(node);
   }
 
+  /**
+   * Adds the checks of steps that no part of a node exposes. They patch classes, so this must be the only cluster in the process.
+   * @returns a function that ends them.
+   */
+  watchRequests(): () => void {
+    return this.#protocol?.watchRequests() ?? (() => {});
+  }
+
   /** Checks from now on, as the clock advances. */
   runOn(clock: Clock): void {
     let ticks = 0;

@@ -11,14 +11,18 @@ import {
   isSameVersion,
   type Version,
 } from '../../../../src/version/version.ts';
+import { undoAll } from '../../../simulation/planted/planted-bug.ts';
 import { type AuditedKey, type AuditedKeys, keyText } from '../audited-keys.ts';
 import type { AuditedNode, Blame } from '../audited-node.ts';
 import { CollectionChecks } from './collection-checks.ts';
 import { GrantChecks } from './grant-checks.ts';
 import { type KnownRecord, Ledger } from './ledger.ts';
 import { PromiseChecks } from './promise-checks.ts';
+import { watchRanges } from './range-checks.ts';
+import { checkReceipts } from './receipt-checks.ts';
 import { ReplyChecks } from './reply-checks.ts';
 import { RequestTap, type TappedRequest } from './request-tap.ts';
+import { ResendChecks } from './resend-checks.ts';
 import { checkRpcConditions } from './rpc-conditions.ts';
 import { TransactionChecks } from './transaction-checks.ts';
 
@@ -29,6 +33,7 @@ export class ProtocolAudit {
   readonly #transactions: TransactionChecks;
   readonly #collections: CollectionChecks;
   readonly #grants: GrantChecks;
+  readonly #resends: ResendChecks;
   /** By machine; see {@link ReplyChecks}. */
   readonly #repairs = new Map<string, Map<string, number>>();
 
@@ -38,6 +43,11 @@ export class ProtocolAudit {
     this.#grants = new GrantChecks(this.#promises, blame);
     this.#transactions = new TransactionChecks(keys, this.#ledger, blame);
     this.#collections = new CollectionChecks(this.#ledger, blame);
+    this.#resends = new ResendChecks(blame);
+  }
+
+  watchRequests(): () => void {
+    return undoAll(this.#resends.watch(), watchRanges(this.#blame));
   }
 
   attach(node: AuditedNode): void {
@@ -52,6 +62,7 @@ export class ProtocolAudit {
       onReply: (request, reply) => {
         replies.onReply(request, reply);
         this.#promises.onReply(node, request, reply);
+        this.#resends.onReply(node, request, reply);
       },
     });
     node.onPut = (key, bytes) => this.#onPut(node, key, bytes, tap.current);
@@ -100,7 +111,10 @@ export class ProtocolAudit {
     const isNew = known.find(version) === undefined;
     this.#ledger.noteOwners(key, node);
     const record = known.add(node.name, bytes);
-    if (isNew) this.#transactions.onNewRecord(key, record, this.#checkProposal(key, version));
+    if (!isNew) return;
+    const base = this.#checkProposal(key, version);
+    this.#transactions.onNewRecord(key, record, base);
+    if (base !== undefined) checkReceipts(key, record, base, this.#blame);
   }
 
   /** @returns the base, if the version is that of an atomic operation on a record. */

@@ -1,8 +1,11 @@
 /** Checks each reply of one replica process that can count towards a quorum (`src/docs/quorums.md`). */
+import type { GroupSender, HeldGroup } from '../../../../src/replication/groups/held-group.ts';
 import type { Reply } from '../../../../src/replication/reply.ts';
+import { KeyRef } from '../../../../src/ring/key-ref.ts';
 import { slotOf } from '../../../../src/ring/slot.ts';
 import { recordVersion } from '../../../../src/version/record.ts';
 import { formatVersion, isAbove, type Version } from '../../../../src/version/version.ts';
+import { isInOutcome, StagedReader, StageReader, VOTES } from '../../../../src/wire/group-messages.ts';
 import { FLAG_FOR_WRITE, FLAG_WITHOUT_VOTE } from '../../../../src/wire/message-type.ts';
 import { type AuditedKey, covers, keyText, type Stored, storedText } from '../audited-keys.ts';
 import type { AuditedNode, Blame } from '../audited-node.ts';
@@ -22,6 +25,12 @@ export class ReplyChecks {
     this.#repairs = repairs;
     this.#blame = blame;
     this.#watchBatchedReads();
+    const { holds } = node.parts;
+    const onOpened = holds.onOpened.bind(holds);
+    holds.onOpened = (group) => {
+      this.#watchGroup(group as HeldGroup);
+      onOpened(group);
+    };
   }
 
   onRequest({ key, kind, sender, since }: TappedRequest): void {
@@ -75,6 +84,43 @@ export class ReplyChecks {
         'denial',
         `${this.#node.name} denies ${formatVersion(request.version)} of ${keyText(key)}, which it accepted ${Math.round(ageMs)} ms ago`,
       );
+  }
+
+  /** A confirmation vouches for the outcome's record of each key on which the replica has voted. */
+  #watchGroup(group: HeldGroup): void {
+    const { hold, commit, sender } = group;
+    const votes: boolean[] = [];
+    const vouched: [AuditedKey, Version][] = [];
+    group.hold = (staging) => {
+      hold.call(group, staging);
+      const answer = new StagedReader(staging.writer.answers);
+      while (answer.next()) votes.push((answer.flags & VOTES) !== 0);
+    };
+    group.commit = (outcome) => {
+      const stage = new StageReader(group.stage.body, new KeyRef());
+      for (let i = 0; outcome.length > 0 && stage.nextKey(); i++)
+        while (votes[i] && stage.nextRecord()) {
+          if (!isInOutcome(outcome, stage.recordIndex)) continue;
+          const { hashHi, hashLo, bytes, start, length } = stage.key;
+          const key = this.#node.keys.enter(hashHi, hashLo, bytes, start, length);
+          vouched.push([key, recordVersion(stage.record.bytes, stage.record.start)]);
+        }
+      commit.call(group, outcome);
+    };
+    const watched: GroupSender = {
+      name: sender.name,
+      isSelf: sender.isSelf,
+      get isConnected() {
+        return sender.isConnected;
+      },
+      onStaged: (id, answers) => sender.onStaged(id, answers),
+      onCommitted: (id, status) => {
+        if (status === 'confirmed')
+          for (const [key, version] of vouched) this.#checkLogged(key, version, 'GROUP_COMMIT');
+        sender.onCommitted(id, status);
+      },
+    };
+    Object.assign(group, { sender: watched });
   }
 
   /** Both sides of a comparison. */

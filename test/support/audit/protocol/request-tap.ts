@@ -162,7 +162,7 @@ export class RequestTap {
   }
 }
 
-function identityOf(record: RecordRef): { version: Version; checksum: number } {
+export function identityOf(record: RecordRef): { version: Version; checksum: number } {
   return { version: versionOf(record), checksum: recordChecksum(record.bytes, record.start) };
 }
 
