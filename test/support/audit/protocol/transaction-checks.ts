@@ -49,7 +49,8 @@ export class TransactionChecks {
     else if (isProvisional(record.bytes)) this.#onIntent(key, record, base);
     else {
       this.#checkMark(key, record);
-      if (base !== undefined && isProvisional(base.bytes)) this.#checkRestore(key, record, base);
+      if (base !== undefined && isProvisional(base.bytes))
+        this.#checkRestore(key, record.version, recordKeptVersion(record.bytes), base);
     }
   }
 
@@ -81,12 +82,22 @@ export class TransactionChecks {
     const transaction = this.#ownerOf(record);
     if (transaction === undefined || !this.#mayBe(transaction, 'pending'))
       this.#blame('transaction', `${keyText(key)} gets an intent before its transaction has a record`);
-    else if (base !== undefined && isProvisional(base.bytes) && this.#ownerOf(base) !== transaction)
+    else {
+      if (base !== undefined && isProvisional(base.bytes) && this.#ownerOf(base) !== transaction)
+        this.#checkHandover(key, record, base);
+      transaction.intents.getOrInsert(key, record.version);
+    }
+  }
+
+  /** One batch may release a key and lock it again. The new intent then holds what that release has left. */
+  #checkHandover(key: AuditedKey, record: KnownRecord, intent: KnownRecord): void {
+    const { version } = decodeIntent(valueIn(record)).previous;
+    if (isSameVersion(version, intent.version))
       this.#blame(
         'transaction',
         `${keyText(key)} is locked while it holds the intent of another transaction`,
       );
-    else transaction.intents.getOrInsert(key, record.version);
+    else this.#checkRestore(key, record.version, version, intent);
   }
 
   /** A release marks the record with the version of the intent that it replaces. */
@@ -102,10 +113,10 @@ export class TransactionChecks {
   }
 
   /** A key gets its previous state back, which shows in its kept version. Only the coordinator may do that without an abort. */
-  #checkRestore(key: AuditedKey, { bytes, version }: KnownRecord, intent: KnownRecord): void {
+  #checkRestore(key: AuditedKey, version: Version, kept: Version | undefined, intent: KnownRecord): void {
     const transaction = this.#ownerOf(intent);
     const { previous } = decodeIntent(valueIn(intent));
-    if (transaction === undefined || !isSameVersion(previous.version, recordKeptVersion(bytes))) return;
+    if (transaction === undefined || !isSameVersion(previous.version, kept)) return;
     const { lane, records, written } = transaction;
     const begun = records.pending[0]!.version;
     if (written.includes(key.id) && this.#committedRecords(transaction).length > 0)
