@@ -105,7 +105,11 @@ t.test('when any node pauses under load, no client waits for a second', async (t
     const results = await load(cluster, others, MIX_NAMES, pause, 1);
     const slowestMs = Math.max(...results.map((result) => result.slowestMs));
     t.ok(slowestMs < 1000, `${paused}: ${Math.round(slowestMs)} ms`);
-    t.ok(errorsOf(results).length <= 2, 'only commands that were in flight can fail');
+    for (const { errors } of results)
+      t.ok(
+        errors.length <= 1 && errors.every((error) => error.endsWith('it may have happened')),
+        'on each key, only a command that was in flight can fail',
+      );
   }
 });
 
