@@ -1,13 +1,16 @@
 /**
- * The load of a restore (`src/docs/backup.md`), in two models.
+ * The load of a restore (`src/docs/backup.md`), in three models.
  *
  * The first has one key on three replicas, which adopt the configurations at any time, or skip one. Node 0 coordinates a client's
- * increment. The second has a late copy of the request that closes the cluster.
+ * increment. The second has a late copy of the request that closes the cluster. In the third, node 0 runs a request that names
+ * no key, and repeats its round under each new epoch.
  */
 import { includes, type Model, replaced } from './search.ts';
 
 const LOST = 'an acknowledged write has found the key missing, and the restore goes on';
 const STUCK = 'the cluster is closed after its restore has finished';
+const PARTIAL = 'a client has counted or flushed a partly restored cluster';
+const MISSED = 'a request has begun and succeeded while the cluster was closed';
 
 export const CLOSING_RULES = {
   'a node that knows of the load refuses clients': LOST,
@@ -22,6 +25,13 @@ export const OPENING_RULES = {
   'the epoch is read before the marker': STUCK,
   'the marker forbids closing before the load ends': STUCK,
   'the end always takes a new epoch': STUCK,
+};
+
+export const KEYLESS_RULES = {
+  'a flush checks for a load before each round': PARTIAL,
+  'a read checks for a load after its round': PARTIAL,
+  'a load that has ended counts too': PARTIAL,
+  'a round needs a quorum under its epoch': MISSED,
 };
 
 const [BEFORE, LOADING, AFTER] = [0, 1, 2];
@@ -161,5 +171,72 @@ export function openingModel(without?: keyof typeof OPENING_RULES): Model<Openin
       else yield ['open', { epoch: next, isLoading: false, hasOpened: true }];
     },
     violation: ({ marker, isLoading }) => (marker === 'deleted' && isLoading ? STUCK : undefined),
+  };
+}
+
+interface Keyless {
+  readonly chosen: number;
+  readonly epochs: readonly number[];
+  readonly request: 'new' | 'read' | 'flush' | 'succeeded';
+  /** Node 0's epoch when the request arrived. */
+  readonly firstEpoch: number;
+  /** It arrived after a majority had adopted the load, so after the probe could have ended. */
+  readonly isLate: boolean;
+  readonly roundEpoch: number | undefined;
+  readonly replied: number;
+}
+
+export function keylessModel(without?: keyof typeof KEYLESS_RULES): Model<Keyless> {
+  type Step = readonly [string, Partial<Keyless>];
+
+  function* requestSteps(state: Keyless): Iterable<Step> {
+    const { epochs, request, firstEpoch, roundEpoch, replied } = state;
+    const epoch = epochs[0]!;
+    if (request === 'succeeded') return;
+    if (request === 'new') {
+      if (epoch === LOADING) return;
+      const isLate = epochs.filter((each) => each !== BEFORE).length >= 2;
+      for (const kind of ['read', 'flush'] as const)
+        yield [kind, { request: kind, firstEpoch: epoch, isLate }];
+      return;
+    }
+    const seesLoad =
+      without === 'a load that has ended counts too' ? epoch === LOADING : epoch !== firstEpoch;
+    if (request === 'read' || !seesLoad || without === 'a flush checks for a load before each round')
+      yield ['start a round', { roundEpoch: epoch, replied: 0 }];
+    for (const node of NODES)
+      if (epochs[node] === roundEpoch) yield [`${node} replies`, { replied: replied | (1 << node) }];
+    const hasQuorum =
+      without === 'a round needs a quorum under its epoch' ? replied !== 0 : isMajority(replied);
+    if (
+      hasQuorum &&
+      (request === 'flush' || !seesLoad || without === 'a read checks for a load after its round')
+    )
+      yield ['succeed', { request: 'succeeded' }];
+  }
+
+  return {
+    initial: {
+      chosen: BEFORE,
+      epochs: [BEFORE, BEFORE, BEFORE],
+      request: 'new',
+      firstEpoch: BEFORE,
+      isLate: false,
+      roundEpoch: undefined,
+      replied: 0,
+    },
+    *steps(state) {
+      const { chosen, epochs } = state;
+      if (chosen !== AFTER) yield [chosen === BEFORE ? 'close' : 'open', { chosen: chosen + 1 }];
+      for (const node of NODES)
+        for (let epoch = epochs[node]! + 1; epoch <= chosen; epoch++)
+          yield [`${node} adopts ${epoch}`, { epochs: replaced(epochs, node, epoch) }];
+      yield* requestSteps(state);
+    },
+    violation({ request, roundEpoch, isLate }) {
+      if (request !== 'succeeded') return undefined;
+      if (roundEpoch === LOADING) return PARTIAL;
+      return isLate && roundEpoch === BEFORE ? MISSED : undefined;
+    },
   };
 }
