@@ -32,6 +32,20 @@ export function requireLoaded({ isLoading }: { readonly isLoading: boolean }): v
 }
 
 /**
+ * Like {@link requireLoaded}, for a request that goes on under later configurations.
+ * @returns a check that throws `LOADING` once this node knows of a load since this call, even one that has ended.
+ */
+export function guardAgainstLoads(node: {
+  readonly placement: { readonly isLoading: boolean; readonly loadEpoch: number };
+}): () => void {
+  requireLoaded(node.placement);
+  const { loadEpoch } = node.placement;
+  return () => {
+    if (node.placement.loadEpoch > loadEpoch) throw loadingError();
+  };
+}
+
+/**
  * @throws the {@link membershipProblem}, or `BAD_REQUEST` if the cluster is below the level that the features need.
  * @param features a plural noun, for the message.
  */

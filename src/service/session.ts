@@ -11,7 +11,7 @@ import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.ts
 import { type DeletedKeys, oneDeletedKey } from '../base/deleted-keys.ts';
 import { assert, type KvError, overloadedError } from '../base/errors.ts';
 import { FROM_FRAME, FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.ts';
-import { requireLoaded, requireMembership } from '../membership/availability.ts';
+import { requireMembership } from '../membership/availability.ts';
 import { majority, quorumOf } from '../membership/config/cluster-config.ts';
 import type { DeleteWatch } from '../monitoring/events/delete-watch.ts';
 import type { FoundKey } from '../ops/key-view.ts';
@@ -579,17 +579,11 @@ export class ServiceSession extends ClusterSession {
     requireMembership(this.#coordinator.placement);
   }
 
-  /** @throws KvError `LOADING`. */
-  requireLoaded(): void {
-    requireLoaded(this.#coordinator.placement);
-  }
-
   /** Counts all keys of the database, also those that the caller may not read. */
   async countKeys({ database } = this.context(), waitMs?: number): Promise<KeyCount> {
     this.require(permissions.COUNT_KEYS);
     this.requireMembership();
-    this.requireLoaded();
-    return this.#backend.keyCounts.count(database, waitMs);
+    return this.#backend.keyCounts.count(database, this.r, waitMs);
   }
 
   async countDatabases(): Promise<DatabaseKeyCounts> {

@@ -28,7 +28,6 @@ const WRITES = [
   'RPUSH #l x',
 ];
 const OTHERS = ['GET #a', 'GET #a; GET #b', 'MGET #a #b', 'DEL #a; GET #a'];
-/** A node checks these only on their arrival, so it must know of the load by then. */
 const BULK = ['KEYS #*', 'SCAN 0', 'DBSIZE', 'FLUSHDB'];
 
 export class Loads {
@@ -71,11 +70,7 @@ export class Loads {
     for (const node of cluster.names) void send(node, pick(WRITES, this.#random), raceMs);
     const epoch = (await this.#step({ step: 'load', run }))?.epoch;
     if (epoch === undefined || !(await this.#isEmpty(run, epoch))) return;
-    for (const line of [...WRITES, ...OTHERS]) void send(pick(cluster.names, this.#random), line, 0);
-    const informed = cluster.names.filter(
-      (name) => (cluster.machine(name).node?.config?.epoch ?? 0) >= Number(epoch),
-    );
-    if (informed.length > 0) for (const line of BULK) void send(pick(informed, this.#random), line, 0);
+    for (const line of [...WRITES, ...OTHERS, ...BULK]) void send(pick(cluster.names, this.#random), line, 0);
     await pause(cluster.clock, CLOSED_MS);
     this.problems.push(
       ...succeeded.map((text) => `loads: ${text}, although the probe of ${run} has found no key`),

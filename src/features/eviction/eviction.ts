@@ -38,11 +38,7 @@ export class Eviction implements Feature {
   /** For FLUSHALL and FLUSHDB, which the Redis gateway has authorized. */
   flush(session: ServiceSession, request: Omit<FlushRequest, 'r' | 'w'>): Promise<void> {
     assert(!session.checksCommands, 'only the Redis gateway flushes');
-    const requireAccess = (): void => {
-      request.requireAccess();
-      session.requireLoaded();
-    };
-    const run = () => this.#flushes.run({ ...request, requireAccess, r: session.r, w: session.w });
+    const run = () => this.#flushes.run({ ...request, r: session.r, w: session.w });
     return session.gate.beforeAllKeys()?.then(run) ?? run();
   }
 }

@@ -3,6 +3,7 @@
 import { latin1, latin1Bytes } from '../../base/bytes.ts';
 import { DATABASE_COUNT, databaseOf, storedKey } from '../../base/databases.ts';
 import { isHeldError } from '../../base/errors.ts';
+import { guardAgainstLoads } from '../../membership/availability.ts';
 import type { Payer } from '../../scheduling/request-terms.ts';
 import { SCAN, SELECT } from '../../service/access/permission.ts';
 import type { ServiceSession } from '../../service/session.ts';
@@ -67,9 +68,9 @@ export class ListingSession {
 
   /** A node may learn of a load only from the replies to this read. */
   async #readPage<Read>(terms: Payer, read: () => Promise<Read>): Promise<Read> {
-    this.#session.requireLoaded();
+    const requireNoLoad = guardAgainstLoads(this.#backend.executor.coordinator);
     const page = await repeatWhileHeld(terms, read);
-    this.#session.requireLoaded();
+    requireNoLoad();
     return page;
   }
 

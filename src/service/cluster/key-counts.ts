@@ -12,7 +12,8 @@ import { definite, KvError } from '../../base/errors.ts';
 import { SYSTEM_KEYS } from '../../base/system-keys.ts';
 import { spend } from '../../base/work-meter.ts';
 import type { PeerLink } from '../../links/peer-link.ts';
-import { majority } from '../../membership/config/cluster-config.ts';
+import { guardAgainstLoads } from '../../membership/availability.ts';
+import { majority, quorumOf } from '../../membership/config/cluster-config.ts';
 import { pause } from '../../ports/pause.ts';
 import type { Placement, ReplicaPeer } from '../../replication/peer.ts';
 import type { KeyHasher } from '../../ring/hash.ts';
@@ -33,6 +34,8 @@ import type { ClusterParts } from './parts.ts';
 
 /** Short, because clients send INFO when they connect. */
 const TIMEOUT_MS = 500;
+/** DBSIZE needs a quorum, so it also waits for distant members. */
+const TIMEOUT_ROUND_TRIPS = 2;
 /** A count is repeated for this long while a DEL that has replied still holds keys. */
 const RECOUNT_MS_MAX = 2000;
 const RECOUNT_PAUSE_MS = 100;
@@ -91,15 +94,20 @@ export class KeyCounts {
   }
 
   /**
+   * @param r 0 for the default.
    * @param waitMs how long to try again. Just after a restart, the links are not up and the trees are not built.
-   * @throws KvError `QUORUM_UNAVAILABLE` if no replica of some slot responds, or no slot has been counted yet.
+   * @throws KvError `LOADING`, or `QUORUM_UNAVAILABLE` if too few replicas of some slot respond, or no slot has been counted yet.
    */
-  async count(database: number, waitMs = COUNT_WAIT_MS): Promise<KeyCount> {
-    const { clock } = this.#parts;
+  async count(database: number, r: number, waitMs = COUNT_WAIT_MS): Promise<KeyCount> {
+    const { clock, coordinator } = this.#parts;
+    const requireNoLoad = guardAgainstLoads(coordinator);
     const untilMs = clock.monotonicMs() + waitMs;
     for (;;) {
       try {
-        return await this.#sum(await this.#collect(), database);
+        const reports = await this.#collect(coordinator.roundTrips.waitMs(TIMEOUT_MS, TIMEOUT_ROUND_TRIPS));
+        requireNoLoad();
+        requireQuorums(coordinator.placement, reports, r);
+        return await this.#sum(reports, database);
       } catch (error) {
         const mayPass = error instanceof KvError && error.code === 'QUORUM_UNAVAILABLE';
         if (!mayPass || clock.monotonicMs() >= untilMs) throw error;
@@ -108,9 +116,9 @@ export class KeyCounts {
     }
   }
 
-  /** It does not wait. @throws KvError as {@link count} does. */
+  /** It does not wait, needs only one replica of each slot, and works during a load. @throws KvError `QUORUM_UNAVAILABLE`. */
   async countDatabases(): Promise<DatabaseKeyCounts> {
-    const reports = await this.#collect();
+    const reports = await this.#collect(TIMEOUT_MS);
     const used = new Set([0, ...[...reports.values()].flatMap(({ others }) => [...others.keys()])]);
     const counts = new Map<number, KeyCount>();
     for (const database of [...used].sort((a, b) => a - b))
@@ -118,14 +126,14 @@ export class KeyCounts {
     return counts;
   }
 
-  async #collect(): Promise<Reports> {
+  async #collect(timeoutMs: number): Promise<Reports> {
     const { clock, transactions } = this.#parts;
     const untilMs = clock.monotonicMs() + RECOUNT_MS_MAX;
     // An intent counts as a key, and a transaction replies before it has released its keys.
     await transactions.released();
     for (;;) {
       const startMs = clock.monotonicMs();
-      const reports = await this.#askAll();
+      const reports = await this.#askAll(timeoutMs);
       const nowMs = clock.monotonicMs();
       // The members count at different times, so the releases must have ended before the first one did.
       const isQuiet = [...reports.values()].every(({ quietMs }) => quietMs > nowMs - startMs);
@@ -134,14 +142,14 @@ export class KeyCounts {
     }
   }
 
-  async #askAll(): Promise<Reports> {
+  async #askAll(timeoutMs: number): Promise<Reports> {
     const { peers, state, self, coordinator, holds } = this.#parts;
     const settled = holds.whenSettled();
     if (settled !== undefined) await settled;
     const reports: Reports = new Map([[self, reportOf(this.#ownReport())!]]);
     await coordinator.stragglers.askAll(
       [...peers.links()].filter((link) => link.isLive),
-      (link) => this.#fetchCounts(link, state.epoch, reports),
+      (link) => this.#fetchCounts(link, state.epoch, timeoutMs, reports),
       () => isCountedByMajorities(coordinator.placement, reports),
     );
     // A late report must not count for only some of the databases.
@@ -174,8 +182,8 @@ export class KeyCounts {
   }
 
   /** A member that does not respond is skipped, because its slots have other replicas. */
-  async #fetchCounts(link: PeerLink, epoch: number, reports: Reports): Promise<void> {
-    const response = await link.call(COUNT_KEYS, { epoch }, TIMEOUT_MS).catch(() => undefined);
+  async #fetchCounts(link: PeerLink, epoch: number, timeoutMs: number, reports: Reports): Promise<void> {
+    const response = await link.call(COUNT_KEYS, { epoch }, timeoutMs).catch(() => undefined);
     const report = response && reportOf(response);
     if (report !== undefined) reports.set(link, report);
   }
@@ -242,6 +250,19 @@ function slotsByOwners(placement: Placement): SlotsByOwners {
   }
   SLOTS_BY_OWNERS.set(placement, groups);
   return groups;
+}
+
+/** Members report only under this node's epoch, so a node that has missed a load reaches no majority. A higher R adds nothing to that. */
+function requireQuorums(placement: Placement, reports: Reports, r: number): void {
+  for (const [owners, slots] of slotsByOwners(placement)) {
+    const needed = Math.min(majority(owners.length), quorumOf(r || placement.readQuorum, owners.length));
+    const reported = owners.filter((owner) => reports.has(owner)).length;
+    if (reported < needed)
+      throw definite(
+        'QUORUM_UNAVAILABLE',
+        `a key count needs ${needed} replicas of slot ${slots[0]}, and ${reported} of ${owners.length} answered`,
+      );
+  }
 }
 
 function isCountedByMajorities(placement: Placement, reports: Reports): boolean {

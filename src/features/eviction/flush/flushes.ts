@@ -2,6 +2,7 @@
 
 import { latin1 } from '../../../base/bytes.ts';
 import { indefinite, KvError } from '../../../base/errors.ts';
+import { guardAgainstLoads } from '../../../membership/availability.ts';
 import type { VersionPage } from '../../listing/ranges/by-slot/scan-page.ts';
 import { Fence } from './fence.ts';
 import { FlushMember } from './flush-member.ts';
@@ -26,26 +27,26 @@ export class Flushes {
   readonly handlers: FlushMember['handlers'];
   readonly #parts: FlushParts;
   readonly #reads: FlushedKeysOptions['reads'];
-  readonly #rounds: QuorumRounds;
 
   /** @param onEnded called when any node's fenced flush has ended. */
   constructor(parts: FlushParts, reads: FlushedKeysOptions['reads'], onEnded: () => void) {
     this.handlers = new FlushMember(parts, parts.hasher, onEnded).handlers;
     this.#parts = parts;
     this.#reads = reads;
-    this.#rounds = new QuorumRounds(parts, this.handlers);
   }
 
   /** @throws KvError, which is indeterminate if any key may have been deleted. */
   async run(request: FlushRequest): Promise<void> {
     request.requireAccess();
-    const fence = await this.#hold(request);
+    const requireNoLoad = guardAgainstLoads(this.#parts.coordinator);
+    const fence = await this.#hold(request, new QuorumRounds(this.#parts, this.handlers, requireNoLoad));
     let deleted = 0;
     try {
       await fence?.begin();
       const { placement } = this.#parts.coordinator;
       for await (const page of flushedKeys({ ...request, reads: this.#reads, placement })) {
         request.requireAccess();
+        requireNoLoad();
         await deletePage(page, fence, request);
         deleted += page.length;
       }
@@ -60,9 +61,9 @@ export class Flushes {
   }
 
   /** Undefined if the cluster cannot be fenced. */
-  async #hold({ database, r, w }: FlushRequest): Promise<Fence | undefined> {
+  async #hold({ database, r, w }: FlushRequest, rounds: QuorumRounds): Promise<Fence | undefined> {
     const parts = this.#parts;
-    const fence = await Fence.hold({ parts, rounds: this.#rounds, database, r, w });
+    const fence = await Fence.hold({ parts, rounds, database, r, w });
     if (fence !== undefined) return fence;
     parts.log.warn(
       'a flush may delete concurrent writes, because some versions are about a day or more ahead of the clock',

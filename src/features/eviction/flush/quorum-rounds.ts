@@ -64,9 +64,11 @@ export type FlushParts = StoreParts<
 export class QuorumRounds {
   readonly #parts: FlushParts;
   readonly #own: readonly RpcHandler[];
+  readonly #requireNoLoad: () => void;
 
-  /** @param own this node's handlers. */
-  constructor(parts: FlushParts, own: readonly RpcHandler[]) {
+  /** @param own this node's handlers. @param requireNoLoad throws if a load has begun since the flush did. */
+  constructor(parts: FlushParts, own: readonly RpcHandler[], requireNoLoad: () => void) {
+    this.#requireNoLoad = requireNoLoad;
     this.#parts = parts;
     this.#own = own;
   }
@@ -135,7 +137,7 @@ export class QuorumRounds {
   }
 
   /**
-   * Repeats an attempt under the current placement.
+   * Repeats an attempt under the current placement, but never under that of a load or after one: the flush would delete restored keys.
    * @throws KvError, that of the last {@link Retry} after a few seconds and `attemptsMin` attempts.
    */
   async repeat<T>(attempt: (placement: Placement) => Promise<T | Retry>, attemptsMin = 1): Promise<T> {
@@ -143,6 +145,7 @@ export class QuorumRounds {
     const endMs = clock.monotonicMs() + coordinator.roundTrips.waitMs(RETRIES_MS, RETRIES_ROUND_TRIPS);
     for (let attempts = 1; ; attempts++) {
       requireMembership(coordinator.placement);
+      this.#requireNoLoad();
       const result = await attempt(coordinator.placement);
       if (!(result instanceof Retry)) return result;
       if (clock.monotonicMs() >= endMs && attempts >= attemptsMin) throw result.error;
