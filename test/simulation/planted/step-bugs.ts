@@ -84,7 +84,11 @@ export const STEP_BUGS: readonly PlantedBug[] = [
   again('an atomic operation uses an uncommitted base', /^audit: proposer/, CRASHES),
   again('the fast path builds on a record that may have expired', /^audit: fast path/, CRASHES),
   again('a node issues one version for several keys', /^audit: one value/, CONTENDED),
-  again('a transaction writes its record after its intents', /^audit: transaction/, TRANSACTIONS),
+  again(
+    'a transaction writes its record after its intents',
+    /^audit: transaction record: .* gets an intent before/,
+    TRANSACTIONS,
+  ),
   again('a new owner catches up from previous owners that do not know of the cutover', /^audit: rpc/, MOVES),
   again('a recovering replica votes after one report', /^audit: sources/, LOST_DISKS),
   again('a recovered replica votes on its promised keys', /^audit: copy/, MOVES),

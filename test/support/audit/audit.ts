@@ -15,7 +15,7 @@ import { GroupChecks } from './group-checks.ts';
 import { checkMemory } from './memory-checks.ts';
 import { ProtocolAudit } from './protocol/protocol-audit.ts';
 import { watchRpcs } from './rpc-checks.ts';
-import { TransactionChecks } from './transaction-checks.ts';
+import { TransactionCallChecks } from './transaction-call-checks.ts';
 
 export interface AuditOptions {
   /** Whether the run stays within the tolerated faults. Otherwise committed writes may be lost, and only each node's memory is checked. */
@@ -47,7 +47,7 @@ export class Audit {
   readonly #blame: Blame;
   readonly #durability: DurabilityChecks | undefined;
   readonly #protocol: ProtocolAudit | undefined;
-  readonly #transactions: TransactionChecks | undefined;
+  readonly #transactions: TransactionCallChecks | undefined;
 
   constructor({ isDurable, checksSteps, onProblem }: AuditOptions) {
     this.#blame = (rule, text) => {
@@ -56,7 +56,7 @@ export class Audit {
     };
     this.#durability = isDurable ? new DurabilityChecks(this.#blame) : undefined;
     this.#protocol = checksSteps ? new ProtocolAudit(this.#keys, this.#blame) : undefined;
-    this.#transactions = isDurable ? new TransactionChecks(this.#blame) : undefined;
+    this.#transactions = isDurable ? new TransactionCallChecks(this.#blame) : undefined;
   }
 
   /** Call it before the node serves. The audit must know every node that has ever stored a record. */

@@ -24,13 +24,13 @@ import { ReplyChecks } from './reply-checks.ts';
 import { RequestTap, type TappedRequest } from './request-tap.ts';
 import { ResendChecks } from './resend-checks.ts';
 import { checkRpcConditions } from './rpc-conditions.ts';
-import { TransactionChecks } from './transaction-checks.ts';
+import { TransactionRecordChecks } from './transaction-record-checks.ts';
 
 export class ProtocolAudit {
   readonly #ledger = new Ledger();
   readonly #blame: Blame;
   readonly #promises: PromiseChecks;
-  readonly #transactions: TransactionChecks;
+  readonly #transactions: TransactionRecordChecks;
   readonly #collections: CollectionChecks;
   readonly #grants: GrantChecks;
   readonly #resends: ResendChecks;
@@ -41,7 +41,7 @@ export class ProtocolAudit {
     this.#blame = blame;
     this.#promises = new PromiseChecks(this.#ledger, blame);
     this.#grants = new GrantChecks(this.#promises, blame);
-    this.#transactions = new TransactionChecks(keys, this.#ledger, blame);
+    this.#transactions = new TransactionRecordChecks(keys, this.#ledger, blame);
     this.#collections = new CollectionChecks(this.#ledger, blame);
     this.#resends = new ResendChecks(blame);
   }

@@ -1,4 +1,7 @@
-/** Checks the order of a transaction's steps (`src/docs/transactions.md`), when the first replica queues the record of each. */
+/**
+ * Checks the order of a transaction's steps (`src/docs/transactions.md`), when the first replica queues the record of each. Unlike
+ * `../transaction-call-checks.ts`, it does not trust a step's result, so it finds a step that reports what it has not stored.
+ */
 import { latin1, latin1Bytes } from '../../../../src/base/bytes.ts';
 import { decodeIntent } from '../../../../src/transactions/protocol/intent.ts';
 import {
@@ -19,6 +22,8 @@ import { type AuditedKey, type AuditedKeys, keyText } from '../audited-keys.ts';
 import type { Blame } from '../audited-node.ts';
 import type { KnownRecord, Ledger } from './ledger.ts';
 
+const RULE = 'transaction record';
+
 interface Transaction {
   /** The key of its record. */
   readonly lane: AuditedKey;
@@ -29,7 +34,7 @@ interface Transaction {
   readonly intents: Map<AuditedKey, Version>;
 }
 
-export class TransactionChecks {
+export class TransactionRecordChecks {
   readonly #keys: AuditedKeys;
   readonly #ledger: Ledger;
   readonly #blame: Blame;
@@ -61,7 +66,7 @@ export class TransactionChecks {
     if (transaction === undefined) return;
     const [from, to] = [stateOf(transaction, base), stateOf(transaction, record)];
     if (from !== to && from !== (to === 'pending' ? undefined : 'pending'))
-      this.#blame('transaction', `the record of a transaction goes from ${from ?? 'missing'} to ${to}`);
+      this.#blame(RULE, `the record of a transaction goes from ${from ?? 'missing'} to ${to}`);
     if (to === 'committed') this.#committing.set(lane, transaction);
   }
 
@@ -81,7 +86,7 @@ export class TransactionChecks {
   #onIntent(key: AuditedKey, record: KnownRecord, base: KnownRecord | undefined): void {
     const transaction = this.#ownerOf(record);
     if (transaction === undefined || !this.#mayBe(transaction, 'pending'))
-      this.#blame('transaction', `${keyText(key)} gets an intent before its transaction has a record`);
+      this.#blame(RULE, `${keyText(key)} gets an intent before its transaction has a record`);
     else {
       if (base !== undefined && isProvisional(base.bytes) && this.#ownerOf(base) !== transaction)
         this.#checkHandover(key, record, base);
@@ -93,10 +98,7 @@ export class TransactionChecks {
   #checkHandover(key: AuditedKey, record: KnownRecord, intent: KnownRecord): void {
     const { version } = decodeIntent(valueIn(record)).previous;
     if (isSameVersion(version, intent.version))
-      this.#blame(
-        'transaction',
-        `${keyText(key)} is locked while it holds the intent of another transaction`,
-      );
+      this.#blame(RULE, `${keyText(key)} is locked while it holds the intent of another transaction`);
     else this.#checkRestore(key, record.version, version, intent);
   }
 
@@ -106,10 +108,9 @@ export class TransactionChecks {
     if (mark === undefined) return;
     const intent = this.#ledger.of(key).find({ time: mark.time, node: versionNode(mark.node) });
     const transaction = intent && isProvisional(intent.bytes) ? this.#ownerOf(intent) : undefined;
-    if (transaction === undefined)
-      this.#blame('transaction', `${keyText(key)} is released without an intent`);
+    if (transaction === undefined) this.#blame(RULE, `${keyText(key)} is released without an intent`);
     else if (!this.#mayBe(transaction, 'committed'))
-      this.#blame('transaction', `${keyText(key)} gets the write of a transaction that has not committed`);
+      this.#blame(RULE, `${keyText(key)} gets the write of a transaction that has not committed`);
   }
 
   /** A key gets its previous state back, which shows in its kept version. Only the coordinator may do that without an abort. */
@@ -120,12 +121,12 @@ export class TransactionChecks {
     const { lane, records, written } = transaction;
     const begun = records.pending[0]!.version;
     if (written.includes(key.id) && this.#committedRecords(transaction).length > 0)
-      this.#blame('transaction', `${keyText(key)} is restored although its write has committed`);
+      this.#blame(RULE, `${keyText(key)} is restored although its write has committed`);
     else if (
       !isSameChain(version.node, begun.node) &&
       !this.#ledger.of(lane).hasMajorityReached(justAbove(begun))
     )
-      this.#blame('transaction', `another node restores ${keyText(key)} while its transaction is pending`);
+      this.#blame(RULE, `another node restores ${keyText(key)} while its transaction is pending`);
   }
 
   /** Those that a majority has queued, unless any node has tried to abort the transaction. */
@@ -144,10 +145,10 @@ export class TransactionChecks {
       const key = this.#keys.find(latin1Bytes(id));
       const intent = key && intents.get(key);
       if (key === undefined || intent === undefined)
-        this.#blame('transaction', `a transaction has committed a write of ${id} without an intent`);
+        this.#blame(RULE, `a transaction has committed a write of ${id} without an intent`);
       else if (!this.#ledger.of(key).hasMajorityReached(justAbove(intent)))
         this.#blame(
-          'transaction',
+          RULE,
           `a committed record is replaced while ${keyText(key)} holds its intent ${formatVersion(intent)}`,
         );
     }

@@ -1,6 +1,9 @@
 /**
  * Checks that the nodes take each step of a transaction only once they know what it rests on (`src/docs/transactions.md`). A step that comes
  * too early usually does no harm, so the histories would show it only after a rare race.
+ *
+ * It watches the calls of `Steps`, so it finds an early step even if the replicas happen to get the records in order. What a step stores
+ * is left to `protocol/transaction-record-checks.ts`, which only some runs have.
  */
 import { latin1 } from '../../../src/base/bytes.ts';
 import { KvError } from '../../../src/base/errors.ts';
@@ -44,7 +47,7 @@ class Known {
   readonly outcomes = new Set<'committed' | 'aborted' | 'missing'>();
 }
 
-export class TransactionChecks {
+export class TransactionCallChecks {
   readonly #blame: Blame;
   readonly #byId = new Map<string, Known>();
   readonly #lastInLane = new Map<string, Known>();
