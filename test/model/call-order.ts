@@ -1,7 +1,8 @@
 /**
  * A model of three atomic operations that one client pipelines on a key (`src/docs/atomic-operations.md`). Each evaluation may change the
  * key or leave it as it is. A round's attempts run in order on one node, even long after the client has left that node. A fault is a
- * transient or indeterminate error, a wait for a transaction, a lost reply, a timeout, or a node that forgets a round.
+ * transient or indeterminate error, a wait for a transaction, a lost reply, a timeout, or a node that forgets a round. One of the calls may be
+ * a read, whose result may be too long for a receipt. It is then sent again without an id.
  */
 import { includes, type Model, replaced } from './search.ts';
 
@@ -27,12 +28,21 @@ export const WITHOUT_ID_RULES = {
   'end the round after it': ORDER,
 } as const;
 
-type Rule = keyof typeof CALL_ORDER_RULES | keyof typeof WITHOUT_ID_RULES;
+export const READ_RULES = {
+  'answer the retry of a read from its receipt': ORDER,
+  'leave a receipt for a retry that gives up': ORDER,
+  'write nothing behind that receipt': ORDER,
+  'end the round after it': ORDER,
+} as const;
+
+type Rule = keyof typeof CALL_ORDER_RULES | keyof typeof WITHOUT_ID_RULES | keyof typeof READ_RULES;
 
 const NONE = -1;
+/** The receipt of a read that has given up. */
+const GAVE_UP = -1;
 
 /** A number is the set of the changes that the key has after the evaluation. */
-type Reply = number | 'not run' | 'indeterminate';
+type Reply = number | 'not run' | 'indeterminate' | 'too long';
 
 interface Call {
   readonly phase: 'waiting' | 'sent' | 'done' | 'failed' | 'unknown';
@@ -43,6 +53,7 @@ interface Call {
 
 interface Attempt {
   readonly call: number;
+  readonly hasId: boolean;
   readonly isRetry: boolean;
   /** The call before it in its round. */
   readonly previous: number;
@@ -64,6 +75,8 @@ interface State {
   /** The latest call of the last round, while more may join that round. */
   readonly joinsBehind: number | null;
   readonly lastSucceeded: number;
+  /** The call that has no request id, and so no place in a round. */
+  readonly withoutId: number;
   readonly changes: number;
   readonly receipts: readonly (number | null)[];
   readonly faultsLeft: number;
@@ -72,23 +85,27 @@ interface State {
   readonly broken: string | null;
 }
 
+const WAITING: Call = { phase: 'waiting', isInDoubt: false, reply: null };
 const IN_DOUBT: Call = { phase: 'waiting', isInDoubt: true, reply: null };
 
 type Steps = ReturnType<Model<State>['steps']>;
 
 export interface CallOrderOptions {
   readonly faults: number;
-  /** A call that has no request id, and so no place in a round. */
   readonly withoutId?: number;
+  /** The call that is a read. */
+  readonly read?: number;
 }
 
-export function callOrderModel({ faults, withoutId }: CallOrderOptions, without?: Rule): Model<State> {
+export function callOrderModel(options: CallOrderOptions, without?: Rule): Model<State> {
+  const { faults, read } = options;
+
   function* send(state: State, id: number): Steps {
     const { calls, rounds, joinsBehind } = state;
     const call = calls[id]!;
     const isNext = calls.findIndex(({ phase }) => phase === 'waiting') === id;
     if (!isNext && without !== 'resend in the order of the calls') return;
-    const isAlone = id === withoutId;
+    const isAlone = id === state.withoutId;
     const joins = joinsBehind !== null && (!isAlone || without === 'begin a round for a call without an id');
     const isIdle = calls.every(({ phase }) => phase !== 'sent');
     if (!joins && !isIdle && without !== 'begin a round only when no attempt is in flight') return;
@@ -98,7 +115,14 @@ export function callOrderModel({ faults, withoutId }: CallOrderOptions, without?
     }
     const isFirst = !joins || isIdle;
     const previous = isFirst ? NONE : joinsBehind;
-    const attempt = { call: id, isRetry: call.isInDoubt, previous, isAwaited: true, isDisplaced: false };
+    const attempt = {
+      call: id,
+      hasId: !isAlone,
+      isRetry: call.isInDoubt,
+      previous,
+      isAwaited: true,
+      isDisplaced: false,
+    };
     const unfinished = rounds.filter(({ attempts }) => attempts.length > 0);
     const last = rounds.at(-1)!;
     const sent = {
@@ -111,11 +135,16 @@ export function callOrderModel({ faults, withoutId }: CallOrderOptions, without?
     yield [`send ${id}`, sent];
   }
 
-  function* receive({ calls, rounds, lastSucceeded, faultsLeft, mayOvertake }: State, id: number): Steps {
+  function* receive(state: State, id: number): Steps {
+    const { calls, rounds, lastSucceeded, faultsLeft, mayOvertake } = state;
     const call = calls[id]!;
+    const inDoubt = (other: number): Call =>
+      other !== state.withoutId ? IN_DOUBT : other === read ? WAITING : givenUp(IN_DOUBT);
     const to = (next: Call) => ({ calls: replaced(calls, id, next) });
     if (call.reply === 'not run')
       yield [`${id} must repeat`, { ...to({ ...call, phase: 'waiting', reply: null }), joinsBehind: null }];
+    else if (call.reply === 'too long')
+      yield [`${id} drops its id`, { ...to(WAITING), joinsBehind: null, withoutId: id }];
     else if (call.reply === 'indeterminate')
       yield [`${id} is in doubt`, { ...to(inDoubt(id)), joinsBehind: null }];
     else if (call.reply !== null) {
@@ -139,14 +168,10 @@ export function callOrderModel({ faults, withoutId }: CallOrderOptions, without?
     yield [`${id} loses its reply`, { ...abandon(isLost, inDoubt), ...lost }];
   }
 
-  function inDoubt(id: number): Call {
-    return id === withoutId ? givenUp(IN_DOUBT) : IN_DOUBT;
-  }
-
   function* evaluate(state: State, at: number, attempt: Attempt): Steps {
     const { calls, rounds, changes, receipts, faultsLeft } = state;
-    const { call: id, isRetry, previous } = attempt;
-    const [round, bit, hasId] = [rounds[at]!, 1 << id, id !== withoutId];
+    const { call: id, hasId, isRetry, previous } = attempt;
+    const [round, bit] = [rounds[at]!, 1 << id];
     const attempts = round.attempts.filter((each) => each !== attempt);
     const answer = (reply: Reply): Partial<State> => ({
       calls: attempt.isAwaited ? replaced(calls, id, { ...calls[id]!, reply }) : calls,
@@ -172,20 +197,31 @@ export function callOrderModel({ faults, withoutId }: CallOrderOptions, without?
       if (!attempt.isDisplaced)
         yield [`${id} meets an intent`, { rounds: replaced(rounds, at, displaced), ...fault }];
     }
-    if (receipts[id] !== null) return yield [`${id} finds its receipt`, answer(receipts[id]!)];
+    const ignoresReceipt =
+      !hasId || (id === read && without === 'answer the retry of a read from its receipt');
+    const receipt = ignoresReceipt ? null : receipts[id]!;
+    if (receipt !== null)
+      return yield [`${id} finds its receipt`, answer(receipt === GAVE_UP ? 'too long' : receipt)];
     const isBehindFailed = (round.failedAt ?? id) < id && without !== 'skip the attempts behind a failed one';
     const isBehindDisplaced =
       round.displaced % bit > 0 && without !== 'skip the attempts behind one that waits for a transaction';
     if (hasId && (isBehindFailed || isBehindDisplaced)) return yield [`${id} is skipped`, answer('not run')];
 
-    const followsReceipt = previous === NONE || !hasId || receipts[previous] !== null;
+    const isBehindGaveUp = receipts[previous] === GAVE_UP && without !== 'write nothing behind that receipt';
+    const followsReceipt = previous === NONE || !hasId || (receipts[previous] !== null && !isBehindGaveUp);
     const mayWrite = followsReceipt || without === 'write only if the previous attempt has a receipt';
     const changed = { changes: changes | bit, broken: includes(changes, bit) ? RESULT : null };
-    if (mayWrite) yield [`${id} changes the key`, { ...recorded(changes | bit), ...changed }];
+    const written = id === read ? recorded(changes) : { ...recorded(changes | bit), ...changed };
+    if (mayWrite) yield [`${id} writes the record`, written];
     else yield [`${id} would write, and is skipped`, answer('not run')];
     if (mayWrite && faultsLeft > 0) {
-      const unconfirmed = { ...answer('indeterminate'), ...changed, faultsLeft: faultsLeft - 1 };
-      yield [`${id} changes the key unconfirmed`, { ...recorded(changes | bit), ...unconfirmed }];
+      const unconfirmed = { ...answer('indeterminate'), faultsLeft: faultsLeft - 1 };
+      yield [`${id} writes the record unconfirmed`, { ...written, ...unconfirmed }];
+    }
+    if (id === read && hasId) {
+      const isRecorded = isRetry && without !== 'leave a receipt for a retry that gives up';
+      const gaveUp = { ...(isRecorded && recorded(GAVE_UP)), ...answer('too long') };
+      if (mayWrite || !isRecorded) yield [`${id} gives up`, gaveUp];
     }
     if (!isRetry || without === 'leave a receipt for a retry that changes nothing')
       yield [`${id} changes nothing`, answer(changes)];
@@ -214,10 +250,11 @@ export function callOrderModel({ faults, withoutId }: CallOrderOptions, without?
 
   return {
     initial: {
-      calls: Array(3).fill({ phase: 'waiting', isInDoubt: false, reply: null }),
+      calls: Array(3).fill(WAITING),
       rounds: [],
       joinsBehind: null,
       lastSucceeded: NONE,
+      withoutId: options.withoutId ?? NONE,
       changes: 0,
       receipts: [null, null, null],
       faultsLeft: faults,
