@@ -1,5 +1,5 @@
 /** One client's calls on a key take effect in the order of the calls, on real nodes that run on a virtual clock. */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { toBytes } from '../../src/base/bytes.ts';
 import { definite, KvError } from '../../src/base/errors.ts';
 import type { KvClient } from '../../src/client/kv-client.ts';
@@ -11,6 +11,7 @@ import { AccessRig } from '../service/access/rig.ts';
 import { Cluster } from '../support/cluster.ts';
 import { inLong } from '../support/long.ts';
 import { connected } from './on-cluster.ts';
+import { onWrites } from './on-writes.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 const SEEDS = inLong(12, 1);
@@ -370,52 +371,38 @@ t.test('independent pushes to one list all succeed, in order', async (t) => {
     t.strictSame([errors, await cluster.until(kv.listRange(key, 0, -1))], [[], called], key);
   };
 
-  const { problemWith } = AdmissionControl.prototype;
-  let writes = 0;
-  AdmissionControl.prototype.problemWith = function (...args) {
-    const isShed = ++writes % 17 === 0 && writes < 150;
-    return isShed ? definite('BUSY', 'the node is full') : problemWith.apply(this, args);
-  };
-  await pushes('a node answers BUSY', async () => {}).finally(() => {
-    AdmissionControl.prototype.problemWith = problemWith;
-  });
+  const restore = onWrites((count) =>
+    count % 17 === 0 && count < 150 ? definite('BUSY', 'the node is full') : undefined,
+  );
+  await pushes('a node answers BUSY', async () => {}).finally(restore);
 
   const killed = 'the node is killed';
   const node = (await cluster.until(kv.owners(killed))).owners[0]!.name;
   await pushes(killed, () => pause(5).then(() => cluster.crash(node)));
 });
 
-t.test('a retried increment is not overtaken by another operation, even if its error is lost', async (t) => {
+/** Cuts the client off from the node of the key `k` when the second write arrives there. */
+async function losingReplies(t: Test, firstError?: KvError) {
   const cluster = await Cluster.formed();
   const kv = await connected(cluster);
-  await cluster.until(kv.increment('k'));
+  await cluster.until(kv.getAndDelete('k'));
   const node = (await cluster.until(kv.owners('k'))).owners[0]!.name;
-  const { problemWith } = AdmissionControl.prototype;
-  t.teardown(() => {
-    AdmissionControl.prototype.problemWith = problemWith;
-  });
-  let writes = 0;
-  AdmissionControl.prototype.problemWith = function (...args) {
-    if (++writes === 2) cluster.network.cut('library', node);
-    return writes === 1 ? definite('BUSY', 'the node is full') : problemWith.apply(this, args);
-  };
-  t.strictSame(await cluster.until(Promise.all([kv.increment('k'), kv.getAndSet('k', '7')])), [2, '2']);
+  t.teardown(
+    onWrites((count) => {
+      if (count === 2) cluster.network.cut('library', node);
+      return count === 1 ? firstError : undefined;
+    }),
+  );
+  return { cluster, kv };
+}
+
+t.test('a retried increment is not overtaken by another operation, even if its error is lost', async (t) => {
+  const { cluster, kv } = await losingReplies(t, definite('BUSY', 'the node is full'));
+  t.strictSame(await cluster.until(Promise.all([kv.increment('k'), kv.getAndSet('k', '7')])), [1, '1']);
 });
 
 t.test('a retried operation that had changed nothing does not run after a later one', async (t) => {
-  const cluster = await Cluster.formed();
-  const kv = await connected(cluster);
-  await cluster.until(kv.listLength('k'));
-  const node = (await cluster.until(kv.owners('k'))).owners[0]!.name;
-  const { problemWith } = AdmissionControl.prototype;
-  t.teardown(() => {
-    AdmissionControl.prototype.problemWith = problemWith;
-  });
-  let writes = 0;
-  AdmissionControl.prototype.problemWith = function (...args) {
-    if (++writes === 2) cluster.network.cut('library', node);
-    return problemWith.apply(this, args);
-  };
+  const { cluster, kv } = await losingReplies(t);
   const calls = [kv.listPop('k'), kv.listPush('k', ['later']), kv.listRange('k', 0, -1)];
   t.strictSame(await cluster.until(Promise.all(calls)), [null, 1, ['later']]);
 });
