@@ -15,6 +15,7 @@
 import { readU64 } from '../base/bytes.ts';
 import { assert, definite, KvError } from '../base/errors.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
+import { QUEUED_READS_LEVEL } from '../membership/config/feature-level.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Random } from '../ports/random.ts';
 import type { KeyHasher } from '../ring/hash.ts';
@@ -27,6 +28,7 @@ import type { Diagnostics } from './diagnostics/diagnostics.ts';
 import { CallOrder } from './order/call-order.ts';
 import { fixResult, hideLaterSet, resultsOf } from './order/overwritten.ts';
 import { enterDatabase } from './requests/database.ts';
+import { readResult } from './requests/replies.ts';
 import { AbortWatch } from './timing/abort-watch.ts';
 import { Alarm } from './timing/alarm.ts';
 import type { ClientConnection, ClientNode, NodeListener } from './transport/client-node.ts';
@@ -40,6 +42,7 @@ import {
   refusalError,
   rejectWithCallerStack,
   replyError,
+  reportedError,
   showRequest,
   timeoutError,
   unreachableError,
@@ -134,7 +137,12 @@ export class Dispatcher implements NodeListener {
     this.diagnostics = options.diagnostics;
     this.#asideMax = Math.min(ASIDE_MAX, REQUESTS_MAX - options.settings.inFlightMax);
     this.timeouts = new Timeouts(options.settings);
-    this.order = new CallOrder(options.clock, options.hasher, (request) => this.#onReady(request));
+    this.order = new CallOrder(
+      options.clock,
+      options.hasher,
+      (request) => this.#onReady(request),
+      () => (this.#pool.config?.featureLevel ?? 0) >= QUEUED_READS_LEVEL,
+    );
     this.#ids = new RequestIds(options.clock, options.random);
     this.#alarm = new Alarm(options.clock, () => this.#sweep());
   }
@@ -277,7 +285,7 @@ export class Dispatcher implements NodeListener {
       this.#onErrorReply(request, connection, frame);
       return;
     }
-    const result = request.readReply(frame);
+    const result = request.isAtomic() ? readResult(frame) : request.readReply(frame);
     if (result === undefined) return this.#onMalformed(request, connection, frame.type);
     if (result === RESEND) return this.#sendAgain(request, connection);
     if (request.isAtomic()) return this.#onAtomicReply(request, connection, result as Body);
@@ -308,10 +316,14 @@ export class Dispatcher implements NodeListener {
     this.#sendAgain(request, connection);
   }
 
-  /** No attempt has taken effect, or ever will. The write starts over as a transaction. */
+  /** No attempt has taken effect, or ever will. A write starts over as a transaction, and a read as a plain one. */
   #onTooLong(request: AtomicRequest, connection: ClientConnection): void {
     this.#ids.close(request);
     request.clearDoubt();
+    if (request.isRead) {
+      request.wave!.onLongRead();
+      return this.#sendInNextRound(request);
+    }
     request.body = { ...request.body, long: true };
     if (this.#mayExtendDeadline(request)) request.deadlineMs = this.#clock.monotonicMs() + request.timeoutMs;
     this.#sendAgain(request, connection);
@@ -377,8 +389,19 @@ export class Dispatcher implements NodeListener {
     const nowMs = this.#clock.monotonicMs();
     if (error.code === 'QUORUM_TIMEOUT') this.#slow.onTimeout(request, nowMs, this.timeouts);
     if (error.code === 'AUTH_REQUIRED') connection.node.onLoginRevoked(connection);
-    this.#onAttemptFailed(request, error, nowMs);
+    if (request.isRead && request.isAtomic() && error.definite && !request.failures.isInDoubt) {
+      request.onFailure(error, true);
+      this.#unqueue(request);
+      this.#sendInNextRound(request);
+    } else this.#onAttemptFailed(request, error, nowMs);
     if (suggestsStaleRing(error)) this.#ring.onRingStale(nowMs, this.#unfinished > 0);
+  }
+
+  /** Turns a queued read into a plain one. No attempt may be in doubt, or a later write could take effect before the plain read. */
+  #unqueue(read: Request): void {
+    if (!read.isAtomic()) return;
+    this.#ids.close(read);
+    (read as Request).atomic = undefined;
   }
 
   #onMalformed(request: Request, connection: ClientConnection, type: number): void {
@@ -406,6 +429,7 @@ export class Dispatcher implements NodeListener {
 
   #dispatch(request: Request, nowMs: number): void {
     const pipeline = request.wave?.pipeline;
+    if (request.wave?.hasLongReads && request.isRead && !request.failures.isInDoubt) this.#unqueue(request);
     if (request.wave?.kind === 'atomic' && !this.#getsId(request)) pipeline?.closeRound();
     if (pipeline?.stalls(request, nowMs)) {
       this.#setState(request, STALLED);
@@ -441,7 +465,8 @@ export class Dispatcher implements NodeListener {
     this.#setState(request, connection.sent);
     request.sentAtMs = nowMs;
     const idFields = request.isAtomic() ? this.#idFields(request, connection, nowMs) : roundField(request);
-    if (request.type === EVAL && !connection.ordersScripts) request.wave?.pipeline?.closeRound();
+    const isUnordered = request.type === EVAL ? !connection.ordersScripts : !request.isAtomic();
+    if (isUnordered) request.wave?.pipeline?.closeRound();
     connection.inFlight++;
     if (request.type === BLOCK) request.deadlineMs = Number.POSITIVE_INFINITY;
     writeRequest(
@@ -466,7 +491,7 @@ export class Dispatcher implements NodeListener {
 
   /** Without retries, an id serves only to keep the operation in order with others. */
   #getsId({ atomic, isLongWrite, wave }: Request): boolean {
-    if (isLongWrite || atomic!.refusals >= REFUSALS_MAX) return false;
+    if (atomic === undefined || isLongWrite || atomic.refusals >= REFUSALS_MAX) return false;
     return this.#settings.retries > 0 || (wave?.kind === 'atomic' && wave.size > 1);
   }
 
@@ -693,8 +718,8 @@ export class Dispatcher implements NodeListener {
 
   #fail(request: Request, error: KvError): void {
     this.#release(request);
-    this.#endOverwritten(request, withEarlierDoubt(request.failures, error));
-    this.#reject(request, withEarlierDoubt(request.failures, error));
+    this.#endOverwritten(request, reportedError(request, error));
+    this.#reject(request, reportedError(request, error));
     this.#afterCompletion(request);
   }
 

@@ -62,6 +62,7 @@ const GET: OperationType<
 > = {
   command: { name: 'get', category: 'string', isFast: true },
   access: 'read',
+  isChangeRequest: true,
   parse(body) {
     const limit = integerField(body, 'limit', 1, Number.MAX_SAFE_INTEGER);
     return limit === undefined

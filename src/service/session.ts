@@ -48,7 +48,7 @@ import { type ClusterBackend, ClusterSession } from './cluster-session.ts';
 import { putAtomically } from './execution/atomic-put.ts';
 import { hasDeleted, mayDelete } from './execution/delete-results.ts';
 import { isUnreadable, mayDeleteExactly } from './execution/exact-delete.ts';
-import type { Executed, Execution } from './execution/executor.ts';
+import { type Executed, type Execution, isPlainRead, isQueuedRead } from './execution/executor.ts';
 import type { Forwarding } from './execution/forwarding.ts';
 import type { WriteOrder } from './execution/write-order.ts';
 import { FaultBoundary } from './fault-boundary.ts';
@@ -450,7 +450,12 @@ export class ServiceSession extends ClusterSession {
     options: ExecuteOptions = {},
   ): Promise<Executed<ResultOf<O>>> {
     const key = storedKey(options.context?.database ?? this.database, given);
-    const problem = this.checks.operationProblem(key, operation);
+    const problem =
+      this.checks.operationProblem(key, operation) ??
+      // Its receipt is a write.
+      (isQueuedRead(operation, options.identity)
+        ? this.checks.keyProblem(WRITE, key, 0, key.length)
+        : undefined);
     if (problem !== undefined) return Promise.reject(problem);
     const executing =
       this.observer === undefined
@@ -484,12 +489,13 @@ export class ServiceSession extends ClusterSession {
       onApplied: options.onApplied,
     };
     if (this.gate.isOpen) return this.#dispatch(key, operation, r, execution);
-    return this.gate.execute(key, operation, timeoutMs, (at, part) => this.#dispatch(at, part, r, execution));
+    const waiting = { isRead: isPlainRead(operation, identity), timeoutMs };
+    return this.gate.execute(key, operation, waiting, (at, part) => this.#dispatch(at, part, r, execution));
   }
 
   #dispatch<O extends Operation>(key: Uint8Array, operation: O, r: number, execution: Execution) {
     const { executor, forwarding } = this.#backend;
-    if (accessOf(operation) === 'read') return executor.read(key, operation, r, execution);
+    if (isPlainRead(operation, execution.identity)) return executor.read(key, operation, r, execution);
     const claims = this.#claims;
     if (claims.isEmpty) return forwarding.write(key, operation, execution);
     const ref = executor.keyRef(key);

@@ -5,7 +5,7 @@
 
 import { copyBytes } from '../base/bytes.ts';
 import { isSparing } from '../ops/sparing-writes.ts';
-import { accessOf, type Operation } from '../ops/table.ts';
+import type { Operation } from '../ops/table.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { KeyRef } from '../ring/key-ref.ts';
 import type { Body } from '../wire/body.ts';
@@ -83,11 +83,10 @@ export class WaiterGate {
   execute<O extends Operation, R>(
     given: Uint8Array,
     whole: O,
-    timeoutMs: number,
+    { isRead, timeoutMs }: { readonly isRead: boolean; readonly timeoutMs: number },
     start: (key: Uint8Array, operation: O) => Promise<R>,
   ): Promise<R> {
     const tag = this.#barriers.tagOf(given);
-    const isRead = accessOf(whole) === 'read';
     const isTaken = this.#barriers.interestIn(tag) === TAKING;
     if (!(isRead ? this.#holdsRead(tag) : this.#holdsWrite(tag))) return start(given, whole);
     const key = copyBytes(given);

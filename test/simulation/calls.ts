@@ -17,6 +17,8 @@ const CALLS_MAX = 10;
 const THINK_MS = 200;
 const GAPS_MS = [0, 0, 0, 1, 10, 60];
 const KINDS = ['append', 'append', 'append', 'append', 'script', 'update', 'set', 'delete', 'get'] as const;
+/** A few of these make a value too long for the receipt of a read. */
+const PADDING = '.'.repeat(400);
 const APPEND = `return redis.call('APPEND', KEYS[1], ARGV[1])`;
 
 interface Call {
@@ -52,7 +54,8 @@ export class Calls {
       const calls = await this.#playRound(client, host, key);
       const text = calls
         .map(({ kind, mark, outcome, value }) => `${kind} ${value ?? mark} ${outcome}`)
-        .join(', ');
+        .join(', ')
+        .replaceAll(PADDING, '…');
       transcript.tell(host, `${key}: ${text}`);
       if (!isInOrder(calls)) this.problems.push(`calls: those on ${key} took effect out of order: ${text}`);
       await pause(cluster.clock, this.#random.next() * THINK_MS);
@@ -64,10 +67,11 @@ export class Calls {
     const { cluster } = this.#context;
     const random = this.#random;
     const calls: Promise<Call>[] = [];
-    // Calls of one kind share their round trips.
-    const kinds = random.below(2) === 0 ? KINDS : [pick(KINDS, random)];
+    // Calls of one kind share their round trips, and so do reads among atomic operations.
+    const kinds = pick<readonly Call['kind'][]>([KINDS, [pick(KINDS, random)], ['append', 'get']], random);
+    const padding = random.below(4) === 0 ? PADDING : '';
     for (let left = 2 + random.below(CALLS_MAX - 2); left > 0; left--) {
-      calls.push(this.#call(client, key, pick(kinds, random), `<${calls.length}>`));
+      calls.push(this.#call(client, key, pick(kinds, random), `<${calls.length}${padding}>`));
       const gapMs = random.next() * pick(GAPS_MS, random);
       if (gapMs > 0) await pause(cluster.clock, gapMs);
       if (random.below(20) === 0) cluster.network.reset(host, pick(cluster.names, random));

@@ -28,6 +28,7 @@ import { Request } from '../transport/request.ts';
 import { type OrderedCall, Wave, type WaveKind } from '../transport/wave.ts';
 import { covers, keysOf, kindOf } from './footprint.ts';
 import { readsOnlyValue } from './overwritten.ts';
+import { atomicStateOf, canQueue, QUEUED_READS_MAX } from './queued-reads.ts';
 
 /** Keeps a hash a small integer, which a Map stores without allocating. */
 const HASH_MASK = 0x3fffffff;
@@ -63,6 +64,7 @@ export class CallOrder {
   readonly #clock: Clock;
   readonly #hasher: KeyHasher;
   readonly #onReady: (request: Request) => void;
+  readonly #nodesQueueReads: () => boolean;
   readonly #root: Scope = { lines: new Map(), parent: undefined, position: 0, isOpen: true };
   readonly #renewals: Scope = { ...this.#root, lines: new Map() };
   readonly #ready: OrderedCall[] = [];
@@ -77,10 +79,16 @@ export class CallOrder {
   beforeNextCall: (() => void) | undefined = undefined;
 
   /** @param onReady called when a request that had blockers has none left. It may have ended meanwhile. */
-  constructor(clock: Clock, hasher: KeyHasher, onReady: (request: Request) => void) {
+  constructor(
+    clock: Clock,
+    hasher: KeyHasher,
+    onReady: (request: Request) => void,
+    nodesQueueReads: () => boolean,
+  ) {
     this.#clock = clock;
     this.#hasher = hasher;
     this.#onReady = onReady;
+    this.#nodesQueueReads = nodesQueueReads;
   }
 
   /** When a callback that holds back later calls last ran (monotonic). */
@@ -262,6 +270,7 @@ export class CallOrder {
       // The first caller may reuse its bytes once its own call has ended.
       if (wave.size === 1) wave.key = copyBytes(key);
       if (kind === 'atomic') wave.kind = kind;
+      else if (kind === 'read' && isAtomic(wave.kind)) queueRead(wave, call as Request);
     } else {
       wave = new Wave(scope.lines, hash, key, kind, call.position);
       wave.sibling = call.wave;
@@ -280,10 +289,17 @@ export class CallOrder {
     const isWaiting = wave.previous !== undefined;
     if (kind === 'set' || (kind === 'read' && wave.kind === 'set' && readsOnlyValue(call as Request)))
       return wave.kind === 'set' && isWaiting && haveSameTerms(wave.waiting![0] as Request, call as Request);
+    if (kind === 'read' && isAtomic(wave.kind)) return isWaiting && this.#mayQueue(wave, call as Request);
     if (kind === wave.kind && (kind === 'read' || kind === 'increment' || kind === 'script')) return true;
     if (kind !== wave.kind && !(isAtomic(kind) && isAtomic(wave.kind))) return false;
     // Requests that leave together get the same stamp, so a node that refuses the id of one also refuses those after it.
     return isWaiting || wave.pipeline!.startMs === this.#clock.monotonicMs();
+  }
+
+  /** Within a callback, the writes of the wave may wait for outer calls that the read would pass. */
+  #mayQueue({ lines, queuedReads, hasLongReads }: Wave, read: Request): boolean {
+    if (lines !== this.#root.lines || queuedReads === QUEUED_READS_MAX || hasLongReads) return false;
+    return canQueue(read) && this.#nodesQueueReads();
   }
 
   #follow(request: Request): void {
@@ -361,6 +377,12 @@ function coversLine(request: Request, last: Wave): boolean {
   for (let wave: Wave | undefined = last; wave !== undefined; wave = wave.previous)
     if (covers(request, wave.key)) return true;
   return false;
+}
+
+function queueRead(wave: Wave, read: Request): void {
+  wave.kind = 'atomic';
+  wave.queuedReads++;
+  read.atomic = atomicStateOf(read);
 }
 
 function isAtomic(kind: WaveKind): boolean {

@@ -117,6 +117,7 @@ export function onlyKeyOf({ name, keys }: Command): Uint8Array | undefined {
 }
 
 function isFollowed({ wave }: Request): boolean {
+  if (wave?.kind === 'atomic' && wave.size > 1) return true;
   return wave?.next !== undefined || wave?.dependents?.some(({ isRead }) => isRead !== true) === true;
 }
 

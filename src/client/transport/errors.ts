@@ -70,12 +70,17 @@ export function lostError(request: Request, node: string, cause: KvError): KvErr
   const message = `${cause.message} [while ${showRequest(request)} was in flight to ${node}]`;
   // A node that shuts down gracefully sends BUSY last. It has not started any request that it has not replied to.
   if (cause.code === 'BUSY') return definite(code, message, cause);
-  return new KvError(code, `${message}${indeterminateSuffix(request)}`, { definite: request.isRead, cause });
+  return new KvError(code, `${message}${indeterminateSuffix(request)}`, {
+    definite: !request.mayChangeRecord,
+    cause,
+  });
 }
 
 /** A retry was refused, so the outcome of the earlier attempts cannot be determined. */
 export function noReceiptError(request: Request, node: string): KvError {
   const cause = 'its reply was lost, and the key has no receipt with that reply';
+  if (request.isRead)
+    return definite('QUORUM_CONTESTED', `${showRequest(request)} failed: ${cause} [at ${node}]`);
   return indefinite(
     'QUORUM_CONTESTED',
     `${showRequest(request)} may have taken effect: ${cause} [at ${node}]`,
@@ -125,6 +130,12 @@ export function withEarlierDoubt({ isInDoubt }: Pick<Failures, 'isInDoubt'>, err
   if (!isInDoubt || !error.definite) return error;
   const message = `${error.message}; an earlier attempt may have taken effect`;
   return new KvError(error.code, message, { definite: false, cause: error });
+}
+
+/** The error that a request ends with. That of a read is definite, even if a receipt of the read may have been stored. */
+export function reportedError({ isRead, atomic, failures }: Request, error: KvError): KvError {
+  if (!isRead || atomic === undefined) return withEarlierDoubt(failures, error);
+  return error.definite ? error : definite(error.code, error.message, error.cause);
 }
 
 /** Whether the current attempt definitely had no effect. For earlier attempts, see {@link withEarlierDoubt}. */

@@ -1,5 +1,4 @@
 /** How long a request stays at a suspect node. */
-import { CHANGE } from '../../wire/message-type.ts';
 import type { Request } from './request.ts';
 import { SILENCE_MS } from './timeouts.ts';
 
@@ -13,7 +12,7 @@ const ATOMIC_OPERATION_MS = 2;
  * would contend with their own first attempts, and all of them would time out. At least half of the remaining time is
  * reserved for the next node.
  */
-export function failoverAt({ type, deadlineMs }: Request, suspectMs: number, others: number): number {
-  if (type !== CHANGE) return suspectMs;
+export function failoverAt({ atomic, deadlineMs }: Request, suspectMs: number, others: number): number {
+  if (atomic === undefined) return suspectMs;
   return suspectMs + Math.min(others * ATOMIC_OPERATION_MS, SILENCE_MS, (deadlineMs - suspectMs) / 2);
 }

@@ -12,7 +12,7 @@ import { type Address, isWildcard, withReachedHost } from '../../ports/network.t
 import type { KeyHasher } from '../../ring/hash.ts';
 import { buildRing, type Ring } from '../../ring/ring.ts';
 import { slotOf } from '../../ring/slot.ts';
-import { CHANGE, POST } from '../../wire/message-type.ts';
+import { POST } from '../../wire/message-type.ts';
 import { type ClientConnection, ClientNode, type NodeListener, type NodeSettings } from './client-node.ts';
 import type { Welcome } from './node-connection.ts';
 import { Proximity } from './proximity.ts';
@@ -327,7 +327,7 @@ export class NodePool {
       this.#hasher.hash(request.key);
       request.slot = slotOf(this.#hasher.hi);
     }
-    if (request.type === CHANGE && request.startMs < (this.#redirectedUntilMs.get(request.slot) ?? -Infinity))
+    if (request.isAtomic() && request.startMs < (this.#redirectedUntilMs.get(request.slot) ?? -Infinity))
       request.ignoresDistance = true;
     if (request.ignoresDistance) return this.#preferenceList(request.slot);
     let owners = this.#owners[request.slot];

@@ -29,7 +29,7 @@ export function writeRequest(
 ): void {
   // 0 would mean the node's default.
   const budgetMs = Math.max(1, Math.floor(leftMs));
-  switch (request.type) {
+  switch (request.isAtomic() ? CHANGE : request.type) {
     case GET:
       writeGet(
         outbox,
@@ -60,7 +60,7 @@ export function writeRequest(
         request.id,
         {
           budget: request.isLongWrite ? Math.ceil(budgetMs * TRANSACT_BUDGET_SHARE) : budgetMs,
-          ...request.body,
+          ...(request.atomic?.read ?? request.body),
           ...idFields,
         },
         request.key,

@@ -49,8 +49,10 @@ export interface IdTrace {
   readonly retryStampMin?: number;
 }
 
-/** The fields that only a CHANGE has. */
+/** The fields of a request that is sent as a CHANGE. */
 export interface AtomicState {
+  /** The operation, if the request is a queued read (`order/queued-reads.ts`). */
+  readonly read?: Body;
   /** Reads the result from the map that `readReply` returns. */
   readonly parseResult: ResultParser<unknown>;
   /** The id by which nodes deduplicate retries. Without it, an attempt with an indeterminate outcome is not retried. */
@@ -183,6 +185,11 @@ export class Request {
     return this.isReadOnly || !WRITES.includes(this.type);
   }
 
+  /** A queued read leaves a receipt, so its attempts can be in doubt like those of a write. */
+  get mayChangeRecord(): boolean {
+    return this.atomic !== undefined || !this.isRead;
+  }
+
   /** Safe to resend even if the outcome of an earlier attempt is unknown. */
   get isRepeatable(): boolean {
     return this.isRead || this.atomic?.requestId !== undefined;
@@ -217,7 +224,7 @@ export class Request {
     this.failures = {
       count: count + 1,
       lastError: error,
-      isInDoubt: isInDoubt || (!isDefinite && !this.isRead),
+      isInDoubt: isInDoubt || (!isDefinite && this.mayChangeRecord),
     };
   }
 

@@ -7,6 +7,7 @@ import type { Pipeline } from './pipeline.ts';
  * - `read`: reads change nothing.
  * - `set`: only the last one is sent, since it would overwrite the others at once. Gets among them are answered from the sets.
  * - `atomic`, `increment`: they share a {@link Pipeline}. Increments commute, so a pipeline may also retry one that was overtaken.
+ *   Reads may join such a wave while it waits (`order/queued-reads.ts`).
  * - `script`: scripts on one key share a pipeline of their own, because the node orders them apart from atomic operations.
  * - `update`: `recipes/updates.ts` runs them in order.
  * - `alone`: none.
@@ -45,6 +46,10 @@ export class Wave {
   /** Calls outside the line that wait for it to end. It takes no more calls then, or it might never end. */
   dependents: OrderedCall[] | undefined = undefined;
   pipeline: Pipeline | undefined = undefined;
+  /** The number of reads that have joined its atomic operations. */
+  queuedReads = 0;
+  /** A queued read of its line was too long, so the next ones probably are. */
+  hasLongReads = false;
 
   constructor(lines: Map<number, Wave>, hash: number, key: Uint8Array, kind: WaveKind, position: number) {
     this.lines = lines;
@@ -53,8 +58,15 @@ export class Wave {
     this.kind = kind;
     this.position = position;
     this.previous = lines.get(hash);
-    if (this.previous !== undefined) this.previous.next = this;
     lines.set(hash, this);
+    if (this.previous === undefined) return;
+    this.previous.next = this;
+    this.hasLongReads = this.previous.hasLongReads;
+  }
+
+  onLongRead(): void {
+    for (let wave: Wave | undefined = this; wave?.hasLongReads === false; wave = wave.next)
+      wave.hasLongReads = true;
   }
 }
 

@@ -8,7 +8,7 @@ import { isCursor } from '../../features/listing/scan/cursor.ts';
 import type { RequestTrace } from '../../features/load/request-trace.ts';
 import { isChangeRequest, unknownOperation } from '../../ops/table.ts';
 import type { ClientClaims } from '../../service/client-claims.ts';
-import { replyOf } from '../../service/execution/executor.ts';
+import { isQueuedRead, replyOf } from '../../service/execution/executor.ts';
 import { type Body, frameBody } from '../../wire/body.ts';
 import type { Frame } from '../../wire/frame.ts';
 import {
@@ -208,20 +208,22 @@ async function runChange(call: NativeRequest, body: Body, place: PlaceInRound | 
   const mayRedirect = redirect === true && request?.isRetry === false;
   const identity = request && { request, mayRedirect, place, answerBytesMax: RESULT_BYTES_MAX };
   if (operation === undefined) return redisChange(call, body, { timeoutMs: budget, identity });
-  const mayBeLong = operation.op === 'changeCollection';
-  if (mayBeLong && long === true && request === undefined)
+  const isCommandWrite = operation.op === 'changeCollection';
+  if (isCommandWrite && long === true && request === undefined)
     return longWrite(call, { key: copyBytes(key), operation }, budget);
+  const isRead = isQueuedRead(operation, identity);
   const options = {
     context,
     timeoutMs: budget,
     wantsVersion: operation.op === 'set' || operation.op === 'setCollection' || operation.op === 'setLeased',
     identity,
-    givesUp: mayBeLong ? whenToGiveUp(context, operation) : undefined,
-  };
+    givesUp: isRead ? 'early' : isCommandWrite ? whenToGiveUp(context, operation) : undefined,
+  } as const;
   try {
     return replyOf(await store.execute(key, operation, options), identity);
   } catch (error) {
-    if (mayBeLong && needsTransaction(error, request?.isRetry === true)) return { tooLong: true };
+    if ((isRead || isCommandWrite) && needsTransaction(error, request?.isRetry === true))
+      return { tooLong: true };
     return host.service.refusalOf(error);
   }
 }

@@ -31,6 +31,8 @@ export const INCREMENTS_LEVEL = 12;
 export const RANGE_CONDITIONS_LEVEL = 12;
 /** Every member knows the operation `incrementExpiring`, which may be forwarded to any of them. */
 export const EXPIRING_COUNTERS_LEVEL = 12;
+/** A CHANGE may be a read. An older release would run it out of order. */
+export const QUEUED_READS_LEVEL = 12;
 /** A node stores its own copy of the cluster's settings. An older release would not keep it current. */
 export const SETTINGS_COPY_LEVEL = 12;
 /** The highest level that this version supports. */

@@ -11,7 +11,8 @@ import { PagesMissing } from '../../collections/tree/page-source.ts';
 import { evaluate } from '../../ops/evaluate.ts';
 import { type KeyEvent, onKey } from '../../ops/key-events.ts';
 import type { FoundKey, KeyState } from '../../ops/key-view.ts';
-import type { Operation, ResultOf } from '../../ops/table.ts';
+import { encodedBytesMax } from '../../ops/sequence.ts';
+import { accessOf, type Operation, type ResultOf } from '../../ops/table.ts';
 import type { ClusterClock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import { type AtomicOperation, GAVE_UP } from '../../replication/atomic/operation.ts';
@@ -48,6 +49,15 @@ export interface RetryIdentity {
   /** The client chose this node for being near, and can go to the first replica instead. Never set on a retry. */
   readonly mayRedirect?: boolean;
   readonly place?: RoundPlace | undefined;
+}
+
+/** A read that has a place in its client's round takes the path of a write, which keeps it in order with the others. */
+export function isQueuedRead(operation: Operation, identity: RetryIdentity | undefined): boolean {
+  return identity?.place !== undefined && accessOf(operation) === 'read';
+}
+
+export function isPlainRead(operation: Operation, identity: RetryIdentity | undefined): boolean {
+  return identity?.place === undefined && accessOf(operation) === 'read';
 }
 
 export interface Execution {
@@ -336,6 +346,7 @@ class AtomicStep implements AtomicOperation {
         memory,
         notifier !== undefined,
       );
+      this.#requireRoomInReceipt(result);
       this.#events = events;
       this.#result = result;
       this.#hasChanged = next !== undefined;
@@ -357,6 +368,13 @@ class AtomicStep implements AtomicOperation {
     if (presence?.hasDropped !== true || this.request !== undefined) return;
     this.#dropped ??= presence.drop();
     throw this.#dropped;
+  }
+
+  /** The retry of a read must not fail for want of its result. @throws {@link GAVE_UP} */
+  #requireRoomInReceipt(result: Body): void {
+    const { identity } = this.#execution;
+    if (this.givesUp === undefined || !isQueuedRead(this.#operation, identity)) return;
+    if (encodedBytesMax(result) > identity!.answerBytesMax) throw GAVE_UP;
   }
 
   /** Each load repeats the run, so the second half of a timeout gets less far than the first. @throws {@link GAVE_UP} */

@@ -24,6 +24,7 @@ export const CHANGE_RPC = {
     done: s.map({ done: s.boolean }),
     stored: s.map({ done: s.boolean, version: s.lenient(version) }),
     previous: s.map({ before: s.nullable(s.map({ value: s.bytes })) }),
+    found: s.map({ entry: s.nullable(s.map({ value: s.bytes })) }),
     /** Decimal text, because it may need 64 bits. */
     sum: s.map({ value: s.where(s.string, (text) => /^-?\d{1,19}$/.test(text)) }),
     length: s.map({ length: s.count }),
