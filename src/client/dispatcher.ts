@@ -15,7 +15,6 @@
 import { readU64 } from '../base/bytes.ts';
 import { assert, definite, KvError } from '../base/errors.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../base/limits.ts';
-import { QUEUED_READS_LEVEL } from '../membership/config/feature-level.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Random } from '../ports/random.ts';
 import type { KeyHasher } from '../ring/hash.ts';
@@ -27,6 +26,7 @@ import { REFUSALS_MAX } from '../wire/request-issuer.ts';
 import type { Diagnostics } from './diagnostics/diagnostics.ts';
 import { CallOrder } from './order/call-order.ts';
 import { fixResult, hideLaterSet, resultsOf } from './order/overwritten.ts';
+import { queuesReads } from './order/queued-reads.ts';
 import { enterDatabase } from './requests/database.ts';
 import { readResult } from './requests/replies.ts';
 import { AbortWatch } from './timing/abort-watch.ts';
@@ -141,7 +141,7 @@ export class Dispatcher implements NodeListener {
       options.clock,
       options.hasher,
       (request) => this.#onReady(request),
-      () => (this.#pool.config?.featureLevel ?? 0) >= QUEUED_READS_LEVEL,
+      () => queuesReads(this.#pool.config),
     );
     this.#ids = new RequestIds(options.clock, options.random);
     this.#alarm = new Alarm(options.clock, () => this.#sweep());
@@ -311,6 +311,7 @@ export class Dispatcher implements NodeListener {
    */
   #onRefused(request: AtomicRequest, connection: ClientConnection, reply: Body): void {
     this.#ids.onReply(request, connection, reply);
+    if (request.isRead && request.position > request.wave!.pipeline!.lastWriteSent) request.clearDoubt();
     if (request.failures.isInDoubt) return this.#fail(request, noReceiptError(request, connection.label));
     request.atomic.refusals++;
     this.#sendAgain(request, connection);
@@ -483,6 +484,7 @@ export class Dispatcher implements NodeListener {
     const { wave, atomic } = request;
     const id = this.#getsId(request) ? this.#ids.attempt(request, connection, nowMs) : undefined;
     if (id === undefined) this.#ids.close(request);
+    if (!request.isRead) wave?.pipeline?.onWriteSent(request);
     const previous = wave?.pipeline?.onAtomicSent(atomic.requestId?.sequence, wave.kind === 'increment');
     const fields = id && Object.assign(id, roundField(request, previous));
     const mayRedirect = atomic.requestId !== undefined && this.#pool.routesByDistance(request);

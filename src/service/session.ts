@@ -9,7 +9,7 @@
 import { copyBytes, latin1, latin1Bytes } from '../base/bytes.ts';
 import { databaseOf, storedKey, storedLengthProblem } from '../base/databases.ts';
 import { type DeletedKeys, oneDeletedKey } from '../base/deleted-keys.ts';
-import { assert, type KvError, overloadedError } from '../base/errors.ts';
+import { assert, definite, type KvError, overloadedError } from '../base/errors.ts';
 import { FROM_FRAME, FROM_NODE, FROM_REDIS, type Origin } from '../base/origin.ts';
 import { requireMembership } from '../membership/availability.ts';
 import { majority, quorumOf } from '../membership/config/cluster-config.ts';
@@ -22,6 +22,7 @@ import { READ_BYTES_MAX } from '../replication/groups/limits.ts';
 import type { Responder } from '../replication/peer.ts';
 import { PromiseResponder } from '../replication/promise-responder.ts';
 import type { KeyRef } from '../ring/key-ref.ts';
+import { slotOf } from '../ring/slot.ts';
 import type { MemoryAccount } from '../scheduling/memory/account.ts';
 import { type Payer, RequestTerms } from '../scheduling/request-terms.ts';
 import { ResultMemory } from '../scheduling/result-memory.ts';
@@ -48,7 +49,7 @@ import { type ClusterBackend, ClusterSession } from './cluster-session.ts';
 import { putAtomically } from './execution/atomic-put.ts';
 import { hasDeleted, mayDelete } from './execution/delete-results.ts';
 import { isUnreadable, mayDeleteExactly } from './execution/exact-delete.ts';
-import { type Executed, type Execution, isPlainRead, isQueuedRead } from './execution/executor.ts';
+import { type Executed, type Execution, isPlainRead } from './execution/executor.ts';
 import type { Forwarding } from './execution/forwarding.ts';
 import type { WriteOrder } from './execution/write-order.ts';
 import { FaultBoundary } from './fault-boundary.ts';
@@ -450,12 +451,7 @@ export class ServiceSession extends ClusterSession {
     options: ExecuteOptions = {},
   ): Promise<Executed<ResultOf<O>>> {
     const key = storedKey(options.context?.database ?? this.database, given);
-    const problem =
-      this.checks.operationProblem(key, operation) ??
-      // Its receipt is a write.
-      (isQueuedRead(operation, options.identity)
-        ? this.checks.keyProblem(WRITE, key, 0, key.length)
-        : undefined);
+    const problem = this.checks.operationProblem(key, operation);
     if (problem !== undefined) return Promise.reject(problem);
     const executing =
       this.observer === undefined
@@ -463,6 +459,15 @@ export class ServiceSession extends ClusterSession {
         : this.#executeObserved(key, operation, options);
     if (mayDelete(operation)) this.#countDelete(latin1(key), operation, executing);
     return executing;
+  }
+
+  /** @throws KvError unless a read of this stored key may run as an atomic operation, which reads a majority and writes a receipt. */
+  requireQueuedRead(key: Uint8Array): void {
+    this.checks.requireKey(WRITE, key);
+    const { placement } = this.#coordinator;
+    const replicas = placement.owners(slotOf(this.#backend.executor.keyRef(key).hashHi)).length;
+    if (quorumOf(this.r || placement.readQuorum, replicas) > majority(replicas))
+      throw definite('CONFLICT', 'a read in a round cannot have a quorum above a majority');
   }
 
   #executeObserved<O extends Operation>(key: Uint8Array, operation: O, options: ExecuteOptions) {

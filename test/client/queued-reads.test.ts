@@ -1,7 +1,9 @@
 /** Reads among one client's waiting writes to a key run in their round, on real nodes that run on a virtual clock. */
 import t from 'tap';
 import type { KvError } from '../../src/base/errors.ts';
+import { NodePool } from '../../src/client/transport/node-pool.ts';
 import { AccessRig } from '../service/access/rig.ts';
+import { patch } from '../simulation/planted/planted-bug.ts';
 import { Cluster } from '../support/cluster.ts';
 import { connected } from './on-cluster.ts';
 import { onWrites } from './on-writes.ts';
@@ -106,6 +108,66 @@ for (const bytes of [1, 100]) {
     }
   });
 }
+
+t.test('a read that no write follows starts over if its receipt is gone', async (t) => {
+  const cluster = await Cluster.formed();
+  const [kv, other] = [await connected(cluster), await connected(cluster, 'other')];
+  const node = (await cluster.until(kv.owners('k'))).owners[0]!.name;
+  const first = kv.get('k').then(() => cluster.network.cut('library', node));
+  const [increment, last] = [kv.increment('k').catch((error: KvError) => error.definite), kv.get('k')];
+  await cluster.until(first);
+  await cluster.run(5);
+  await cluster.until(other.set('k', '50'));
+  t.strictSame(await cluster.until(Promise.all([increment, last])), [false, '50']);
+});
+
+t.test('reads leave room for the receipt of another client’s write', async (t) => {
+  const cluster = await Cluster.formed();
+  const kv = await connected(cluster);
+  const readers = [
+    await connected(cluster, 'b'),
+    await connected(cluster, 'c'),
+    await connected(cluster, 'd'),
+  ];
+  await cluster.until(kv.hashSet('h', { doc: 'x'.repeat(990) }));
+  const node = (await cluster.until(kv.owners('h'))).owners[0]!.name;
+  const restore = onWrites(() => void cluster.network.cut('library', node));
+  const sum = kv.command('HINCRBY', 'h', 'n', 1);
+  await cluster.run(10).finally(restore);
+  const bursts = readers.map((reader) => [
+    reader.command('HLEN', 'h'),
+    ...NUMBERS.slice(0, 16).flatMap(() => [
+      reader.command('HINCRBY', 'h', 'm', 1),
+      reader.hashGet('h', 'doc'),
+    ]),
+  ]);
+  t.equal((await cluster.until(Promise.all([sum, ...bursts.flat()])))[0], 1);
+});
+
+t.test('a read keeps a default quorum that is no majority', async (t) => {
+  const cluster = await Cluster.formed({ options: { readQuorum: 3, writeQuorum: 1 } });
+  const kv = await connected(cluster);
+  await cluster.until(kv.set('k', 'old', { w: 3 }));
+  cluster.crash((await cluster.until(kv.owners('k'))).owners[2]!.name);
+  const read = async () => {
+    const calls = [
+      kv.exists('k', { r: 1 }),
+      kv.persist('k'),
+      kv.get('k').catch((error: KvError) => error.code),
+    ];
+    return (await cluster.until(Promise.all(calls)))[2];
+  };
+  t.equal(await read(), 'QUORUM_UNAVAILABLE');
+  const { get } = Object.getOwnPropertyDescriptor(NodePool.prototype, 'config')!;
+  t.teardown(
+    patch(NodePool.prototype, {
+      get config() {
+        return { ...get!.call(this), readQuorum: 0 };
+      },
+    }),
+  );
+  t.equal(await read(), 'QUORUM_UNAVAILABLE', 'also if the client has not learned of it');
+});
 
 t.test('a read follows the writes that wait for a blocked client', async (t) => {
   const cluster = await Cluster.formed();

@@ -32,6 +32,7 @@ export const READ_RULES = {
   'answer the retry of a read from its receipt': ORDER,
   'leave a receipt for a retry that gives up': ORDER,
   'write nothing behind that receipt': ORDER,
+  'let a read in doubt start over only if no later write was sent': ORDER,
   'end the round after it': ORDER,
 } as const;
 
@@ -42,7 +43,7 @@ const NONE = -1;
 const GAVE_UP = -1;
 
 /** A number is the set of the changes that the key has after the evaluation. */
-type Reply = number | 'not run' | 'indeterminate' | 'too long';
+type Reply = number | 'not run' | 'indeterminate' | 'too long' | 'refused';
 
 interface Call {
   readonly phase: 'waiting' | 'sent' | 'done' | 'failed' | 'unknown';
@@ -75,6 +76,7 @@ interface State {
   /** The latest call of the last round, while more may join that round. */
   readonly joinsBehind: number | null;
   readonly lastSucceeded: number;
+  readonly lastSent: number;
   /** The call that has no request id, and so no place in a round. */
   readonly withoutId: number;
   readonly changes: number;
@@ -130,6 +132,7 @@ export function callOrderModel(options: CallOrderOptions, without?: Rule): Model
       rounds: isFirst
         ? [...unfinished, { attempts: [attempt], failedAt: null, displaced: 0 }]
         : rounds.with(-1, { ...last, attempts: [...last.attempts, attempt] }),
+      lastSent: Math.max(state.lastSent, id),
       joinsBehind: !isAlone ? id : without === 'end the round after it' ? previous : null,
     };
     yield [`send ${id}`, sent];
@@ -140,11 +143,15 @@ export function callOrderModel(options: CallOrderOptions, without?: Rule): Model
     const call = calls[id]!;
     const inDoubt = (other: number): Call =>
       other !== state.withoutId ? IN_DOUBT : other === read ? WAITING : givenUp(IN_DOUBT);
+    const mayStartOver =
+      state.lastSent === id || without === 'let a read in doubt start over only if no later write was sent';
     const to = (next: Call) => ({ calls: replaced(calls, id, next) });
     if (call.reply === 'not run')
       yield [`${id} must repeat`, { ...to({ ...call, phase: 'waiting', reply: null }), joinsBehind: null }];
-    else if (call.reply === 'too long')
+    else if (call.reply === 'too long' || (call.reply === 'refused' && mayStartOver))
       yield [`${id} drops its id`, { ...to(WAITING), joinsBehind: null, withoutId: id }];
+    else if (call.reply === 'refused')
+      yield [`${id} has no receipt`, { ...to(givenUp(WAITING)), joinsBehind: null }];
     else if (call.reply === 'indeterminate')
       yield [`${id} is in doubt`, { ...to(inDoubt(id)), joinsBehind: null }];
     else if (call.reply !== null) {
@@ -189,6 +196,7 @@ export function callOrderModel(options: CallOrderOptions, without?: Rule): Model
     if (faultsLeft > 0) {
       const fault = { faultsLeft: faultsLeft - 1 };
       yield [`${id} fails`, { ...answer('not run'), ...fault }];
+      if (id === read && isRetry) yield [`${id} is refused`, { ...answer('refused'), ...fault }];
       const displaced = {
         ...round,
         attempts: round.attempts.map((each) => (each === attempt ? { ...each, isDisplaced: true } : each)),
@@ -254,6 +262,7 @@ export function callOrderModel(options: CallOrderOptions, without?: Rule): Model
       rounds: [],
       joinsBehind: null,
       lastSucceeded: NONE,
+      lastSent: NONE,
       withoutId: options.withoutId ?? NONE,
       changes: 0,
       receipts: [null, null, null],

@@ -4,6 +4,13 @@
  * with a result that no receipt can hold, it is sent again as a plain read, in a round of its own.
  */
 import { copyBytes } from '../../base/bytes.ts';
+import {
+  type ClusterConfig,
+  effectiveReadQuorum,
+  effectiveReplicas,
+  majority,
+} from '../../membership/config/cluster-config.ts';
+import { QUEUED_READS_LEVEL } from '../../membership/config/feature-level.ts';
 import type { Body } from '../../wire/body.ts';
 import { COMMAND } from '../../wire/message-type.ts';
 import { CHANGE_RPC } from '../../wire/requests/change.ts';
@@ -14,8 +21,14 @@ import { readText, textOf } from '../requests/replies.ts';
 import type { AtomicState, Request } from '../transport/request.ts';
 import { readsOnlyValue } from './overwritten.ts';
 
-/** The most in one wave. Their receipts, of up to 1 KiB each, must leave room for those of the writes. */
+/** The most in one wave. A longer run of reads is worth a round trip of its own. */
 export const QUEUED_READS_MAX = 16;
+
+/** A queued read needs a majority, which is too few for a higher R, and less available than a lower one. */
+export function queuesReads(config: ClusterConfig | undefined): boolean {
+  if (config === undefined || (config.featureLevel ?? 0) < QUEUED_READS_LEVEL) return false;
+  return config.readQuorum === 0 || effectiveReadQuorum(config) === majority(effectiveReplicas(config));
+}
 
 /** A read with a quorum of its own cannot, and nor can one that needs the version, which a batch gives only to its last value. */
 export function canQueue(read: Request): boolean {

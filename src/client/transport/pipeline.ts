@@ -27,6 +27,8 @@ export class Pipeline {
   startMs: number;
   /** When a request last succeeded (monotonic). */
   progressMs = Number.NEGATIVE_INFINITY;
+  /** The highest position of a write that has been sent. A read beyond it may start over, since it cannot see a later write. */
+  lastWriteSent = 0;
   #stalled: Piped[] = [];
   #lastSucceeded = 0;
   #roundStartMs = 0;
@@ -70,6 +72,10 @@ export class Pipeline {
     // The receipt of the last increment no longer shows that all have run.
     if (sequence === undefined || previous !== 0) this.startMs = Number.NEGATIVE_INFINITY;
     return 0;
+  }
+
+  onWriteSent({ position }: Piped): void {
+    this.lastWriteSent = Math.max(this.lastWriteSent, position);
   }
 
   /** Removes the stalled requests if their round can begin. */

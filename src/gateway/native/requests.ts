@@ -212,6 +212,7 @@ async function runChange(call: NativeRequest, body: Body, place: PlaceInRound | 
   if (isCommandWrite && long === true && request === undefined)
     return longWrite(call, { key: copyBytes(key), operation }, budget);
   const isRead = isQueuedRead(operation, identity);
+  if (isRead) store.requireQueuedRead(key);
   const options = {
     context,
     timeoutMs: budget,

@@ -237,7 +237,8 @@ export class AtomicBatch implements Responder {
         return POSTPONED;
       }
     }
-    return attempt(operation, view.found, step, this.owner);
+    const result = attempt(operation, view.found, step, this.owner);
+    return result === undefined && lacksRoom(operation, step) ? GAVE_UP : result;
   }
 
   /**
@@ -357,6 +358,12 @@ export class AtomicBatch implements Responder {
     for (const { operation } of waiting) reply(operation);
     this.owner.onEnd(hasSucceeded);
   }
+}
+
+function lacksRoom(operation: AtomicOperation, { receipts }: Step): boolean {
+  if (operation.needsRoomInReceipts !== true) return false;
+  const reply = operation.replyBytes!();
+  return reply === undefined || !receipts.hasRoomForRead(reply.length);
 }
 
 /** False for an operation outside any round. */

@@ -19,6 +19,8 @@ export interface AtomicOperation {
   readonly place?: RoundPlace | undefined;
   /** The reply of the last call of {@link apply}, to keep for a retry; undefined if it is too large. */
   replyBytes?(): Uint8Array | undefined;
+  /** It is a read, and fails with {@link GAVE_UP} if its reply cannot be kept, or would crowd out the receipts of writes. */
+  readonly needsRoomInReceipts?: boolean;
   /** Another attempt has taken effect, with this reply. */
   onDuplicate?(reply: Uint8Array, version: Version): void;
   /** This attempt did not run, because the record cannot show whether another attempt did. */

@@ -221,6 +221,7 @@ function operationStandIn(operation: AtomicOperation, done: () => void): AtomicO
     isBackground: operation.isBackground === true,
     skipsRoomCheck: operation.skipsRoomCheck === true,
     ignoresLag: operation.ignoresLag === true,
+    needsRoomInReceipts: operation.needsRoomInReceipts === true,
     apply: (found, nowMs) => operation.apply(found, nowMs),
     replyBytes: () => operation.replyBytes!(),
     onDuplicate: thenDone((reply, version) => operation.onDuplicate!(reply, version)),

@@ -11,7 +11,6 @@ import { PagesMissing } from '../../collections/tree/page-source.ts';
 import { evaluate } from '../../ops/evaluate.ts';
 import { type KeyEvent, onKey } from '../../ops/key-events.ts';
 import type { FoundKey, KeyState } from '../../ops/key-view.ts';
-import { encodedBytesMax } from '../../ops/sequence.ts';
 import { accessOf, type Operation, type ResultOf } from '../../ops/table.ts';
 import type { ClusterClock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -325,6 +324,10 @@ class AtomicStep implements AtomicOperation {
     return this.#execution.identity?.place;
   }
 
+  get needsRoomInReceipts(): boolean {
+    return this.givesUp !== undefined && isQueuedRead(this.#operation, this.#execution.identity);
+  }
+
   get timeMax(): number | undefined {
     return this.#execution.timeMax;
   }
@@ -346,7 +349,6 @@ class AtomicStep implements AtomicOperation {
         memory,
         notifier !== undefined,
       );
-      this.#requireRoomInReceipt(result);
       this.#events = events;
       this.#result = result;
       this.#hasChanged = next !== undefined;
@@ -368,13 +370,6 @@ class AtomicStep implements AtomicOperation {
     if (presence?.hasDropped !== true || this.request !== undefined) return;
     this.#dropped ??= presence.drop();
     throw this.#dropped;
-  }
-
-  /** The retry of a read must not fail for want of its result. @throws {@link GAVE_UP} */
-  #requireRoomInReceipt(result: Body): void {
-    const { identity } = this.#execution;
-    if (this.givesUp === undefined || !isQueuedRead(this.#operation, identity)) return;
-    if (encodedBytesMax(result) > identity!.answerBytesMax) throw GAVE_UP;
   }
 
   /** Each load repeats the run, so the second half of a timeout gets less far than the first. @throws {@link GAVE_UP} */

@@ -61,6 +61,11 @@ export class ReceiptTable {
     return receipt !== undefined && receipt.outcome !== FAILED;
   }
 
+  /** Reads fill at most half of the table, because evicting the receipt of a write can make its outcome indeterminate. */
+  hasRoomForRead(replyBytes: number): boolean {
+    return receiptsBytes(this.#receipts) + replyBytes <= RECEIPTS_BYTES_MAX / 2;
+  }
+
   /** Whether the client has finished with this request. The attempt is a delayed one, and nothing waits for its reply. */
   isAcknowledged({ client, sequence }: RequestId): boolean {
     return sequence < (this.#entryOf(client)?.acknowledged ?? 0);
