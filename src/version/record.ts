@@ -493,11 +493,18 @@ export function sealRecord(bytes: Uint8Array, hashLo: number, start = 0, length 
 
 /** A new, sealed record. */
 export function encodeRecord(fields: RecordFields, hashLo: number): Uint8Array {
+  const record = unsealedRecord(fields);
+  sealRecord(record, hashLo);
+  return record;
+}
+
+/** A new record whose CRC is 0. */
+export function unsealedRecord(fields: RecordFields): Uint8Array {
   const record = wholeOf(
     new Uint8Array(recordBytes(fields.value.length, fields.expiryMs, undefined, fields)),
   );
   record.bytes.set(fields.value, writeHeader(record, fields.tombstone, fields.expiryMs, undefined, fields));
-  sealRecordAs(record, fields.time, fields.node, hashLo);
+  setRecordVersion(record, fields.time, fields.node);
   return record.bytes;
 }
 

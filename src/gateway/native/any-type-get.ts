@@ -11,10 +11,10 @@ import type { Entry } from '../../ops/keys.ts';
 import type { KeyRef } from '../../ring/key-ref.ts';
 import type { Responder } from '../../service/session.ts';
 import {
-  encodeRecord,
   flagAsCollection,
   holdsCollection,
   holdsRoot,
+  unsealedRecord,
   valueStart,
 } from '../../version/record.ts';
 import type { Version } from '../../version/version.ts';
@@ -81,7 +81,7 @@ function needsExport(bytes: Uint8Array, start: number, length: number, knowsOrde
 
 /** Clients receive no CRC, so the record needs no valid one. */
 function flatRecord({ value, expiry, isCollection }: Entry, version: Version): Uint8Array {
-  const record = encodeRecord({ ...version, tombstone: false, expiryMs: expiry, value }, 0);
+  const record = unsealedRecord({ ...version, tombstone: false, expiryMs: expiry, value });
   if (isCollection) flagAsCollection(wholeOf(record));
   return record;
 }
