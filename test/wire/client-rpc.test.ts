@@ -146,6 +146,7 @@ const EXCHANGES: Readonly<Record<string, readonly Exchange[]>> = {
     [{ budget: 9, redirect: true, request: [1, 3, 2, 4096, false] }, { done: true }, 'done'],
     [{}, { version, done: true }, 'stored'],
     [{}, { before: { value: v } }, 'previous'],
+    [{}, { entry: { value: v } }, 'found'],
     [{}, { value: '-12' }, 'sum'],
     [{}, { length: 3 }, 'length'],
     [{}, { done: false, exists: true }, 'renewal'],
