@@ -3,6 +3,7 @@
  * taken must have stored nothing, and only a failed coordinator may leave the outcome unknown.
  */
 import t from 'tap';
+import { LAG_MEMORY_MS } from '../../../src/replication/lag.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { IS_LONG } from '../../support/long.ts';
 import { sessionAt } from '../../support/watch-recorder.ts';
@@ -128,7 +129,11 @@ for (const nodes of [
       for (const [i, node] of nodes.slice(1).entries())
         cluster.network.setDelay('a', node, [DELAYS_MS[i]!, DELAYS_MS[i]!]);
       const ends = new Set<string>();
+      let victim: string | undefined;
       for (const trial of trialsOn(nodes)) {
+        // Repeated faults can make a node count as lagging, and the next victim would then be a second failure.
+        if (victim !== undefined && trial.victim !== victim) await cluster.run(LAG_MEMORY_MS + 1000);
+        victim = trial.victim;
         const end = await tryFault(cluster, fault, trial);
         if (['taken', 'not taken', 'unknown'].includes(end)) ends.add(end);
         else t.fail(`${JSON.stringify(trial)}: ${end}`);
