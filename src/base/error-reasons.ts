@@ -53,6 +53,11 @@ export const REASONS = {
 
   // Clients decide on these. The library puts the request after the text.
   invalidCursor: { code: 'BAD_REQUEST', text: () => 'invalid cursor', pattern: /^invalid cursor/ },
+  listedKeysChanging: {
+    code: 'CONFLICT',
+    text: () => 'the listed keys kept changing, so the transaction had no effect; try again',
+    pattern: /^the listed keys kept changing/,
+  },
   groupExists: {
     code: 'BAD_REQUEST',
     text: () => 'BUSYGROUP Consumer Group name already exists',

@@ -2,7 +2,7 @@
  * The listings of one transaction: loads those that its runs lack, keeps them for its later runs, and validates them. After a conflict,
  * it claims their keys and loads them again.
  */
-import { definite } from '../base/errors.ts';
+import { definite, errorFor } from '../base/errors.ts';
 import type { Random } from '../ports/random.ts';
 import { keyPosition } from '../ring/scan-position.ts';
 import type { ResultMemory } from '../scheduling/result-memory.ts';
@@ -35,7 +35,6 @@ const BACKOFF_MS_MAX = 256;
 const ADOPT_AFTER = 3;
 /** Each try holds back writers, so a transaction that its claim does not help gives up. */
 const CONFLICTS_MAX = 24;
-const KEEPS_CHANGING = 'the listed keys kept changing, so the transaction had no effect; try again';
 
 export interface ListingParts extends PassParts {
   readonly random: Random;
@@ -120,7 +119,7 @@ export class JobListings implements ListingSource {
   /** Replaces all listings, which have changed or are about to serve a large attempt. The job must hold no key. @throws KvError */
   reload(): Promise<void> {
     return this.#whileListing(async () => {
-      if (this.#conflicts >= CONFLICTS_MAX) throw definite('CONFLICT', KEEPS_CHANGING);
+      if (this.#conflicts >= CONFLICTS_MAX) throw errorFor('listedKeysChanging');
       if (this.#conflicts >= BACKOFF_AFTER) {
         const pauseMs = Math.min(2 ** this.#conflicts, BACKOFF_MS_MAX);
         await this.#job.deadline.sleep(this.#parts.random.next() * pauseMs);

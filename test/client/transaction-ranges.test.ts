@@ -6,6 +6,7 @@ import type { ListOptions } from '../../src/client/options/list-options.ts';
 import type { Transaction } from '../../src/client/recipes/transaction.ts';
 import { ClusterReads } from '../../src/features/listing/cluster-reads.ts';
 import { pause } from '../../src/ports/pause.ts';
+import { RangePasses } from '../../src/transactions/listings/range-passes.ts';
 import { TRANSACT } from '../../src/wire/message-type.ts';
 import { RANGE_CONDITION } from '../../src/wire/requests/range-condition.ts';
 import { PASSWORD, SecuredRig } from '../gateway/redis/secured-rig.ts';
@@ -167,6 +168,25 @@ await t.test('a listing and its commit need access to the whole range', async (t
   };
   t.matchStrict(await seen(revoked), /^PERMISSION_DENIED/);
   t.equal(await outcome(rig.cluster, admin.count()), 0);
+});
+
+await t.test('a transaction runs again if its node gives up on validating a range', async (t) => {
+  let runs = 0;
+  const { second } = RangePasses.prototype;
+  t.teardown(
+    patch(RangePasses.prototype, {
+      async second(...args) {
+        return (await second.apply(this, args)) && runs > 1;
+      },
+    }),
+  );
+  const run = async (tx: Transaction) => {
+    runs++;
+    tx.set('unsettled', String(await tx.count({ prefix: 'unsettled:' })));
+  };
+  t.matchStrict(await see(kv.transaction(run, { attempts: 1 })), /^CONFLICT: the listed keys kept changing/);
+  runs = 0;
+  t.strictSame([await see(kv.transaction(run)), runs], [undefined, 2]);
 });
 
 await t.test('a cluster at level 11 refuses the commit, and so does a node of 0.8.0', async (t) => {

@@ -82,6 +82,7 @@ t.test('an error with a reason keeps its pinned code and text', async (t) => {
     errorFor('corruptRecord'),
     errorFor('pagesGone'),
     errorFor('invalidCursor'),
+    errorFor('listedKeysChanging'),
     errorFor('groupExists'),
     errorFor('unknownOperation', 'x'),
     errorFor('incompleteCondition'),

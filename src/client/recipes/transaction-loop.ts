@@ -8,8 +8,7 @@
  * for a claim (`service/client-claims.ts`).
  */
 
-import { reasonOf } from '../../base/error-reasons.ts';
-import { definite, KvError } from '../../base/errors.ts';
+import { definite, hasReason, KvError } from '../../base/errors.ts';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../base/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Random } from '../../ports/random.ts';
@@ -236,12 +235,12 @@ class TransactionLoop<T> {
       this.#changed = changed;
       this.#shared.diagnostics?.onConflict('transaction', changed, this.#conflicts + 1);
     } catch (error) {
-      if (error instanceof KvError && reasonOf(error) === 'incompleteCondition')
-        throw rangesUnsupported(error);
+      if (error instanceof KvError && hasReason(error, 'incompleteCondition')) throw rangesUnsupported(error);
       // On a slow cluster, a commit can spend all its time in the node's queue behind its rivals.
       const wasQueued = error instanceof KvError && error.definite && error.code === 'QUORUM_TIMEOUT';
       const mayRepeat = this.#attempts < this.#attemptsMax && this.#leftMs > REQUEST_TIMEOUT_MS_MAX;
-      if (!wasQueued || !mayRepeat) throw withStepNamed(error, commit);
+      const isConflict = wasQueued || hasReason(error, 'listedKeysChanging');
+      if (!isConflict || !mayRepeat) throw withStepNamed(error, commit);
     }
     this.#commitMs = Math.min(2 * (this.#ageMs - sentAtMs), this.#shared.timeouts.clusterDefaultMs);
     this.#conflicts++;
