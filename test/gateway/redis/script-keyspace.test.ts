@@ -1,4 +1,5 @@
 /** Invalid declared keys, and commands on the whole keyspace in scripts and writing MULTIs. */
+// @ownProcess because it takes three times as long in a process that other files have used.
 import t, { type Test } from 'tap';
 import { KeyLister } from '../../../src/features/listing/scan/key-lister.ts';
 import { Contention } from '../../../src/transactions/contention/contention.ts';
