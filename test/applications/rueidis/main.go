@@ -151,7 +151,8 @@ func checkInvalidation() {
 }
 
 func locker(node int, prefix string) rueidislock.Locker {
-	option := rueidislock.LockerOption{ClientOption: options(node), KeyPrefix: prefix}
+	// By default each attempt times out after 20 ms, which an fsync on a busy machine can exceed.
+	option := rueidislock.LockerOption{ClientOption: options(node), KeyPrefix: prefix, TryNextAfter: time.Second}
 	return must(rueidislock.NewLocker(option))
 }
 
