@@ -2,9 +2,10 @@
 import t from 'tap';
 import { SeededRandom } from '../../../src/base/seeded-random.ts';
 import { SystemClock } from '../../../src/os/system-clock.ts';
+import { Dropped, encodeManifest, type Manifest, ManifestFiles } from '../../../src/storage/log/manifest.ts';
 import { inFull, inLong } from '../../support/long.ts';
 import { FUZZ_SEED } from '../../support/seeds.ts';
-import { VirtualFiles } from '../../support/virtual-directory.ts';
+import { SECTOR, storeIn, VirtualFiles } from '../../support/virtual-directory.ts';
 import { FaultRun } from './fault-run.ts';
 
 const { SEED, SEEDS: COUNT } = process.env;
@@ -22,6 +23,37 @@ t.test('failed writes, failed fsyncs, kills and power losses cost only an unsync
   }
   t.strictSame(problems, []);
   if (SEEDS >= 20) for (const [name, count] of Object.entries(counts)) t.ok(count > 0, `${count} ${name}`);
+});
+
+t.test('a later write cannot complete a torn manifest that a start has passed over', async (t) => {
+  const disk = new VirtualFiles(new SeededRandom(1));
+  const directory = disk.directory(new SystemClock());
+  const store = storeIn(disk);
+  const manifestOf = (sequence: number, number: number): Manifest => ({
+    sequence,
+    nextNumber: 30,
+    secret: [1, 2],
+    files: [{ number, before: number, size: 100, kept: 100 }],
+    counts: new Int32Array(4096),
+    dropped: new Dropped(),
+  });
+  const bytesOf = (manifest: Manifest) => new Uint8Array(encodeManifest(manifest).buffer);
+  const withFirstSector = (bytes: Uint8Array, manifest: Manifest) => {
+    const mixed = bytes.slice();
+    mixed.set(bytesOf(manifest).subarray(0, SECTOR));
+    return mixed;
+  };
+  const start = async () => {
+    const manifests = new ManifestFiles(directory);
+    const manifest = (await manifests.read(await directory.list()))!;
+    await manifests.confirm(manifest);
+    return manifest.files[0]!.number;
+  };
+  store.write('manifest-1', bytesOf(manifestOf(35, 26)));
+  store.write('manifest-0', withFirstSector(bytesOf(manifestOf(36, 28)), manifestOf(35, 26)));
+  t.equal(await start(), 26, 'this start removes file 28');
+  store.write('manifest-0', withFirstSector(store.read('manifest-0'), manifestOf(36, 26)));
+  t.equal(await start(), 26, 'after a kill during its next write');
 });
 
 t.test('a write that a program starts after a power loss does not reach the disk', async (t) => {
