@@ -21,8 +21,8 @@ export interface RequestKind {
   readonly weight: number;
   /** It builds on what its client has read of the key last. */
   readonly needsRead?: boolean;
-  /** The words that follow its name in a schedule. `value` was never written before. */
-  draw(random: SeededRandom, value: string, read?: LastRead): string[];
+  /** The words that follow its name in a schedule. `value` was never written before, and `w` is at least a majority throughout the run. */
+  draw(random: SeededRandom, value: string, read: LastRead | undefined, w: number): string[];
   write(outbox: Outbox, id: number, key: Uint8Array, words: readonly string[], budgetMs: number): void;
   /** `answer` is undefined, or an error that is not definite, when the outcome is unknown. */
   effect(words: readonly string[], answer: Answer | undefined): Effect | undefined;
@@ -75,7 +75,7 @@ const remove: RequestKind = {
   name: 'delete',
   weight: 1,
   // Every other one names its W, and so is a plain write.
-  draw: (_random, value) => (/[02468]$/.test(value) ? ['2'] : []),
+  draw: (_random, value, _read, w) => (/[02468]$/.test(value) ? [String(w)] : []),
   write: (outbox, id, key, [w = '0'], budgetMs) => writeDelete(outbox, id, key, Number(w), budgetMs),
   effect: () => ({ kind: 'write', value: '' }),
 };

@@ -3,7 +3,7 @@ import { type Body, writeBody } from '../../../src/wire/body.ts';
 import { CHANGE_CLUSTER } from '../../../src/wire/message-type.ts';
 import { offerAt, type StepKind } from './step-kind.ts';
 
-const REPLICAS_MAX = 5;
+export const REPLICAS_MAX = 5;
 const WEIGHTS = [1, 2, 5] as const;
 /** In which the next configuration should come. */
 const ONWARD_MS_MAX = 1000;

@@ -1,8 +1,10 @@
 /** What clients do. */
 import type { SeededRandom } from '../../../src/base/seeded-random.ts';
+import { majority } from '../../../src/membership/config/cluster-config.ts';
 import { pickWeighted } from '../../simulation/weighted.ts';
 import { PLAIN_REQUESTS, REQUESTS } from '../requests.ts';
 import type { World } from '../world.ts';
+import { REPLICAS_MAX } from './changes.ts';
 import { type Offer, offerAt, type StepKind } from './step-kind.ts';
 
 function offerIdle(this: StepKind, world: World, offers: Offer[]): void {
@@ -25,7 +27,8 @@ export const request: StepKind = {
     const read = world.lastRead(offer.words[0]!, key);
     const where = [...atSomeNode(world, offer, random), key];
     if (kind.needsRead === true && read === undefined) return [...where, 'get'];
-    return [...where, kind.name, ...kind.draw(random, world.newValue(), read)];
+    const w = majority(world.options.isChanging ? REPLICAS_MAX : 3);
+    return [...where, kind.name, ...kind.draw(random, world.newValue(), read, w)];
   },
   take: (world, [client, where, key, kind, ...words]) => world.request(client!, where!, key!, kind!, words),
 };
