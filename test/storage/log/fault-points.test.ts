@@ -10,12 +10,15 @@ import { FaultRun } from './fault-run.ts';
 
 const { SEED, SEEDS: COUNT } = process.env;
 const SEEDS = Number(COUNT ?? inFull(200, inLong(60, 20)));
+/** Only about one seed in twenty loses a tail, so further seeds follow until each kind of event has occurred. */
+const EXTRA_SEEDS_MAX = 200;
 const FIRST = Number(SEED ?? FUZZ_SEED);
 
 t.test('failed writes, failed fsyncs, kills and power losses cost only an unsynced suffix', async (t) => {
   const counts = { failedCalls: 0, failedOpens: 0, lostTails: 0, merges: 0 };
   const problems: string[] = [];
-  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+  const isCovered = () => SEEDS < 20 || Object.values(counts).every((count) => count > 0);
+  for (let seed = FIRST; seed < FIRST + (isCovered() ? SEEDS : SEEDS + EXTRA_SEEDS_MAX); seed++) {
     const run = new FaultRun(seed, counts);
     const problem = await run.run();
     if (problem !== undefined)
