@@ -21,8 +21,7 @@ import type { KeyHasher } from '../ring/hash.ts';
 import type { Version } from '../version/version.ts';
 import { type Body, frameBody } from '../wire/body.ts';
 import type { Frame } from '../wire/frame.ts';
-import { BLOCK, DONE, ERROR, EVAL, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
-import { REFUSALS_MAX } from '../wire/request-issuer.ts';
+import { BLOCK, DONE, ERROR, FLAG_PATIENT, RESULT, typeName, UNBLOCK } from '../wire/message-type.ts';
 import type { Diagnostics } from './diagnostics/diagnostics.ts';
 import { CallOrder } from './order/call-order.ts';
 import { fixResult, hideLaterSet, resultsOf } from './order/overwritten.ts';
@@ -64,6 +63,7 @@ import {
   retryDelayMs,
   suggestsStaleRing,
 } from './transport/retry.ts';
+import { isOvertaken, needsNextRound, Rounds } from './transport/rounds.ts';
 import type { Settings } from './transport/settings.ts';
 import { SlowNode } from './transport/slow-node.ts';
 import { Timeouts } from './transport/timeouts.ts';
@@ -117,6 +117,7 @@ export class Dispatcher implements NodeListener {
   readonly #aborts = new AbortWatch<Request>((request) => this.#onAbort(request));
   #pool!: NodePool;
   #ring!: RingObserver;
+  #rounds!: Rounds;
   /** User operations in flight, and the total size of their keys and values. Background requests do not count. */
   #inFlight = 0;
   #inFlightBytes = 0;
@@ -126,7 +127,6 @@ export class Dispatcher implements NodeListener {
   /** User operations that have not completed. `drain` waits for them. */
   #unfinished = 0;
   #parked = 0;
-  #rounds = 0;
   #isAdmitting = false;
   #onDrained: (() => void) | undefined;
 
@@ -151,6 +151,7 @@ export class Dispatcher implements NodeListener {
   attach(pool: NodePool, ring: RingObserver): void {
     this.#pool = pool;
     this.#ring = ring;
+    this.#rounds = new Rounds(pool, this.#ids, this.#settings);
   }
 
   /** How many renewals fit into the request table beside a full window of operations. */
@@ -331,13 +332,8 @@ export class Dispatcher implements NodeListener {
   }
 
   #sendAgain(request: Request, connection: ClientConnection): void {
-    const { wave } = request;
-    if (
-      wave?.pipeline !== undefined &&
-      (wave.size > 1 || wave.kind === 'script' || wave.pipeline.isOvertaken(request))
-    )
-      return this.#sendInNextRound(request);
-    wave?.pipeline?.closeRound();
+    if (needsNextRound(request)) return this.#sendInNextRound(request);
+    request.wave?.pipeline?.closeRound();
     this.#table.renew(request);
     connection.inFlight--;
     this.#send(request, connection, this.#clock.monotonicMs());
@@ -392,17 +388,10 @@ export class Dispatcher implements NodeListener {
     if (error.code === 'AUTH_REQUIRED') connection.node.onLoginRevoked(connection);
     if (request.isRead && request.isAtomic() && error.definite && !request.failures.isInDoubt) {
       request.onFailure(error, true);
-      this.#unqueue(request);
+      this.#rounds.unqueue(request);
       this.#sendInNextRound(request);
     } else this.#onAttemptFailed(request, error, nowMs);
     if (suggestsStaleRing(error)) this.#ring.onRingStale(nowMs, this.#unfinished > 0);
-  }
-
-  /** Turns a queued read into a plain one. No attempt may be in doubt, or a later write could take effect before the plain read. */
-  #unqueue(read: Request): void {
-    if (!read.isAtomic()) return;
-    this.#ids.close(read);
-    (read as Request).atomic = undefined;
   }
 
   #onMalformed(request: Request, connection: ClientConnection, type: number): void {
@@ -429,22 +418,14 @@ export class Dispatcher implements NodeListener {
   }
 
   #dispatch(request: Request, nowMs: number): void {
-    const pipeline = request.wave?.pipeline;
-    if (request.wave?.hasLongReads && request.isRead && !request.failures.isInDoubt) this.#unqueue(request);
-    if (request.wave?.kind === 'atomic' && !this.#getsId(request)) pipeline?.closeRound();
-    if (pipeline?.stalls(request, nowMs)) {
+    if (this.#rounds.stalls(request, nowMs)) {
       this.#setState(request, STALLED);
       this.#wakeAt(request, request.deadlineMs, nowMs);
-      return this.#sendRound(pipeline);
+      return this.#sendRound(request.wave!.pipeline!);
     }
-    // A long write has only learned that it must run as a transaction, so it would fail every time.
-    if (pipeline?.isOvertaken(request) && request.wave!.kind !== 'increment' && !request.isLongWrite)
+    if (isOvertaken(request))
       return this.#fail(request, request.failures.lastError ?? overtakenError(request));
-    const connection = pipeline?.connection ?? this.#pool.route(request, nowMs);
-    if (pipeline !== undefined && pipeline.connection === undefined) {
-      pipeline.connection = connection;
-      pipeline.round = ++this.#rounds;
-    }
+    const connection = this.#rounds.connectionFor(request, nowMs);
     if (connection === undefined) this.#park(request, nowMs);
     else if (!assignBound(request, connection, nowMs)) this.#fail(request, NO_BOUND);
     else this.#send(request, connection, nowMs);
@@ -465,9 +446,7 @@ export class Dispatcher implements NodeListener {
   #send(request: Request, connection: ClientConnection, nowMs: number): void {
     this.#setState(request, connection.sent);
     request.sentAtMs = nowMs;
-    const idFields = request.isAtomic() ? this.#idFields(request, connection, nowMs) : roundField(request);
-    const isUnordered = request.type === EVAL ? !connection.ordersScripts : !request.isAtomic();
-    if (isUnordered) request.wave?.pipeline?.closeRound();
+    const idFields = this.#rounds.onSend(request, connection, nowMs);
     connection.inFlight++;
     if (request.type === BLOCK) request.deadlineMs = Number.POSITIVE_INFINITY;
     writeRequest(
@@ -478,23 +457,6 @@ export class Dispatcher implements NodeListener {
       this.#mayExtendDeadline(request) ? FLAG_PATIENT : 0,
     );
     this.#wakeAt(request, nowMs + this.timeouts.silenceMs, nowMs);
-  }
-
-  #idFields(request: AtomicRequest, connection: ClientConnection, nowMs: number): Body | undefined {
-    const { wave, atomic } = request;
-    const id = this.#getsId(request) ? this.#ids.attempt(request, connection, nowMs) : undefined;
-    if (id === undefined) this.#ids.close(request);
-    if (!request.isRead) wave?.pipeline?.onWriteSent(request);
-    const previous = wave?.pipeline?.onAtomicSent(atomic.requestId?.sequence, wave.kind === 'increment');
-    const fields = id && Object.assign(id, roundField(request, previous));
-    const mayRedirect = atomic.requestId !== undefined && this.#pool.routesByDistance(request);
-    return mayRedirect ? { ...fields, redirect: true } : fields;
-  }
-
-  /** Without retries, an id serves only to keep the operation in order with others. */
-  #getsId({ atomic, isLongWrite, wave }: Request): boolean {
-    if (atomic === undefined || isLongWrite || atomic.refusals >= REFUSALS_MAX) return false;
-    return this.#settings.retries > 0 || (wave?.kind === 'atomic' && wave.size > 1);
   }
 
   #mayExtendDeadline({ inheritsTimeout, background }: Request): boolean {
@@ -809,8 +771,4 @@ export class Dispatcher implements NodeListener {
     }
     this.#isAdmitting = false;
   }
-}
-
-function roundField({ wave, position }: Request, previous = 0): Body | undefined {
-  return wave?.pipeline && { round: [wave.pipeline.round, position, previous] };
 }
