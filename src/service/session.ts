@@ -49,7 +49,7 @@ import { type ClusterBackend, ClusterSession } from './cluster-session.ts';
 import { putAtomically } from './execution/atomic-put.ts';
 import { hasDeleted, mayDelete } from './execution/delete-results.ts';
 import { isUnreadable, mayDeleteExactly } from './execution/exact-delete.ts';
-import { type Executed, type Execution, isPlainRead } from './execution/executor.ts';
+import { type Executed, type Execution, pathOf } from './execution/executor.ts';
 import type { Forwarding } from './execution/forwarding.ts';
 import type { WriteOrder } from './execution/write-order.ts';
 import { FaultBoundary } from './fault-boundary.ts';
@@ -494,13 +494,13 @@ export class ServiceSession extends ClusterSession {
       onApplied: options.onApplied,
     };
     if (this.gate.isOpen) return this.#dispatch(key, operation, r, execution);
-    const waiting = { isRead: isPlainRead(operation, identity), timeoutMs };
+    const waiting = { isRead: pathOf(operation, identity) === 'read', timeoutMs };
     return this.gate.execute(key, operation, waiting, (at, part) => this.#dispatch(at, part, r, execution));
   }
 
   #dispatch<O extends Operation>(key: Uint8Array, operation: O, r: number, execution: Execution) {
     const { executor, forwarding } = this.#backend;
-    if (isPlainRead(operation, execution.identity)) return executor.read(key, operation, r, execution);
+    if (pathOf(operation, execution.identity) === 'read') return executor.read(key, operation, r, execution);
     const claims = this.#claims;
     if (claims.isEmpty) return forwarding.write(key, operation, execution);
     const ref = executor.keyRef(key);

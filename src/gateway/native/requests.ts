@@ -8,7 +8,7 @@ import { isCursor } from '../../features/listing/scan/cursor.ts';
 import type { RequestTrace } from '../../features/load/request-trace.ts';
 import { isChangeRequest, unknownOperation } from '../../ops/table.ts';
 import type { ClientClaims } from '../../service/client-claims.ts';
-import { isQueuedRead, replyOf } from '../../service/execution/executor.ts';
+import { pathOf, replyOf } from '../../service/execution/executor.ts';
 import { type Body, frameBody } from '../../wire/body.ts';
 import type { Frame } from '../../wire/frame.ts';
 import {
@@ -211,7 +211,7 @@ async function runChange(call: NativeRequest, body: Body, place: PlaceInRound | 
   const isCommandWrite = operation.op === 'changeCollection';
   if (isCommandWrite && long === true && request === undefined)
     return longWrite(call, { key: copyBytes(key), operation }, budget);
-  const isRead = isQueuedRead(operation, identity);
+  const isRead = pathOf(operation, identity) === 'queued read';
   if (isRead) store.requireQueuedRead(key);
   const options = {
     context,

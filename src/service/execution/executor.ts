@@ -50,13 +50,13 @@ export interface RetryIdentity {
   readonly place?: RoundPlace | undefined;
 }
 
-/** A read that has a place in its client's round takes the path of a write, which keeps it in order with the others. */
-export function isQueuedRead(operation: Operation, identity: RetryIdentity | undefined): boolean {
-  return identity?.place !== undefined && accessOf(operation) === 'read';
-}
-
-export function isPlainRead(operation: Operation, identity: RetryIdentity | undefined): boolean {
-  return identity?.place === undefined && accessOf(operation) === 'read';
+/** A read that has a place in its client's round is queued: it takes the path of a write, which keeps it in order with the others. */
+export function pathOf(
+  operation: Operation,
+  identity: RetryIdentity | undefined,
+): 'read' | 'queued read' | 'write' {
+  if (accessOf(operation) !== 'read') return 'write';
+  return identity?.place === undefined ? 'read' : 'queued read';
 }
 
 export interface Execution {
@@ -305,6 +305,8 @@ class AtomicStep implements AtomicOperation {
   #callbacks: StepCallbacks;
   readonly #startMs: number;
   #result: Body | undefined;
+  /** The result, encoded. A queued read needs it twice: for its size, and for its receipt. */
+  #reply: Uint8Array | undefined;
   #events: readonly KeyEvent[] | undefined;
   #hasChanged: boolean | undefined;
   #missedBytes = 0;
@@ -325,7 +327,7 @@ class AtomicStep implements AtomicOperation {
   }
 
   get needsRoomInReceipts(): boolean {
-    return this.givesUp !== undefined && isQueuedRead(this.#operation, this.#execution.identity);
+    return this.givesUp !== undefined && pathOf(this.#operation, this.#execution.identity) === 'queued read';
   }
 
   get timeMax(): number | undefined {
@@ -351,6 +353,7 @@ class AtomicStep implements AtomicOperation {
       );
       this.#events = events;
       this.#result = result;
+      this.#reply = undefined;
       this.#hasChanged = next !== undefined;
       return next;
     } catch (error) {
@@ -394,8 +397,9 @@ class AtomicStep implements AtomicOperation {
   }
 
   replyBytes(): Uint8Array | undefined {
-    const bytes = encodeBody(this.#result);
-    return bytes.length <= this.#execution.identity!.answerBytesMax ? bytes : undefined;
+    const bytes = this.#reply ?? encodeBody(this.#result);
+    if (bytes.length <= this.#execution.identity!.answerBytesMax) this.#reply = bytes;
+    return this.#reply;
   }
 
   reroute(key: Uint8Array): boolean {
