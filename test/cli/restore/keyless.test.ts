@@ -24,38 +24,35 @@ function stall(t: Test, owner: object, method: string): { start(): void; finish(
   return { start: started.resolve, finish: finished.resolve };
 }
 
-for (const [line, owner, method] of [
-  ['FLUSHDB', Fence, 'hold'],
-  ['DBSIZE', Stragglers.prototype, 'askAll'],
-  ['SCAN 0', ClusterReads.prototype, 'scan'],
-] as const)
-  t.test(`${line} fails if it arrives before a load, runs during it, and ends after it`, async (t) => {
-    const cluster = await Cluster.formed();
-    const [client, redis] = [await clientOf(cluster), await RespClient.connect(cluster, 'c')];
-    const step = stall(t, owner, method);
-    const reply = redis.ask(...line.split(' '));
-    await cluster.run(10);
-    await t.rejects(restore(cluster, client, interrupted(cluster, BLOCKS.slice(0, 1))), /the machine died/);
-    step.start();
-    await cluster.run(50);
-    await restore(cluster, client, BLOCKS);
-    step.finish();
-    t.matchStrict(show((await cluster.until(reply))!), /^-LOADING /);
-    t.strictSame(await contentOf(cluster, client), { first: '1', last: '2' });
-  });
-
-t.test('KEYS returns no part of a load that has begun and ended during its listing', async (t) => {
+/** Sends a command whose step stalls until a load has begun, and ends only after that load. */
+async function runAcrossLoad(t: Test, line: string, owner: object, method: string) {
   const cluster = await Cluster.formed();
   const [client, redis] = [await clientOf(cluster), await RespClient.connect(cluster, 'c')];
-  const step = stall(t, ClusterReads.prototype, 'listRecords');
-  const reply = redis.ask('KEYS', '*');
+  const step = stall(t, owner, method);
+  const reply = redis.ask(...line.split(' '));
   await cluster.run(10);
   await t.rejects(restore(cluster, client, interrupted(cluster, BLOCKS.slice(0, 1))), /the machine died/);
   step.start();
   await cluster.run(50);
   await restore(cluster, client, BLOCKS);
   step.finish();
-  t.matchStrict(show((await cluster.until(reply))!), /^-LOADING |first.*last|last.*first/);
+  return { reply: show((await cluster.until(reply))!), content: await contentOf(cluster, client) };
+}
+
+for (const [line, owner, method] of [
+  ['FLUSHDB', Fence, 'hold'],
+  ['DBSIZE', Stragglers.prototype, 'askAll'],
+  ['SCAN 0', ClusterReads.prototype, 'scan'],
+] as const)
+  t.test(`${line} fails if it arrives before a load, runs during it, and ends after it`, async (t) => {
+    const { reply, content } = await runAcrossLoad(t, line, owner, method);
+    t.matchStrict(reply, /^-LOADING /);
+    t.strictSame(content, { first: '1', last: '2' });
+  });
+
+t.test('KEYS returns no part of a load that has begun and ended during its listing', async (t) => {
+  const { reply } = await runAcrossLoad(t, 'KEYS *', ClusterReads.prototype, 'listRecords');
+  t.matchStrict(reply, /^-LOADING |first.*last|last.*first/);
 });
 
 t.test('a node that has missed the start of a load counts no keys', async (t) => {
