@@ -87,13 +87,6 @@ t.test('a record is replaced, in place when its size is the same', async (t) => 
   t.strictSame([shown(cache, keyOf('a')), cache.count], ['much longer than before', 1]);
 });
 
-t.test('a new key takes over the space of its cached absence', async (t) => {
-  const cache = new CacheRing({ bytes: 4096, recordBytesMax: 1000 });
-  const keys = Array.from({ length: 63 }, (_, i) => keyOf(`${1000 + i}`));
-  for (const key of keys) for (const length of [0, 32]) put(cache, key, new Uint8Array(length));
-  t.strictSame([cache.count, cache.residentBytes], [63, 63 * 64]);
-});
-
 t.test('an oversized record replaces the cached one with its header', async (t) => {
   const cache = new CacheRing({ bytes: 4096, recordBytesMax: RECORD_PREFIX_BYTES });
   const long = 'the first forty-five bytes of a record, and what follows them';

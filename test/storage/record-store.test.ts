@@ -138,30 +138,29 @@ t.test('an absent key is reported even if the cache has no room for that', async
   t.equal(find(store, 'k'), 'missing');
 });
 
-t.test('the engine is asked once for a key that is not there, until it is written', async (t) => {
+t.test('lookups of absent keys take no room in the cache, and are not disk reads', async (t) => {
+  const rig = await replicaRig({ cacheBytes: 4096 });
+  const { store } = rig;
+  const keys = Array.from({ length: 40 }, (_, i) => `${1000 + i}`);
+  // A group looks up all of its keys before it writes the first.
+  for (const key of keys) find(store, key);
+  for (const key of keys) put(store, key, 'v'.repeat(30));
+  await rig.settle();
+  const absent = new Set(Array.from({ length: 1000 }, (_, i) => find(store, `absent:${i}`, true)));
+  t.strictSame([...absent], ['missing'], 'none has to wait for the next turn');
+  for (const key of keys) find(store, key);
+  t.strictSame([store.cachedRecords, store.misses], [keys.length, 0]);
+});
+
+t.test('a key is missing until it is written, and again once it is removed', async (t) => {
   const rig = await replicaRig();
-  const { store, engine } = rig;
-  let asked = 0;
-  const [borrow, getMany] = [engine.borrow.bind(engine), engine.getMany.bind(engine)];
-  engine.borrow = (key, mayBlock) => {
-    asked++;
-    return borrow(key, mayBlock);
-  };
-  engine.getMany = (keys) => {
-    asked += keys.length;
-    return getMany(keys);
-  };
-  t.strictSame(
-    [find(store, 'k'), find(store, 'k'), find(store, 'k', true), asked],
-    [...Array(3).fill('missing'), 1],
-  );
+  const { store } = rig;
+  await store.warm([{ key: keyRef('k').bytes, hashHi: HASH_HI, hashLo: HASH_LO }]);
+  t.strictSame([find(store, 'k'), find(store, 'k', true)], ['missing', 'missing']);
   t.ok(await rig.clock.finish(store.isEmpty()), 'that a key is not there is no record');
-  const { bytes } = keyRef('l');
-  await store.warm([{ key: bytes, hashHi: HASH_HI, hashLo: HASH_LO }]);
-  t.strictSame([find(store, 'l'), asked], ['missing', 2]);
   put(store, 'k', 'a');
   await rig.settle();
-  t.strictSame([find(store, 'k'), asked], ['committed a', 2]);
+  t.equal(find(store, 'k'), 'committed a');
   const ref = keyRef('k');
   store.remove(HASH_HI, HASH_LO, ref.bytes, 0, ref.length);
   t.equal(find(store, 'k'), 'missing');

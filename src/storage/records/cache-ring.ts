@@ -313,7 +313,7 @@ export class CacheRing {
       this.#writeRecord(existing, record, kept, seq);
       return isWhole;
     }
-    if (existing >= 0) this.#dropReplaced(existing);
+    if (existing >= 0) this.#drop(existing);
     if (!this.#makeRoom(length, committedSeq)) return false;
     const handle = this.#append(length);
     if (!isWhole) this.#words[handle >>> 2]! |= HEADER_ONLY;
@@ -402,16 +402,6 @@ export class CacheRing {
     const word = handle >>> 2;
     this.#index.delete(this.#words[word + HASH_LO]!, handle >>> 3);
     this.#words[word]! &= LENGTH_MASK;
-  }
-
-  /** The write of a new key directly follows the lookup that has cached its absence, and takes over that space. */
-  #dropReplaced(handle: number): void {
-    this.#drop(handle);
-    const length = this.#words[handle >>> 2]!;
-    if (handle + length !== this.#head || this.recordLength(handle) > 0) return;
-    this.#reached = this.residentBytes;
-    this.#head = handle;
-    this.#used -= length;
   }
 
   #evict(handle: number): void {

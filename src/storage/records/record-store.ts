@@ -41,7 +41,7 @@ export const CORRUPT = 3;
 export type FindState = typeof MISSING | typeof COMMITTED | typeof QUEUED | typeof CORRUPT;
 /** The record is not in memory, and should be read off the main thread. */
 export const COLD = 4;
-/** A cached negative lookup: the engine had no record, and the key has not been written since. */
+/** The result of a batched read: the engine had no record, and the key has not been written since. */
 const ABSENT = 5;
 
 /** The bytes that clients may read synchronously per event-loop turn. Further reads are batched. */
@@ -130,7 +130,7 @@ export class RecordStore {
     this.#turnBytes = 0;
   };
   readonly observers = new Set<RecordObserver>();
-  /** Key lookups, and those that had to read the engine. */
+  /** Key lookups, and those that had to read a file. */
   lookUps = 0;
   misses = 0;
 
@@ -214,8 +214,12 @@ export class RecordStore {
     const state = this.findInMemory(hashHi, hashLo, key, keyStart, keyLength, isHeaderEnough);
     if (state !== COLD) return state;
     this.lookUps++;
-    this.misses++;
-    return this.#findStored(hashHi, hashLo, key, keyStart, keyLength, true) as FindState;
+    return this.#countMiss(this.#findStored(hashHi, hashLo, key, keyStart, keyLength, true) as FindState);
+  }
+
+  #countMiss<State extends FindState | typeof COLD>(state: State): State {
+    if (state !== MISSING) this.misses++;
+    return state;
   }
 
   /**
@@ -233,8 +237,7 @@ export class RecordStore {
   ): FindState | typeof COLD {
     const hot = this.findInMemory(hashHi, hashLo, key, keyStart, keyLength, isHeaderEnough);
     if (hot !== COLD) return hot;
-    this.misses++;
-    return this.#readInTurn(hashHi, hashLo, key, keyStart, keyLength);
+    return this.#countMiss(this.#readInTurn(hashHi, hashLo, key, keyStart, keyLength));
   }
 
   #readInTurn(
@@ -249,6 +252,7 @@ export class RecordStore {
     // The lookup is counted when it is repeated after the read.
     if (state === COLD) return COLD;
     this.lookUps++;
+    if (state === MISSING) return state;
     if (this.#turnBytes === 0) this.#clock.defer(this.#onTurnEnd);
     this.#turnBytes += Math.max(CACHED_READ_BYTES, state === COMMITTED ? this.length : 0);
     return state;
@@ -631,7 +635,9 @@ export class RecordStore {
     } catch (error) {
       return this.#onCorrupt(key, keyStart, keyLength, { hashHi, hashLo, problem: messageOf(error) });
     }
-    if (stored !== undefined && !checkRecord(stored.bytes, hashLo, stored.start, stored.length)) {
+    // The engine's index has answered from memory. An entry for the absence would only displace records.
+    if (stored === undefined) return MISSING;
+    if (!checkRecord(stored.bytes, hashLo, stored.start, stored.length)) {
       const problem = 'its checksum does not match';
       return this.#onCorrupt(key, keyStart, keyLength, { hashHi, hashLo, problem, bytes: stored.length });
     }
