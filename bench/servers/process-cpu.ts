@@ -62,14 +62,11 @@ export function preciseGroupCpuUs(pids: readonly number[]): number | undefined {
   return sum;
 }
 
-/** The bytes written to files and sockets, and those written to the disk. */
-export type IoField = 'wchar' | 'write_bytes';
-
-/** The sum of a counter of `/proc/PID/io`; undefined if the kernel does not keep it. */
-export function groupIo(pids: readonly number[], field: IoField): number | undefined {
+/** The bytes written to files and sockets; undefined if the kernel does not count them. */
+export function groupWrittenBytes(pids: readonly number[]): number | undefined {
   try {
-    const line = new RegExp(`^${field}: (\\d+)`, 'm');
-    const countOf = (pid: number) => Number(line.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))![1]);
+    const countOf = (pid: number) =>
+      Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))![1]);
     return pids.reduce((sum, pid) => sum + countOf(pid), 0);
   } catch {
     return undefined;

@@ -10,4 +10,5 @@ testWith(t, ['redis-server'], 'both stores run every row', async (t) => {
     run.stdout,
     /\nZADD( +[\d,.]+ \([\d,.]+\)){3}\n.*ratios of collections: \d.*ratios of strings: \d/s,
   );
+  t.matchStrict(run.stdout, /\nkB to files and sockets.*?\nHSET( +[1-9][\d,.]* \([\d,.]+\)){3}\n/s);
 });

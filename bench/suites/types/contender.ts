@@ -4,7 +4,7 @@ import type { Address } from '../../../src/ports/network.ts';
 import type { Host } from '../../harness/host.ts';
 import { BatchConnection, type CommandArgs, textOf } from '../../protocols/batch-connection.ts';
 import { openEach } from '../../protocols/connection.ts';
-import { groupIo, preciseGroupCpuUs } from '../../servers/process-cpu.ts';
+import { groupWrittenBytes, preciseGroupCpuUs } from '../../servers/process-cpu.ts';
 import type { Data, Row } from './workloads.ts';
 
 const WORKERS = 12;
@@ -21,8 +21,8 @@ export interface Servers {
 /** Totals of all servers, or their increase per operation. */
 export interface Usage {
   readonly cpuUs: number;
-  readonly sentBytes: number;
-  readonly loggedBytes: number;
+  /** To files and sockets. */
+  readonly writtenBytes: number;
 }
 
 export class Contender {
@@ -49,9 +49,10 @@ export class Contender {
 
   usage(): Usage {
     const { pids } = this.servers;
-    const loggedBytes = groupIo(pids, 'write_bytes') ?? Number.NaN;
-    const sentBytes = (groupIo(pids, 'wchar') ?? Number.NaN) - loggedBytes;
-    return { cpuUs: preciseGroupCpuUs(pids) ?? Number.NaN, sentBytes, loggedBytes };
+    return {
+      cpuUs: preciseGroupCpuUs(pids) ?? Number.NaN,
+      writtenBytes: groupWrittenBytes(pids) ?? Number.NaN,
+    };
   }
 
   async fill(data: Data): Promise<void> {

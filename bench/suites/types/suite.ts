@@ -69,8 +69,7 @@ Each figure is the total of all servers per command, with its ratio to Redis's. 
       if (some.length === 0) return [];
       return [
         ...tableOf(`CPU in µs (÷ ${other})`, some, 'cpuUs', 1),
-        ...tableOf('kB sent', some, 'sentBytes', 1000),
-        ...tableOf('kB logged', some, 'loggedBytes', 1000),
+        ...tableOf('kB to files and sockets', some, 'writtenBytes', 1000),
         `geometric mean of the CPU ratios of ${isString ? 'strings' : 'collections'}: ${rounded(meanRatio(some))}`,
         '',
       ];
@@ -111,7 +110,7 @@ async function measureCell(
     const [from, to] = [before[i]!, contender.usage()];
     const per = (field: keyof Usage) =>
       Math.max(0, to[field] - from[field]) / (contender.operations - from.operations);
-    return { cpuUs: per('cpuUs'), sentBytes: per('sentBytes'), loggedBytes: per('loggedBytes') };
+    return { cpuUs: per('cpuUs'), writtenBytes: per('writtenBytes') };
   });
   return { size: data.size.title, own: own!, other: other! };
 }
