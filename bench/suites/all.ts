@@ -14,20 +14,22 @@ export const HEADLINE_COMMANDS: Readonly<Record<string, string>> = {
 export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   headline: 'headline',
   failover: 'failover --rounds 3',
+  faults: 'faults --duration 8',
+  moving: 'moving',
   'redis-txn': `compare redis --only incr,hot-incr,limiter,txn-2,txn-10 ${TURNS}`,
   collections: 'types',
-  listing: 'listing',
-  backlog: 'backlog',
+  listing: 'listing --keys 1000000',
+  backlog: 'backlog --nodes 0,3 --no-ratio --only laravel,flow,stalled,drain,purge,rename',
   regions: 'regions',
   nodes: 'nodes',
   tls: `compare tls ${TURNS}`,
-  views: 'views --nodes 1',
+  http: 'http --nodes 3 --idle 10',
 };
 
 export const headlineSuite = defineSequence({
   name: 'headline',
   summary: "the figures of the project's README",
-  length: 'The run takes about 20 minutes on two cores.',
+  length: 'The run takes about 25 minutes on two cores.',
   commands: HEADLINE_COMMANDS,
   charted: 'etcd',
 });
@@ -35,7 +37,7 @@ export const headlineSuite = defineSequence({
 export const allSuite = defineSequence({
   name: 'all',
   summary: 'the main run of bench/README.md',
-  length: 'The run takes hours.',
+  length: 'The run takes about an hour on two cores.',
   commands: PAGE_COMMANDS,
   charted: 'headline',
 });

@@ -17,7 +17,6 @@ import { queueSuite } from './queue/suite.ts';
 import { regionsSuite } from './regions/suite.ts';
 import { measureThroughput } from './throughput/suite.ts';
 import { typesSuite } from './types/suite.ts';
-import { viewsSuite } from './views/suite.ts';
 
 const SUITES = [
   headlineSuite,
@@ -32,7 +31,6 @@ const SUITES = [
   typesSuite,
   queueSuite,
   backlogSuite,
-  viewsSuite,
   migrationSuite,
   backupSuite,
 ];
