@@ -131,11 +131,23 @@ t.test('corrupt and unreadable records', async (t) => {
   );
 });
 
-t.test('an absent key is reported even if the cache has no room for that', async (t) => {
-  const { store } = await replicaRig({ cacheBytes: 0 });
+t.test('a batched read of an absent key leaves no entry in the cache', async (t) => {
+  const { store } = await replicaRig();
   const { bytes } = keyRef('k');
   await store.warm([{ key: bytes, hashHi: HASH_HI, hashLo: HASH_LO }]);
-  t.equal(find(store, 'k'), 'missing');
+  t.strictSame([find(store, 'k'), store.cachedRecords], ['missing', 0]);
+});
+
+t.test("an absent key is answered at once, although the turn's reads are used up", async (t) => {
+  const rig = await replicaRig();
+  const { store } = rig;
+  const keys = Array.from({ length: 300 }, (_, i) => `${i}`);
+  for (const key of keys) put(store, key, 'v');
+  await rig.settle();
+  store.forgetMemory();
+  t.equal(keys.map((key) => find(store, key, true)).at(-1), 'cold');
+  const { misses } = store;
+  t.strictSame([find(store, 'absent', true), store.misses], ['missing', misses]);
 });
 
 t.test('lookups of absent keys take no room in the cache, and are not disk reads', async (t) => {

@@ -69,7 +69,7 @@ const CHANCES_MAX = 8;
 /** Queued records that one put may move before it fails. */
 const QUEUED_MOVES_MAX = 128;
 
-/** The record of an absent key is empty. Both arrays are valid only during the call. */
+/** Both arrays are valid only during the call. */
 export type RecordVisitor = (key: Uint8Array, record: Uint8Array, seq: number, isHeaderOnly: boolean) => void;
 
 export class CacheRing {
@@ -221,8 +221,7 @@ export class CacheRing {
   }
 
   #isVersion(handle: number, hashHi: number, time: number, node: number): boolean {
-    if (this.#words[(handle >>> 2) + HASH_HI] !== hashHi >>> 0 || this.recordLength(handle) === 0)
-      return false;
+    if (this.#words[(handle >>> 2) + HASH_HI] !== hashHi >>> 0) return false;
     const start = this.recordStart(handle);
     const { view } = this;
     return recordNodeIn(view, start) === node && recordTimeIn(view, start) === time;
@@ -406,7 +405,7 @@ export class CacheRing {
 
   #evict(handle: number): void {
     this.#drop(handle);
-    if (this.#onEvict === undefined || this.recordLength(handle) === 0) return;
+    if (this.#onEvict === undefined) return;
     const words = this.#words;
     const word = handle >>> 2;
     const key = this.#evictedKey;

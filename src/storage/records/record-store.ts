@@ -41,8 +41,6 @@ export const CORRUPT = 3;
 export type FindState = typeof MISSING | typeof COMMITTED | typeof QUEUED | typeof CORRUPT;
 /** The record is not in memory, and should be read off the main thread. */
 export const COLD = 4;
-/** The result of a batched read: the engine had no record, and the key has not been written since. */
-const ABSENT = 5;
 
 /** The bytes that clients may read synchronously per event-loop turn. Further reads are batched. */
 const TURN_BYTES = 1024 * 1024;
@@ -60,7 +58,6 @@ interface Uncached {
 
 const EMPTY = new Uint8Array(0);
 const EMPTY_VIEW = new DataView(EMPTY.buffer);
-const NOTHING = new RecordRef();
 const NOT_FOUND = 'a record is read only after a lookup that has found it';
 /** Committed uncached records are swept at this count or size, or at twice the amount that the last sweep left. */
 const UNCACHED_SWEEP_MIN = 256;
@@ -247,7 +244,7 @@ export class RecordStore {
     keyStart: number,
     keyLength: number,
   ): FindState | typeof COLD {
-    if (this.#turnBytes >= TURN_BYTES) return COLD;
+    if (this.#turnBytes >= TURN_BYTES && this.diskBytesOf(hashHi, key, keyStart, keyLength) > 0) return COLD;
     const state = this.#findStored(hashHi, hashLo, key, keyStart, keyLength, false);
     // The lookup is counted when it is repeated after the read.
     if (state === COLD) return COLD;
@@ -270,7 +267,7 @@ export class RecordStore {
     const state = this.#findHot(hashHi, hashLo, key, keyStart, keyLength, isHeaderEnough);
     if (state === MISSING && !this.#isRemoved(key, keyStart, keyLength)) return COLD;
     this.lookUps++;
-    return state === ABSENT ? MISSING : state;
+    return state;
   }
 
   /** See {@link EngineReader.isCold}. */
@@ -312,9 +309,7 @@ export class RecordStore {
     if (handle < 0 || cache.isHeaderOnly(handle) || cache.seq(handle) > this.#committer.committedSeq)
       return undefined;
     const at = cache.recordStart(handle);
-    return cache.recordLength(handle) === 0
-      ? undefined
-      : cache.bytes.subarray(at, at + cache.recordLength(handle));
+    return cache.bytes.subarray(at, at + cache.recordLength(handle));
   }
 
   /** False only if memory shows that the key's record holds no root. Leaves the result of the last lookup in place. */
@@ -322,7 +317,7 @@ export class RecordStore {
     const cache = this.#cache.ringOf(key.hashLo);
     const handle = cache.find(key.hashHi, key.hashLo, key.bytes, key.start, key.length);
     if (handle < 0) return !this.#versions.find(key);
-    return cache.recordLength(handle) > 0 && holdsRoot(cache.bytes, cache.recordStart(handle));
+    return holdsRoot(cache.bytes, cache.recordStart(handle));
   }
 
   /** Like {@link findCached}, but only if the record has this version. */
@@ -373,9 +368,8 @@ export class RecordStore {
   #pointCached(cache: CacheRing, handle: number): boolean {
     this.#isFound = false;
     if (handle < 0 || cache.isHeaderOnly(handle)) return false;
-    const length = cache.recordLength(handle);
-    if (length === 0) return false;
     this.lookUps++;
+    const length = cache.recordLength(handle);
     this.#point(cache.bytes, cache.view, cache.recordStart(handle), length, cache.seq(handle));
     return true;
   }
@@ -410,8 +404,8 @@ export class RecordStore {
       if (isCurrent) this.#warming.delete(id);
       if (!isCurrent || stored === undefined) continue;
       const record = stored[i];
-      if (record !== undefined && !checkRecord(record, hashLo)) continue;
-      this.#cacheRead(hashHi, hashLo, key, 0, key.length, record && new RecordRef().setWhole(record), record);
+      if (record === undefined || !checkRecord(record, hashLo)) continue;
+      this.#cacheRead(hashHi, hashLo, key, 0, key.length, new RecordRef().setWhole(record), record);
     }
     return stored?.reduce((bytes, record) => bytes + (record?.length ?? 0), 0) ?? 0;
   }
@@ -423,7 +417,7 @@ export class RecordStore {
       cache.put(hashHi, hashLo, bytes, start, length, record, 0, this.#committer.committedSeq);
   }
 
-  /** Like {@link find}, but checks memory only. The cache represents an absent key as an empty record. */
+  /** Like {@link find}, but checks memory only. */
   #findHot(
     hashHi: number,
     hashLo: number,
@@ -431,12 +425,11 @@ export class RecordStore {
     keyStart: number,
     keyLength: number,
     isHeaderEnough: boolean,
-  ): FindState | typeof ABSENT {
+  ): FindState {
     this.#isFound = false;
     const cache = this.#cache.ringOf(hashLo);
     const handle = cache.find(hashHi, hashLo, key, keyStart, keyLength);
     if (handle >= 0 && (isHeaderEnough || !cache.isHeaderOnly(handle))) {
-      if (cache.recordLength(handle) === 0) return ABSENT;
       const seq = cache.seq(handle);
       this.#point(cache.bytes, cache.view, cache.recordStart(handle), cache.recordLength(handle), seq);
       return seq > this.#committer.committedSeq ? QUEUED : COMMITTED;
@@ -654,7 +647,7 @@ export class RecordStore {
   }
 
   /**
-   * Keeps the result of an engine read in memory, and points at it. An absent key is kept only if the cache has room.
+   * Keeps the result of an engine read in memory, and points at it.
    * @param owned the same record, if it may be kept without a copy.
    */
   #cacheRead(
@@ -663,13 +656,12 @@ export class RecordStore {
     key: Uint8Array,
     start: number,
     length: number,
-    record: ByteSlice | undefined,
+    record: ByteSlice,
     owned: Uint8Array | undefined,
   ): FindState {
     const cache = this.#cache.ringOf(hashLo);
     const { committedSeq } = this.#committer;
-    const isCached = cache.put(hashHi, hashLo, key, start, length, record ?? NOTHING, 0, committedSeq);
-    if (record === undefined) return MISSING;
+    const isCached = cache.put(hashHi, hashLo, key, start, length, record, 0, committedSeq);
     if (isCached) this.#point(cache.bytes, cache.view, cache.recordStart(cache.written), record.length, 0);
     else {
       const kept = owned ?? record.bytes.slice(record.start, record.start + record.length);

@@ -38,15 +38,14 @@ function checkRecords(node: AuditedNode, blame: Blame): void {
     const key = node.keys.find(bytes);
     if (key === undefined || seq > committer.committedSeq) return;
     const problem = mismatch(node, key, (stored) => {
-      if (!('bytes' in stored) || record.length === 0)
-        return stored.kind === 'nothing' && record.length === 0;
+      if (!('bytes' in stored)) return false;
       return isHeaderOnly
         ? isSameVersion(stored.version, recordVersion(record))
         : equalBytes(stored.bytes, record);
     });
     if (problem === undefined) return;
-    const cached = record.length === 0 ? 'as absent' : `with version ${formatVersion(recordVersion(record))}`;
-    blame('cache', `${node.name} caches ${keyText(key)} ${cached}, but ${problem}`);
+    const cached = formatVersion(recordVersion(record));
+    blame('cache', `${node.name} caches ${keyText(key)} with version ${cached}, but ${problem}`);
   });
 }
 
