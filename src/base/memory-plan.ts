@@ -116,5 +116,7 @@ export function planCaches(
     limitBytes === 0
       ? Math.max(VERSIONS_BYTES_MIN, sharedBytes - wantedBytes * cost)
       : spareBytes - wantedBytes * cost;
-  return { cacheBytes: wantedBytes, cacheBytesMax, versionsBytes: Math.max(0, versionsBytes) };
+  // The versions take their memory in slabs of 1 MiB.
+  const slabs = Math.max(0, Math.floor(versionsBytes / MIB));
+  return { cacheBytes: wantedBytes, cacheBytesMax, versionsBytes: slabs * MIB };
 }

@@ -52,6 +52,15 @@ t.test('keys and caches together leave room in the limit', async (t) => {
     }
 });
 
+t.test('the logged versions get whole slabs, or the first would exceed their share', async (t) => {
+  const settings = { limitBytes: 256 * MIB, cacheBytes: CACHE_BYTES_DEFAULT, growthBytes: 128 * MIB };
+  const shares = Array.from({ length: 1000 }, (_, i) => {
+    const data = { keys: i * 1001, liveBytes: Infinity, hasPages: false };
+    return planCaches(settings, data, 0.8).versionsBytes / MIB;
+  });
+  t.strictSame(shares.filter((share) => !Number.isInteger(share)).length, 0);
+});
+
 t.test('the keys are shown against the capacity', async (t) => {
   t.equal(formatCountOf(1_240_000, 2_090_000), '1.2 of 2.1 million');
   t.equal(formatCountOf(1200, 2_090_000), '1,200 of 2.1 million');
