@@ -36,6 +36,8 @@ interface Task {
   readonly answer: (question: unknown) => unknown;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
+  /** The lowest use of the process since the task began. It falls when the caches yield. */
+  lowestBytes: number;
   watch?: NodeJS.Timeout;
 }
 
@@ -76,14 +78,14 @@ export class WorkerThread implements Worker {
   run(input: unknown, answer: Task['answer']): Promise<unknown> {
     clearTimeout(this.#idle);
     return new Promise((resolve, reject) => {
-      const task: Task = { answer, resolve, reject };
+      const task: Task = { answer, resolve, reject, lowestBytes: Infinity };
       this.#task = task;
       this.#guard(task, async () => {
         await this.#ended;
         if (this.#task !== task) return;
         // Not earlier, because the previous thread can go on allocating until it has ended.
-        const grantedBytes = this.#options.memory.read().usedBytes + this.#grantedBytes;
-        task.watch = setInterval(() => this.#checkMemory(grantedBytes), MEMORY_CHECK_MS);
+        task.lowestBytes = this.#options.memory.read().usedBytes;
+        task.watch = setInterval(() => this.#checkMemory(task), MEMORY_CHECK_MS);
         this.#started ??= this.#start();
         await this.#send(task, input);
       });
@@ -183,10 +185,11 @@ export class WorkerThread implements Worker {
     return this.#options.memoryLimit() > 0 ? GRANTED_BYTES : UNLIMITED_GRANTED_BYTES;
   }
 
-  #checkMemory(grantedBytes: number): void {
-    const { memory } = this.#options;
-    const memoryLimitBytes = this.#options.memoryLimit();
-    if (memory.read().usedBytes > Math.max(memoryLimitBytes - STOP_MARGIN_BYTES, grantedBytes))
+  #checkMemory(task: Task): void {
+    const { memory, memoryLimit } = this.#options;
+    const { usedBytes } = memory.read();
+    task.lowestBytes = Math.min(task.lowestBytes, usedBytes);
+    if (usedBytes > Math.max(memoryLimit() - STOP_MARGIN_BYTES, task.lowestBytes + this.#grantedBytes))
       this.stop(new OutOfMemory());
   }
 

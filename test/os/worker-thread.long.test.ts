@@ -1,5 +1,6 @@
 /** The worker port on a real thread. After each kind of failure, the next task runs. */
 import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { WorkerThread } from '../../src/os/worker-thread.ts';
 
@@ -70,6 +71,17 @@ t.test(
     );
   },
 );
+
+t.test('memory that the caches give back is no allowance for a task to exceed the limit', async (t) => {
+  addedBytes = 2 ** 30;
+  const yieldAndGrow = async () => {
+    addedBytes = 0;
+    await sleep(100);
+    addedBytes = 2 ** 29;
+    await sleep(100);
+  };
+  await t.rejects(worker.run('question', yieldAndGrow), { code: 'NO_SPACE' });
+});
 
 t.test('a task is not charged for what the previous thread allocates while it ends', async (t) => {
   const stopLater = () => void setTimeout(() => worker.stop(new Error('stopped')), 100);
