@@ -40,9 +40,9 @@ export function returnableWords(count: number): Int32Array {
 }
 
 /**
- * Detaches a buffer, so that the next garbage collection frees it even if a stale view still refers to it. From the first call on, V8 checks
+ * Detaches a buffer, which frees it at once, even if a stale view still refers to it. From the first call on, V8 checks
  * each access to any typed array for that, so only a node that needs the memory should call it.
  */
 export function discardBuffer(buffer: ArrayBuffer): void {
-  structuredClone(buffer, { transfer: [buffer] });
+  buffer.transfer(0);
 }

@@ -23,6 +23,7 @@ export interface Heap {
 export class GarbageLimits {
   readonly #heap: Heap;
   #shares: Shares | undefined;
+  #onCheck: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isYoungCapped = false;
   #growthPercent = 0;
@@ -34,11 +35,15 @@ export class GarbageLimits {
     this.#heap = heap;
   }
 
-  /** Must be called regularly. */
-  follow(shares: Shares): void {
+  /** Must be called regularly. @param onCheck called after each of the frequent checks. */
+  follow(shares: Shares, onCheck?: () => void): void {
     this.#shares = shares;
+    this.#onCheck = onCheck;
     if (shares.bufferGarbageBytes < V8_BUFFER_GROWTH_BYTES)
-      this.#timer ??= setInterval(() => this.check(), CHECK_MS).unref();
+      this.#timer ??= setInterval(() => {
+        this.check();
+        this.#onCheck?.();
+      }, CHECK_MS).unref();
     else this.check();
   }
 

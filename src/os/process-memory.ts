@@ -1,6 +1,7 @@
 /** The memory of this process, from the kernel and V8. */
 
 import { freemem, totalmem } from 'node:os';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
 import { dropSpareMemory, limitSpareMemory } from '../base/spare-memory.ts';
 import type { ProcessMemory } from '../ports/usage.ts';
@@ -22,8 +23,8 @@ export function processMemory(): ProcessMemory {
     read: () => ({ usedBytes: usedBytes(), heapBytes: getHeapStatistics().used_heap_size, heapLimitBytes }),
     shrinkHeap,
     machine: () => ({ availableBytes: availableBytes(), totalBytes: totalmem() }),
-    follow(plan) {
-      garbage.follow(plan);
+    follow(plan, onCheck) {
+      garbage.follow(plan, onCheck);
       limitSpareMemory(plan.spareBufferBytes);
     },
   };
@@ -62,6 +63,8 @@ export function usedBytesIn(status: string): number | undefined {
 
 /** An ordinary collection leaves the heap at its size. */
 async function shrinkHeap(): Promise<void> {
+  // A cache that has just replaced its arena has used the weak reference to the old one, which keeps that alive until the turn ends.
+  await nextTurn();
   dropSpareMemory();
   exposedGc()({ type: 'major', flavor: 'last-resort' });
 }

@@ -43,6 +43,9 @@ export interface ProcessMemory {
   machine(): { readonly availableBytes: number; readonly totalBytes: number };
   /** Collects all garbage and shrinks the heap, which pauses the process. Never rejects. */
   shrinkHeap(): Promise<void>;
-  /** Keeps the garbage and the spare buffers within about their shares. Must be called regularly. */
-  follow(plan: MemoryPlan): void;
+  /**
+   * Keeps the garbage and the spare buffers within about their shares. Must be called regularly.
+   * @param onCheck called many times a second under a small limit.
+   */
+  follow(plan: MemoryPlan, onCheck: () => void): void;
 }

@@ -3,6 +3,7 @@ import { Redis } from 'ioredis';
 import t from 'tap';
 import { processBytes } from '../../bench/servers/process-memory.ts';
 import type { KvError } from '../../src/base/errors.ts';
+import { missingVariables } from '../../src/os/memory-settings.ts';
 import { RealCluster } from '../support/real-cluster.ts';
 import { skip } from '../support/skip.ts';
 import { until } from './program.ts';
@@ -69,4 +70,25 @@ t.test('a full node with the lowest limit accepts keys after FLUSHALL', { timeou
   t.equal(await redis.flushall(), 'OK');
   await until('new keys are stored again', async () => !(await isRefused(batches)), 60_000);
   t.ok(usedBytesOf(cluster) < LIMIT_BYTES, `uses ${usedBytesOf(cluster)} bytes`);
+});
+
+t.test('a full cache makes way for a long script in time', async (t) => {
+  if (process.platform !== 'linux') return skip(t, 'other systems also count the pages of files');
+  // A node with a channel to its parent cannot start itself again with these.
+  Object.assign(process.env, missingVariables(2 * LIMIT_BYTES));
+  const cluster = await RealCluster.start(t, 1, ['--max-memory', '256MiB', '--replicas', '1']);
+  const redis = new Redis(`redis://${cluster.node('n1').address}`);
+  t.teardown(() => redis.disconnect());
+  const value = 'v'.repeat(10_000);
+  for (let first = 0; first < 10_000; first += 20)
+    await redis.pipeline(Array.from({ length: 20 }, (_, i) => ['set', `k${first + i}`, value])).exec();
+  let peakBytes = 0;
+  const sampler = setInterval(() => {
+    peakBytes = Math.max(peakBytes, usedBytesOf(cluster));
+  }, 5);
+  t.teardown(() => clearInterval(sampler));
+  const keepValues =
+    "local kept = {} for i = 1, 4000 do kept[i] = redis.call('get', 'k' .. i) .. i end return #kept";
+  t.equal(await redis.eval(keepValues, 0), 4000);
+  t.ok(peakBytes < 2 * LIMIT_BYTES, `used at most ${peakBytes} bytes`);
 });

@@ -109,7 +109,7 @@ export class MemoryMonitor {
     const { memory, memoryLimit, clock } = this.#options;
     this.#limitBytes = memoryLimit();
     this.#plan = planMemory(this.#limitBytes);
-    if (this.#limitBytes > 0) memory.follow(this.#plan);
+    if (this.#limitBytes > 0) memory.follow(this.#plan, this.#yieldIfHigh);
     // Until the collection has run, a discarded arena would count as other use.
     if (this.#collecting !== undefined) return this.#report();
     const use = this.#read();
@@ -148,6 +148,12 @@ export class MemoryMonitor {
     this.#hasCollected = this.#caches.bytes < cachesBytes || (isHigh && isDue);
     if (this.#hasCollected) this.#collecting = this.#collect();
   }
+
+  /** A long script or a large request can take a node with full caches past its limit between two ticks. */
+  readonly #yieldIfHigh = (): void => {
+    if (this.#limitBytes === 0 || this.#caches.bytes === 0) return;
+    if (this.#options.memory.read().usedBytes >= this.#budgetBytes * MEMORY.low) this.onTick();
+  };
 
   /** Without a limit, a store in memory counts against the heap limit, so that it cannot take the whole machine. */
   #read(): MemoryUse {
