@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 
 /** `RssAnon` is what `--max-memory` limits, and `VmHWM` is the peak of `VmRSS`. */
-export type MemoryField = 'RssAnon' | 'VmRSS' | 'VmHWM' | 'VmSize';
+export type MemoryField = 'RssAnon' | 'RssFile' | 'VmRSS' | 'VmHWM' | 'VmSize';
 
 /** Undefined where there is no `/proc`, or no such process. */
 export function processBytes(pid: number, field: MemoryField): number | undefined {

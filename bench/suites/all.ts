@@ -19,7 +19,8 @@ export const PAGE_COMMANDS: Readonly<Record<string, string>> = {
   'redis-txn': `compare redis --only incr,hot-incr,limiter,txn-2,txn-10 ${TURNS}`,
   collections: 'types',
   listing: 'listing --keys 1000000',
-  backlog: 'backlog --nodes 0,3 --no-ratio --only laravel,flow,stalled,drain,purge,rename',
+  backlog:
+    'backlog --nodes 0,3 --no-ratio --only laravel,flow,stalled,drain,remove-on-complete,purge,large-values,rename',
   regions: 'regions',
   nodes: 'nodes',
   tls: `compare tls ${TURNS}`,

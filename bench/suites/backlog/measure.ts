@@ -24,7 +24,7 @@ export interface Measurement extends ProbeResult {
   readonly elapsedUs: number;
   /** Of all servers, including their cleanup after the reply. */
   readonly cpuUs: number;
-  /** Of the largest server. */
+  /** Of the largest server, without the pages of mapped files, which a memory limit does not count. */
   readonly peakMib: number;
 }
 
@@ -41,12 +41,14 @@ export async function measure(
   await settle(pids, host.shell);
   const stopProbe = await startProbe(address, host);
   pids.forEach(resetPeakMemory);
+  // They only grow from here, so the peak is not understated.
+  const filesMib = pids.map((pid) => processMib(pid, 'RssFile'));
   const [startMs, startCpuUs] = [clock.monotonicMs(), cpuUsOf(pids)];
   const check = await step();
   const elapsedUs = 1000 * (clock.monotonicMs() - startMs);
   const probed = await stopProbe();
   const cpuUs = (await settle(pids, host.shell)) - startCpuUs;
-  const peakMib = Math.max(...pids.map((pid) => processMib(pid, 'VmHWM')));
+  const peakMib = Math.max(...pids.map((pid, i) => processMib(pid, 'VmHWM') - filesMib[i]!));
   await check();
   return { elapsedUs, cpuUs, peakMib, ...probed };
 }

@@ -103,7 +103,7 @@ Requires redis-server on the PATH, unless --nodes omits 0.`,
   report: ({ redisVersion, rows }) => [
     ...table(rows, COLUMNS),
     '',
-    'CPU: of all servers, with their cleanup. ratio: to the CPU time at a tenth of the size. RSS: the peak of any server.',
+    'CPU: of all servers, with their cleanup. ratio: to the CPU time at a tenth of the size. RSS: the peak of any server, without mapped files.',
     `p99, max: the delay of another client of the same server, which sends a SET, a GET or a script every ${PROBE_INTERVAL_MS} ms.`,
     `The aims are a ratio of at most ${RATIO_AIM}, an RSS within ${MAX_MEMORY_MIB} MiB, and a p99 under ${P99_AIM_MS} ms.`,
     ...(redisVersion === null
