@@ -87,7 +87,13 @@ export class GrantChecks {
     // After a power outage, a majority may continue without the rest.
     if (reports.some(({ kinds }) => kinds[slot] === WEAK)) return;
     const skipped = [...coordinator.placement.absences.keys(), ...reports.flatMap(({ marked }) => marked)];
-    this.#check(node, slot, { replicas: coordinator.placement.owners(slot), reports, skipped });
+    const { placement } = coordinator;
+    const previous = placement.previousOwners(slot) ?? [];
+    // A cutover can arrive while the node stores a recovery that was complete among the owners before it.
+    const endedBeforeCutover =
+      hasSelf(previous) && reports.every(({ epoch }) => epoch < placement.since(slot));
+    const replicas = endedBeforeCutover ? previous : placement.owners(slot);
+    this.#check(node, slot, { replicas, reports, skipped });
   }
 
   #onCaughtUp(node: AuditedNode, slot: Slot): void {
