@@ -1,4 +1,5 @@
 /** One round with one server: everything is sent as it was cut, and everything that comes back is kept. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../../src/base/errors.ts';
 import { RespClient } from '../resp-client.ts';
 import { parseReply, quoted, type Reply, show } from '../resp-reply.ts';
@@ -21,6 +22,7 @@ export interface Outcome {
 export type Exchange = (round: Round) => Promise<Outcome>;
 
 const ANSWERS_BOUND_MS = 60_000;
+const BUSY_MS_MAX = 30_000;
 const PAGES_MAX = 20_000;
 const MARKER_SHOWN = quoted(Buffer.from(MARKER));
 
@@ -79,12 +81,20 @@ async function scanAll(address: string, scans: Round['scans']): Promise<string[]
   }
 }
 
+/** With tiny pages, one write to a long key can queue 100 MB. A node rightly replies BUSY until it has stored that. */
+async function scanPage(client: RespClient, cursor: Uint8Array, options: readonly string[]) {
+  for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(100)) {
+    const reply = await client.command('SCAN', cursor, ...options);
+    if (!show(reply).startsWith('-BUSY ') || performance.now() > endMs) return reply;
+  }
+}
+
 /** All keys that a scan brings, each once, in order; or the error it ended with. */
 async function scanToEnd(client: RespClient, options: readonly string[]): Promise<string> {
   const keys = new Set<string>();
   let cursor: Uint8Array = Buffer.from('0');
   for (let page = 0; page < PAGES_MAX; page++) {
-    const reply = await client.command('SCAN', cursor, ...options);
+    const reply = await scanPage(client, cursor, options);
     const [next, found] = reply.kind === 'array' ? reply.items : [];
     if (next?.kind !== 'bulk' || found?.kind !== 'array') return show(reply);
     for (const key of found.items) keys.add(show(key));
