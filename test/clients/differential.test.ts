@@ -8,6 +8,7 @@ import t from 'tap';
 import { inFull, inLong } from '../support/long.ts';
 import { fixedSeeds } from '../support/seeds.ts';
 import { startWithTinyPages } from './differential/collections/run.ts';
+import { exchangeWith } from './differential/exchange.ts';
 import { withoutUnknownNames } from './differential/intended-differences.ts';
 import { runRounds } from './differential/run.ts';
 import { SCRIPT_CASES } from './differential/script-cases.ts';
@@ -38,6 +39,8 @@ for (const [seed, start] of [
         rounds: ROUNDS,
         redis: redis.addresses,
         quoral: quoral.addresses,
+        // Each tiny page repeats its key, so one write can queue 100 MB. The node rightly replies BUSY until it has stored that.
+        quoralExchange: exchangeWith(quoral.addresses, start === startWithTinyPages),
         differencesMax: FINDINGS,
       });
       t.comment(`${result.commands} commands in ${result.rounds} rounds`);

@@ -1,6 +1,6 @@
 /** One round with one server: everything is sent as it was cut, and everything that comes back is kept. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../../src/base/errors.ts';
+import { until } from '../../process/program.ts';
 import { RespClient } from '../resp-client.ts';
 import { parseReply, quoted, type Reply, show } from '../resp-reply.ts';
 import { MARKER, type Round } from './round.ts';
@@ -22,12 +22,14 @@ export interface Outcome {
 export type Exchange = (round: Round) => Promise<Outcome>;
 
 const ANSWERS_BOUND_MS = 60_000;
-const BUSY_MS_MAX = 30_000;
 const PAGES_MAX = 20_000;
 const MARKER_SHOWN = quoted(Buffer.from(MARKER));
 
-/** An exchange with the servers at these addresses, one after the other, each round over a connection of its own. */
-export function exchangeWith(addresses: readonly string[]): Exchange {
+/**
+ * An exchange with the servers at these addresses, one after the other, each round over a connection of its own.
+ * @param mayBeBusy repeats a scan that the server refuses with BUSY.
+ */
+export function exchangeWith(addresses: readonly string[], mayBeBusy = false): Exchange {
   return async (round) => {
     const address = addresses[round.number % addresses.length]!;
     const client = await RespClient.connect(address);
@@ -37,7 +39,7 @@ export function exchangeWith(addresses: readonly string[]): Exchange {
         await new Promise(setImmediate);
       }
       const { answers, ending } = await collect(client);
-      return { answers, ending, scans: await scanAll(address, round.scans) };
+      return { answers, ending, scans: await scanAll(address, round.scans, mayBeBusy) };
     } finally {
       client.close();
     }
@@ -70,23 +72,26 @@ function nextOf(client: RespClient): Answer | 'closed' | undefined {
   return 'closed';
 }
 
-async function scanAll(address: string, scans: Round['scans']): Promise<string[]> {
+async function scanAll(address: string, scans: Round['scans'], mayBeBusy: boolean): Promise<string[]> {
   const client = await RespClient.connect(address);
   try {
     const found: string[] = [];
-    for (const options of scans) found.push(await scanToEnd(client, options));
+    for (const options of scans) found.push(await (mayBeBusy ? scanOnceIdle : scanToEnd)(client, options));
     return found;
   } finally {
     client.close();
   }
 }
 
-/** With tiny pages, one write to a long key can queue 100 MB. A node rightly replies BUSY until it has stored that. */
-async function scanPage(client: RespClient, cursor: Uint8Array, options: readonly string[]) {
-  for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(100)) {
-    const reply = await client.command('SCAN', cursor, ...options);
-    if (!show(reply).startsWith('-BUSY ') || performance.now() > endMs) return reply;
-  }
+function scanOnceIdle(client: RespClient, options: readonly string[]): Promise<string> {
+  return until(
+    'a scan without BUSY',
+    async () => {
+      const found = await scanToEnd(client, options);
+      return !found.startsWith('-BUSY ') && found;
+    },
+    ANSWERS_BOUND_MS,
+  );
 }
 
 /** All keys that a scan brings, each once, in order; or the error it ended with. */
@@ -94,7 +99,7 @@ async function scanToEnd(client: RespClient, options: readonly string[]): Promis
   const keys = new Set<string>();
   let cursor: Uint8Array = Buffer.from('0');
   for (let page = 0; page < PAGES_MAX; page++) {
-    const reply = await scanPage(client, cursor, options);
+    const reply = await client.command('SCAN', cursor, ...options);
     const [next, found] = reply.kind === 'array' ? reply.items : [];
     if (next?.kind !== 'bulk' || found?.kind !== 'array') return show(reply);
     for (const key of found.items) keys.add(show(key));

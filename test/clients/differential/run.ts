@@ -9,7 +9,7 @@ export interface RunOptions {
   readonly rounds: number;
   readonly redis: readonly string[];
   readonly quoral: readonly string[];
-  /** Takes the place of our side, for tests that plant a difference. */
+  /** Takes the place of our side, for tests that plant a difference or expect a busy node. */
   readonly quoralExchange?: Exchange;
   /** Ends the run after so many differing rounds; 1 by default. After each, both key spaces are emptied. */
   readonly differencesMax?: number;
