@@ -81,13 +81,12 @@ export class GrantChecks {
 
   /** A new epoch fences the requests from before a replacement. After any other loss they must have timed out. */
   #onRecovered(node: AuditedNode, slot: Slot, lostAtMs: number): void {
-    const { coordinator, state } = node.parts;
-    const fromMs = lostAtMs + (state.me?.mustSync === true ? 0 : REQUEST_TIMEOUT_MS_MAX - 1);
+    const { placement } = node.parts.coordinator;
+    const fromMs = lostAtMs + (node.parts.state.me?.mustSync === true ? 0 : REQUEST_TIMEOUT_MS_MAX - 1);
     const reports = this.#reportsOn(node, slot).filter(({ atMs }) => atMs >= fromMs);
     // After a power outage, a majority may continue without the rest.
     if (reports.some(({ kinds }) => kinds[slot] === WEAK)) return;
-    const skipped = [...coordinator.placement.absences.keys(), ...reports.flatMap(({ marked }) => marked)];
-    const { placement } = coordinator;
+    const skipped = [...placement.absences.keys(), ...reports.flatMap(({ marked }) => marked)];
     const previous = placement.previousOwners(slot) ?? [];
     // A cutover can arrive while the node stores a recovery that was complete among the owners before it.
     const endedBeforeCutover =
