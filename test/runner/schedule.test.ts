@@ -21,7 +21,8 @@ function file(name: string, cpu: number, wall: number, traits: Partial<Job> = {}
 
 t.test('the kind of a file follows from its source', async (t) => {
   const files = new Map(findTestFiles().map((file) => [file.name, file]));
-  t.matchStrict(files.get('base/crc32'), { isRealTime: false, runsAlone: false });
+  t.matchStrict(files.get('base/crc32'), { isRealTime: false, hasOwnProcess: false, runsAlone: false });
+  t.matchStrict(files.get('gateway/redis/script-keyspace.long'), { hasOwnProcess: true }, 'it has a hook');
   t.matchStrict(files.get('smoke'), { isRealTime: true });
   t.matchStrict(files.get('torture/torture.long'), { isRealTime: true, runsAlone: true });
   t.matchStrict(files.get('soak/fixed-seeds.full'), { isFull: true });

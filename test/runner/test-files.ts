@@ -12,7 +12,7 @@ export interface TestFile {
   readonly isFuzz: boolean;
   /** It uses real processes, sockets or timers, so a lack of CPU time can fail it. */
   readonly isRealTime: boolean;
-  /** It shares its process with no other file. Declared by `@ownProcess` in a comment. */
+  /** It shares its process with no other file. Declared by `@ownProcess` in a comment, or implied by a hook on the root test. */
   readonly hasOwnProcess: boolean;
   /** No other real-time test runs beside it. Declared by `@runsAlone` in a comment. */
   readonly runsAlone: boolean;
@@ -26,6 +26,8 @@ const BUILT_FILE = /\.c?js['`]|\bdist\//;
 const REAL_TIME_IMPORT =
   /^node:(child_process|net|tls|https?)$|\/os\/(system-clock|tcp-network|node-http)|\/server\/serve|\/cli\/embed|\/bench\//;
 const REAL_TIMER = /^import .*\bsetTimeout\b|(?<![.\w])setTimeout\(/m;
+/** tap cannot remove such a hook, so it would also run for each test of the later files in the process. */
+const ROOT_HOOK = /^t\.(before|after)Each\(/m;
 
 export function findTestFiles(): TestFile[] {
   // The sources decide, because the compiler leaves the output of a renamed file behind.
@@ -40,7 +42,7 @@ export function findTestFiles(): TestFile[] {
       isFull: name.endsWith('.full'),
       isFuzz: /^import \{ (fc|FUZZ_SEED) \}/m.test(source),
       isRealTime: usesRealTime(join(SOURCES, path)),
-      hasOwnProcess: source.includes('@ownProcess'),
+      hasOwnProcess: source.includes('@ownProcess') || ROOT_HOOK.test(source),
       runsAlone: source.includes('@runsAlone'),
     };
   });
