@@ -33,7 +33,7 @@ for (let pass = 1; pass <= plan.passes && failedRuns().length === 0; pass++) {
   await runAll(planBatches(plan.jobs));
 }
 if (plan.isRecording) record();
-const overruns = process.env.QUORAL_COSTS === 'check' && !plan.isRecording ? findOverruns(measured) : [];
+const overruns = process.env.QUORAL_COSTS === 'check' && !plan.isRecording ? await confirmOverruns() : [];
 printSummary();
 process.exitCode = failedRuns().length + overruns.length === 0 ? 0 : 1;
 
@@ -75,6 +75,19 @@ async function run({ files, isRealTime }: Batch, isBackground: boolean): Promise
   const cpuMs = [...result.costs.values()].reduce((sum, { cpuMs }) => sum + cpuMs, 0);
   const times = `${seconds(result.ms).padStart(5)} s, CPU ${seconds(cpuMs).padStart(5)} s`;
   console.log(`${result.problem === undefined ? 'ok  ' : 'FAIL'} ${times}  ${result.name}`);
+}
+
+/** A file's cost also depends on the files that share its process and its machine, so one that overruns is measured again alone. */
+async function confirmOverruns(): Promise<string[]> {
+  for (const { job } of findOverruns(measured)) {
+    console.log(`measuring test/${job.name}.test.ts again, alone`);
+    measured.splice(
+      measured.findIndex((each) => each.job === job),
+      1,
+    );
+    await runAll(planBatches([job]));
+  }
+  return findOverruns(measured).map(({ message }) => message);
 }
 
 function record(): void {

@@ -42,7 +42,9 @@ export function checkBudgets(files: readonly TestFile[], durations: Durations, p
 }
 
 /** Names the files that have outgrown their rows. Dividing by the run's median ratio cancels the machine's speed. */
-export function findOverruns(measured: readonly { readonly job: Job; readonly cpuMs: number }[]): string[] {
+export function findOverruns(
+  measured: readonly { readonly job: Job; readonly cpuMs: number }[],
+): { job: Job; message: string }[] {
   const ratios = measured
     .filter(({ job }) => job.cost.cpuMs >= CALIBRATION_MS_MIN)
     .map(({ job, cpuMs }) => cpuMs / job.cost.cpuMs)
@@ -52,7 +54,9 @@ export function findOverruns(measured: readonly { readonly job: Job; readonly cp
     const [takenMs, recordedMs] = [cpuMs / slowdown, job.cost.cpuMs];
     if (takenMs <= Math.max(OVERRUN_FACTOR * recordedMs, recordedMs + OVERRUN_MS)) return [];
     const times = `it took ${seconds(takenMs)} CPU seconds, and its row says ${seconds(recordedMs)}`;
-    return [`test/${job.name}.test.ts: ${times}; make it cheaper, or run ${recordCommand(job)}`];
+    return [
+      { job, message: `test/${job.name}.test.ts: ${times}; make it cheaper, or run ${recordCommand(job)}` },
+    ];
   });
 }
 
