@@ -1,6 +1,6 @@
 /** One round with one server: everything is sent as it was cut, and everything that comes back is kept. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../../src/base/errors.ts';
-import { until } from '../../process/program.ts';
 import { RespClient } from '../resp-client.ts';
 import { parseReply, quoted, type Reply, show } from '../resp-reply.ts';
 import { MARKER, type Round } from './round.ts';
@@ -22,6 +22,7 @@ export interface Outcome {
 export type Exchange = (round: Round) => Promise<Outcome>;
 
 const ANSWERS_BOUND_MS = 60_000;
+const BUSY_MS_MAX = 30_000;
 const PAGES_MAX = 20_000;
 const MARKER_SHOWN = quoted(Buffer.from(MARKER));
 
@@ -83,15 +84,12 @@ async function scanAll(address: string, scans: Round['scans'], mayBeBusy: boolea
   }
 }
 
-function scanOnceIdle(client: RespClient, options: readonly string[]): Promise<string> {
-  return until(
-    'a scan without BUSY',
-    async () => {
-      const found = await scanToEnd(client, options);
-      return !found.startsWith('-BUSY ') && found;
-    },
-    ANSWERS_BOUND_MS,
-  );
+/** Repeats the scan only after BUSY. Any other failure ends it at once. */
+async function scanOnceIdle(client: RespClient, options: readonly string[]): Promise<string> {
+  for (const endMs = performance.now() + BUSY_MS_MAX; ; await sleep(100)) {
+    const found = await scanToEnd(client, options);
+    if (!found.startsWith('-BUSY ') || performance.now() > endMs) return found;
+  }
 }
 
 /** All keys that a scan brings, each once, in order; or the error it ended with. */
