@@ -86,6 +86,8 @@ async function confirmOverruns(): Promise<string[]> {
       1,
     );
     await runAll(planBatches([job]));
+    // The first run has counted these assertions. A second run counts only if it fails.
+    if (runs.at(-1)!.problem === undefined) runs.pop();
   }
   return findOverruns(measured).map(({ message }) => message);
 }
